@@ -14,7 +14,8 @@ export function blockOf(page: string, heading: string, language: string): string
 export function assertShows(page: string, heading: string, output: string): void {
   // The number of runs that chaos plans depends on how the client batches.
   const normalize = (text: string) => text.replaceAll(/(?<= 1\/)\d+|\d+(?= other fault)/g, 'N').replaceAll(/\s+/g, ' ');
-  let rest = normalize(output);
+  // Chaos reports its waits only in runs that take long.
+  let rest = normalize(output.replaceAll(/^ {2}waiting for .*\n/gm, ''));
   for (const part of normalize(blockOf(page, heading, 'text')).split('…')) {
     const index = rest.indexOf(part.trim());
     assert.notEqual(index, -1, `${page} shows "${part}", but the output is:\n${output}`);

@@ -3,6 +3,7 @@ import type { InitState } from '../services/init/init-state.ts';
 import type { TestBroker } from './run/test-broker.ts';
 
 export const CONFIG_FILE = 'samsa-chaos.yaml';
+export const LOGS_DIRECTORY = 'samsa-chaos-logs';
 
 /** The kinds of problems that the checkers report, and that `--accept` takes. */
 export const PROBLEMS = [
@@ -16,6 +17,7 @@ export const PROBLEMS = [
   'stuck',
   'bad-record',
   'check-failed',
+  'starts-at-latest',
 ] as const;
 
 export type Problem = (typeof PROBLEMS)[number];
@@ -38,15 +40,19 @@ export interface ChaosFlags {
   readonly port?: number;
   readonly set?: readonly string[];
   readonly brokers?: number;
-  readonly state?: string;
+  /** Each is `COMMAND` or `NAME: COMMAND`. */
+  readonly state?: readonly string[];
   readonly check?: string;
   readonly output?: readonly string[];
+  readonly deadLetters?: readonly string[];
   readonly ignore?: readonly string[];
   readonly exactlyOnce?: boolean;
   readonly strict?: boolean;
   /** Each is `PROBLEM` or `PROBLEM:FAULT`. */
   readonly accept?: readonly string[];
   readonly runs?: number;
+  /** `INDEX/COUNT`, counting from 1. */
+  readonly shard?: string;
   readonly replay?: string;
   readonly keepGoing?: boolean;
   readonly outage?: number;
@@ -54,6 +60,7 @@ export interface ChaosFlags {
   readonly timeout?: number;
   readonly json?: boolean;
   readonly junit?: string;
+  readonly logs?: string;
   readonly verbose?: boolean;
 }
 
@@ -74,8 +81,6 @@ export interface Setup extends Config {
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
   readonly outageMs: number;
-  readonly settleMs: number;
-  readonly timeoutMs: number;
   /** Rejects with an `UntestableError` if the options or the initial state are invalid. */
   readonly launchBroker: (
     options: Pick<ChaosFlags, 'port' | 'set' | 'brokers'>,
@@ -83,6 +88,20 @@ export interface Setup extends Config {
   ) => Promise<TestBroker>;
   /** Receives the output of the application and of the shell commands. */
   readonly onOutput: (text: string) => void;
+  /** Receives a line about what is going on. */
+  readonly onProgress: (text: string) => void;
+  /** Writes the record of a run to a new file. Resolves to its path, or to null if that failed. */
+  readonly saveJournal: (name: string, lines: readonly string[]) => Promise<string | null>;
+}
+
+/** The `--state` commands, by the name of their output. */
+export function stateCommands({ state = [] }: ChaosFlags): Map<string, string> {
+  return new Map(
+    state.map((text) => {
+      const [, name, command = text] = /^(\w+): (.*)/s.exec(text) ?? [];
+      return [name === undefined ? '(state)' : `(state.${name})`, command];
+    }),
+  );
 }
 
 /** Whether the options show that the application keeps data outside Kafka. */

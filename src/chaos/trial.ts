@@ -3,14 +3,17 @@ import { sleep } from '../common/async/sleep.ts';
 import { INJECT, NOT_REACHED } from './faults/faults.ts';
 import type { Trial } from './faults/plan.ts';
 import { hasDatabase, type Setup, UntestableError } from './options.ts';
+import { countItems, isRecord } from './outputs/item.ts';
 import { readOutputs, readTopics } from './outputs/read.ts';
 import type { Reference } from './reference/reference.ts';
+import { assumingSequences } from './reference/sequences.ts';
 import { endOf } from './run/application.ts';
 import type { Entry } from './run/history.ts';
+import type { Journal } from './run/journal.ts';
 import type { ProcessTree } from './run/process-tree.ts';
-import { type Ending, failureOf, Run } from './run/run.ts';
-import { accountFor } from './verdict/account.ts';
-import { judge } from './verdict/checkers.ts';
+import { failureOf, Run } from './run/run.ts';
+import { type Ending, type Outstanding, seconds } from './run/timing.ts';
+import { accountFor, halfApplied } from './verdict/account.ts';
 import type { Evidence } from './verdict/evidence.ts';
 
 /** The wait before each restart, as a share of `--timeout`. The later ones let a lock or a lease expire. */
@@ -31,11 +34,11 @@ export interface Outcome {
   readonly waitedMs: number;
 }
 
-export function runTrial(setup: Setup, reference: Reference, trial: Trial): Promise<Outcome> {
-  return Run.of(setup, reference, reference.waves, async (run): Promise<Outcome> => {
-    const { notes, history } = run;
+export function runTrial(setup: Setup, reference: Reference, trial: Trial): Promise<Outcome & { journal: Journal }> {
+  return Run.of(setup, reference, reference.waves, async (run) => {
+    const { notes, history, journal } = run;
     const obstacle = await INJECT[trial.fault](run, trial, reference);
-    const outcome = { trial, notes, timeline: history.timeline };
+    const outcome = { trial, notes, journal, timeline: history.timeline };
     if (obstacle === undefined) return { ...outcome, ...(await new Recovery(run, reference).supervise()) };
     if (obstacle === NOT_REACHED) expectNormalEnd(run);
     return { ...outcome, evidence: undefined, notes: [obstacle], log: [], checkLog: [], waitedMs: 0 };
@@ -54,20 +57,18 @@ interface Observation {
   readonly evidence: Evidence;
   readonly stateFailure: ProcessTree | undefined;
   readonly checkLog: readonly string[];
-  /** How long a silence must last before this counts as final. 0 if there is nothing to wait for. */
-  readonly waitMs: number;
+  readonly outstanding: Outstanding | undefined;
 }
 
 /** Does for the application what a supervisor would: restarts it when it exits, or when its liveness probe fails. */
 class Recovery {
   readonly #run: Run;
   readonly #reference: Reference;
-  /** Stopping at a bad record is only a warning, so it does not get the long waits that an accusation needs. */
+  /** True if this run injected a bad record. Such runs use shorter timeouts, because a stall is only a warning. */
   readonly #hasBadRecord: boolean;
   #stall: string | undefined;
   #log: readonly string[] | undefined;
-  #observedMs = Number.NEGATIVE_INFINITY;
-  #final: Observation | undefined;
+  #latest: Observation | undefined;
 
   constructor(run: Run, reference: Reference) {
     this.#run = run;
@@ -78,13 +79,13 @@ class Recovery {
   async supervise(): Promise<Pick<Outcome, 'evidence' | 'log' | 'checkLog' | 'waitedMs'>> {
     const run = this.#run;
     const isUnfinished = !(await this.#restartUntilFinished());
-    const { evidence, stateFailure, checkLog, waitMs } = this.#final ?? (await this.#observe());
+    const { evidence, stateFailure, checkLog, outstanding } = this.#latest ?? (await this.#observe());
     if (stateFailure !== undefined && !isUnfinished) {
       throw new UntestableError(failureOf('--state', stateFailure, ' after the fault had ended.'), run.log);
     }
-    const result = { log: this.#log ?? run.log, checkLog, waitedMs: run.stalledMs };
+    const result = { log: this.#log ?? run.firstLog, checkLog, waitedMs: run.timing.stalledMs };
     // Some applications flush only when they shut down.
-    if (waitMs > 0 && !isUnfinished) await run.stop();
+    if (outstanding !== undefined && !isUnfinished) await run.stop();
     const outputs = new Map([...evidence.outputs, ...(await readTopics(run))]);
     return { ...result, evidence: { ...evidence, outputs, isUnfinished, stall: this.#stall } };
   }
@@ -92,7 +93,7 @@ class Recovery {
   /** Resolves to whether the application got through its input. */
   async #restartUntilFinished(): Promise<boolean> {
     const run = this.#run;
-    const { clock, signal, timeoutMs } = run.setup;
+    const { clock, signal } = run.setup;
     for (let restarts = 0; ; restarts++) {
       const ending = await this.#letWork();
       // Slowness is not proof of a bug.
@@ -113,18 +114,19 @@ class Recovery {
         this.#log ??= run.log;
       } else if (!run.notes.includes(event)) run.notes.push(event);
       if (givesUp) return false;
-      await sleep(clock, backoff * timeoutMs, signal);
+      run.timing.status = `the next restart (after ${seconds(backoff * run.timing.timeoutMs)})`;
+      await sleep(clock, backoff * run.timing.timeoutMs, signal);
       await run.restart();
     }
   }
 
-  async #describe(ending: Ending | 'unhealthy'): Promise<string> {
+  async #describe(ending: Ending): Promise<string> {
     const run = this.#run;
     if (ending === 'exited') return `the application ${endOf(run.app)}`;
     if (ending === 'unhealthy') return 'its liveness probe failed';
     const { current } = run.requests;
     const left = current === undefined ? await run.backlog() : `request ${current} keeps failing`;
-    const what = ending === 'busy' ? 'kept retrying' : `made no progress for ${Math.round(run.stalledMs / 1000)} s`;
+    const what = ending === 'busy' ? 'kept retrying' : `made no progress for ${seconds(run.timing.stalledMs)}`;
     return `the application ${what} (${left ?? 'it does not fetch'})`;
   }
 
@@ -137,50 +139,28 @@ class Recovery {
     return (await run.backlog()) === undefined;
   }
 
-  async #letWork(): Promise<Ending | 'unhealthy'> {
+  async #letWork(): Promise<Ending> {
     const run = this.#run;
-    const isUnhealthy = livenessProbe(run, this.#reference);
-    let early: 'unhealthy' | 'stalled' | undefined;
-    const ending = await run.wait(async () => {
-      if (await this.#advance()) return true;
-      if (await isUnhealthy()) early = 'unhealthy';
-      else if (this.#hasBadRecord && run.isIdle && (await run.backlog()) !== undefined) early = 'stalled';
-      return early !== undefined;
+    const { outputs, startupMs, exits } = this.#reference;
+    const ending = await run.finish(this.#hasBadRecord || this.#stall !== undefined ? 'brief' : 'fault', {
+      // An application that finds its own input may have nothing left to send after a restart.
+      isReady: () => run.isReady || (!run.input.isVisible && run.timing.stalledMs >= 2 * startupMs),
+      releaseInput: () => {
+        run.requests.awaitRecovery();
+        return run.input.release();
+      },
+      hasMovedOn: () => !run.unfetched && (outputs.length > 0 || run.history.commits > run.commitsAtRelease),
+      isUnhealthy: livenessProbe(run, this.#reference),
+      outstanding: async () => {
+        this.#latest = await this.#observe();
+        return (
+          this.#latest.outstanding ??
+          (exits && !run.isIdle ? { what: 'the application to exit', due: 'soon' } : undefined)
+        );
+      },
     });
-    const isOnlyOutputMissing = ending === 'stalled' && !run.input.hasMore && (await this.#hasNoBacklog());
-    return early ?? (isOnlyOutputMissing ? 'done' : ending);
-  }
-
-  /** Releases the rest of the input. Resolves to whether the run is over. */
-  async #advance(): Promise<boolean> {
-    const run = this.#run;
-    const { clock, settleMs } = run.setup;
-    if (run.input.hasMore) {
-      if (!run.isIdle && !(await run.hasTakenInput())) return false;
-      run.requests.awaitRecovery();
-      await run.input.release();
-      return false;
-    }
-    // An application that finds its own input may have nothing left to send after a restart.
-    const hasStarted = run.isReady || (!run.input.isVisible && run.stalledMs >= 2 * this.#reference.startupMs);
-    const quietMs = this.#reference.exits ? run.idleMs : settleMs;
-    const isDue = clock.monotonic() - this.#observedMs >= settleMs;
-    if (!hasStarted || !isDue || run.quietMs < quietMs || run.requests.current !== undefined) return false;
-    const isDrained = await this.#hasNoBacklog();
-    if (!isDrained && !run.isIdle) return false;
-    const observation = await this.#observe();
-    this.#observedMs = clock.monotonic();
-    // A failed commit need not be repeated. Complete output, or a later commit, shows that the consumer is alive.
-    const isAlive = this.#reference.outputs.length > 0 || run.history.commits > run.commitsAtRelease;
-    const isOver = isDrained
-      ? run.stalledMs >= observation.waitMs
-      : observation.waitMs === 0 && isAlive && !run.unfetched;
-    if (isOver) this.#final = observation;
-    return isOver;
-  }
-
-  async #hasNoBacklog(): Promise<boolean> {
-    return this.#run.requests.current === undefined && (await this.#run.backlog()) === undefined;
+    if (ending !== 'done') this.#latest = undefined;
+    return ending;
   }
 
   async #observe(): Promise<Observation> {
@@ -191,6 +171,8 @@ class Recovery {
     const { outputs, stateFailure } = await readOutputs(run);
     const evidence: Evidence = {
       outputs,
+      baseline: this.#reference.sample.topics,
+      deadLetterTopics: flags.deadLetters ?? [],
       readTopics,
       writtenTopics,
       requests: run.requests.outcomes,
@@ -201,22 +183,27 @@ class Recovery {
       traits: new Set([...traits, ...this.#reference.traits]),
       crash,
     };
-    const waitMs = stateFailure === undefined ? this.#waitFor(evidence) : run.timeoutMs;
-    return { evidence, stateFailure, checkLog: checked?.exit ? checked.log : [], waitMs };
+    const outstanding: Outstanding | undefined =
+      stateFailure === undefined ? this.#outstandingIn(evidence) : { what: '--state to succeed', due: 'late' };
+    return { evidence, stateFailure, checkLog: checked?.exit ? checked.log : [], outstanding };
   }
 
-  #waitFor(evidence: Evidence): number {
-    const { idleMs, timeoutMs, setup } = this.#run;
-    const accounts = accountFor(this.#reference.outputs, evidence);
-    const problems = judge(accounts, evidence, {}, '').map(({ problem }) => problem);
-    const isIncomplete = accounts.some(({ missing }) => missing.length > 0) || problems.includes('check-failed');
-    if (isIncomplete && !problems.includes('reordered')) {
-      // Missing output can still come from a table, or from an instance that has kept it and is backing off.
-      const mayBeKept = hasDatabase(setup.flags) || evidence.mayStillSend || evidence.crash === undefined;
-      return mayBeKept ? timeoutMs : idleMs;
-    }
-    const mayImprove = problems.some((problem) => problem !== null && problem !== 'duplicated');
-    return mayImprove || accounts.some(({ doubt }) => doubt) ? idleMs : 0;
+  /** The differences from the reference that the application may yet remove. */
+  #outstandingIn(evidence: Evidence): Outstanding | undefined {
+    const { crash, mayStillSend, isCheckPassed, traits } = evidence;
+    const accounts = accountFor(this.#reference.outputs.map(assumingSequences), evidence);
+    const missing = accounts.flatMap(({ missing, outdated }) =>
+      missing.filter((item) => !(traits.has('two-instances') && outdated.includes(item))),
+    );
+    // Missing output can still come from a table, or from an instance that has kept it and is backing off.
+    const due = hasDatabase(this.#run.setup.flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
+    if (missing.length > 0) return { what: `${countItems(missing)} of the reference`, due };
+    if (isCheckPassed === false) return { what: '--check to pass', due };
+    const others = accounts.flatMap(({ expected, unexpected, duplicates, reorderings, questions }) =>
+      [unexpected, reorderings, questions, isRecord(expected) ? [] : duplicates].flat(),
+    );
+    const differs = others.length + halfApplied(accounts).length > 0;
+    return differs ? { what: 'the output to match the reference', due: 'soon' } : undefined;
   }
 }
 
@@ -226,10 +213,10 @@ function livenessProbe(run: Run, { startupMs }: Reference): () => Promise<boolea
   let [failures, probedMs] = [0, 0];
   return async () => {
     const nowMs = clock.monotonic();
-    const isStarting = !run.history.hasStarted && nowMs - run.app.startedMs < 2 * startupMs + run.idleMs;
-    if (run.stalledMs < PROBE_INTERVAL_MS) failures = 0;
+    const isStarting = !run.history.hasStarted && nowMs - run.app.startedMs < 2 * startupMs + run.timing.idleMs;
+    if (run.timing.stalledMs < PROBE_INTERVAL_MS) failures = 0;
     else if (flags.liveness !== undefined && !isStarting && nowMs - probedMs >= PROBE_INTERVAL_MS) {
-      failures = (await run.shell(flags.liveness, run.idleMs)).exit === 0 ? 0 : failures + 1;
+      failures = (await run.shell(flags.liveness, run.timing.idleMs)).exit === 0 ? 0 : failures + 1;
       probedMs = clock.monotonic();
     }
     return failures >= PROBE_FAILURES;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { compare } from '../../src/chaos/outputs/compare.ts';
 import { rowsOf } from '../../src/chaos/outputs/item.ts';
-import { agree, attribute } from '../../src/chaos/reference/agreement.ts';
+import { agree, agreeWithout, attribute } from '../../src/chaos/reference/agreement.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import { expecting, record } from './items.ts';
 
@@ -31,14 +32,39 @@ test('an order that varies without faults is not expected', () => {
 });
 
 test('a row belongs to the request after which it appeared, even among equal rows', () => {
-  const { items, isCumulative } = attribute(stages('tea', 'jam\ntea', 'jam\ntea\ntea'), false);
+  const items = attribute(stages('tea', 'jam\ntea', 'jam\ntea\ntea'), false);
   expect(items.map(({ value, request }) => `${value} ${request}`)).toEqual(['jam 2', 'tea 1', 'tea 3']);
-  expect(isCumulative).toBe(false);
-  expect(attribute(stages('tea|1', 'tea|2'), false).isCumulative).toBe(true);
+  expect(items.filter(({ contributors }) => contributors)).toEqual([]);
 });
 
-test('a column that shifts when a request is left out is ignored', () => {
-  const { items } = attribute(stages('a|10', 'a|10\nb|20', 'a|10\nb|20\nc|30'), false);
-  expect(agree(expecting(items), rowsOf('a|10\nc|20'), new Set(), 2).ignored).toEqual(['state.2']);
-  expect(agree(expecting(items), rowsOf('a|10\nc|30'), new Set(), 2).ignored).toEqual([]);
+test('a running total belongs to all requests that have updated it, and the rows next to it do not', () => {
+  const items = attribute(stages('1|tea\nsold|1', '1|tea\n2|jam\nsold|2', '1|tea\n2|jam\n3|rye\nsold|3'), false);
+  expect(items.map(({ contributors }) => contributors)).toEqual([undefined, undefined, undefined, [1, 2, 3]]);
+  expect(agreeWithout(2, expecting(items), rowsOf('1|tea\n2|rye\nsold|2'), new Set()).ignored).toEqual(['state.1']);
+});
+
+test('a column that shifts when a request is left out is ignored only after a failed request', () => {
+  const expected = expecting(attribute(stages('a|10', 'a|10\nb|20', 'a|10\nb|20\nc|30'), false));
+  expect(agreeWithout(2, expected, rowsOf('a|10\nc|20'), new Set())).toMatchObject({
+    ignored: [],
+    dependent: ['state.2'],
+  });
+  expect(agreeWithout(2, expected, rowsOf('a|10\nc|30'), new Set())).toMatchObject({ ignored: [], dependent: [] });
+});
+
+test('generated UUIDs and timestamps in a text are masked, and the rest of it is compared', () => {
+  const uuid = (digit: number) => `${digit}23e4567-e89b-12d3-a456-426614174000`;
+  const invoice = (run: number, item = 'tea', order = 9) => [
+    record('a', `invoice ${uuid(run)} of 2027-01-02T10:00:0${run}.5Z for ${item}, order ${uuid(order)}`),
+  ];
+  const expected = agree(expecting(invoice(1)), invoice(2), new Set());
+  const missing = [invoice(3), invoice(3, 'jam'), invoice(3, 'tea', 8)].map(
+    (run) => compare(expected, run).missing.length,
+  );
+  expect(missing).toEqual([0, 1, 1]);
+});
+
+test('a field that is sometimes null without faults may be null', () => {
+  const sale = (coupon: string | null) => [record('a', { item: 'tea', coupon })];
+  expect(compare(agree(expecting(sale('x')), sale(null), new Set()), sale(null)).missing).toEqual([]);
 });

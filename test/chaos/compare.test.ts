@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
-import { compare, type Expected, reorderings, varyingParts } from '../../src/chaos/outputs/compare.ts';
+import { compare, reorderings, varyingParts } from '../../src/chaos/outputs/compare.ts';
+import type { Expected } from '../../src/chaos/outputs/expected.ts';
 import { describeItem, type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
+import { withProvenSequences } from '../../src/chaos/reference/sequences.ts';
 import { expecting, record } from './items.ts';
 
 const difference = (expected: Item[], actual: Item[], options: Partial<Expected> = {}) =>
@@ -43,7 +45,7 @@ test.each([
   ['1233', true, []],
   ['1231', false, []],
   ['132', false, [{ isStale: false }]],
-  ['213', true, [{ isStale: false }]],
+  ['213', true, [{ isStale: true }]],
   ['1231', true, [{ isStale: true }]],
   ['132', true, [{ isStale: true }]],
 ])('the order %s of one key (table: %s) has the reorderings %j', (order, isTable, found) => {
@@ -51,11 +53,32 @@ test.each([
   expect(reorderings(expecting(counts('123'), { isTable }), counts(order))).toMatchObject(found);
 });
 
-test('IDs from a sequence may shift, unless nothing else tells the rows apart', () => {
-  expect(difference(rowsOf('1|tea\n2|jam'), rowsOf('1|tea\n3|jam'))).toEqual(NONE);
-  expect(difference(rowsOf('1|tea\n2|jam'), rowsOf('1|tea\n2|tea\n3|jam')).duplicates).toEqual(rowsOf('1|tea'));
-  expect(difference(rowsOf('1|tea\n2|tea'), rowsOf('1|tea\n1|tea')).missing).toEqual(rowsOf('2|tea'));
-  expect(difference(rowsOf('tea|1\njam|2'), rowsOf('tea|2\njam|2')).missing).toEqual(rowsOf('tea|1'));
+test('IDs may shift only if they do so with less input, and something else tells the rows apart', () => {
+  const against = (reference: string, withLessInput: string, actual: string) =>
+    compare(withProvenSequences(expecting(rowsOf(reference)), rowsOf(withLessInput)), rowsOf(actual));
+  expect(against('1|tea\n2|jam', '1|jam', '1|tea\n3|jam')).toEqual(NONE);
+  expect(against('1|tea\n2|jam', '2|jam', '1|tea\n3|jam').missing).toEqual(rowsOf('2|jam'));
+  expect(against('1|tea\n2|jam', '1|jam', '1|tea\n2|tea\n3|jam').duplicates).toEqual(rowsOf('1|tea'));
+  expect(against('1|tea\n2|tea', '1|tea', '1|tea\n1|tea').missing).toEqual(rowsOf('2|tea'));
+  expect(against('tea|1\njam|2', 'jam|1', 'tea|2\njam|2').missing).toEqual(rowsOf('tea|1'));
+});
+
+test.each([
+  [7, true],
+  [0.12345678901234566, true],
+  [1, false],
+  [null, false],
+  [undefined, false],
+  ['7', false],
+])('an ignored ID must keep its type and stay unique: %s', (id, isEqual) => {
+  const invoices = (second: unknown) => [record('a', { item: 'tea', id: 1 }), record('b', { item: 'jam', id: second })];
+  expect(difference(invoices(2), invoices(id), { ignored: ['value.id'] }).missing).toHaveLength(isEqual ? 0 : 1);
+});
+
+test('an ignored column of one table is still compared in another', () => {
+  const changed = (table: string) =>
+    difference(rowsOf('a|1', table), rowsOf('a|2', table), { ignored: ['state.orders.2'] }).missing.length;
+  expect([changed('(state.orders)'), changed('(state.stock)')]).toEqual([0, 1]);
 });
 
 test('large numbers are not rounded', () => {
@@ -79,7 +102,7 @@ test('records without keys are never compared as a table', () => {
 
 test('the parts that vary between two runs are named as --ignore takes them', () => {
   const run = (at: number) => [1, 2].map((id) => record(`${id}`, { id, meta: { at } }, { trace: `${at}`, v: '1' }));
-  expect(varyingParts(run(1), run(2).reverse(), [])).toEqual(['headers.trace', 'value.meta.at']);
+  expect(varyingParts(run(1), run(2).reverse(), expecting([a]))).toEqual(['headers.trace', 'value.meta.at']);
 });
 
 test('headers are shown if nothing else differs', () => {
@@ -90,5 +113,5 @@ test('headers are shown if nothing else differs', () => {
 
 test('a field varies if its values go to other keys', () => {
   const run = (declined: string) => ['a', 'b'].map((id) => record(id, { id, isPaid: id !== declined }));
-  expect(varyingParts(run('a'), run('b'), [])).toEqual(['value.isPaid']);
+  expect(varyingParts(run('a'), run('b'), expecting([a]))).toEqual(['value.isPaid']);
 });

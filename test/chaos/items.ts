@@ -1,18 +1,50 @@
-import type { Expected } from '../../src/chaos/outputs/compare.ts';
+import type { ChaosFlags } from '../../src/chaos/options.ts';
+import { type Expected, exactly } from '../../src/chaos/outputs/expected.ts';
 import type { Item } from '../../src/chaos/outputs/item.ts';
+import { resultOf } from '../../src/chaos/report/result.ts';
+import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
+import { groupBy } from '../../src/common/collections/get-or-insert.ts';
 
 export function record(key: string | null, value: string | object, headers = {}): Item {
   return { topic: 't', key, value: typeof value === 'string' ? value : JSON.stringify(value), headers };
 }
 
 export function expecting(items: readonly Item[], options: Partial<Expected> = {}): Expected {
-  return {
-    topic: items[0]!.topic,
-    items,
-    ignored: [],
-    isTable: false,
-    isCumulative: false,
-    isOrdered: true,
-    ...options,
+  return { ...exactly(items[0]!.topic, items), ...options };
+}
+
+export const inTopic = (topic: string, ...items: Item[]): Item[] =>
+  items.map((item, offset) => ({ partition: 0, offset, ...item, topic }));
+
+/** Judges a run that has left `items` in its topics and its state. */
+export function verdict(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}, flags: ChaosFlags = {}) {
+  const outputs = groupBy(items, ({ topic }) => topic);
+  const evidence: Evidence = {
+    outputs,
+    baseline: new Map(reference.map(({ topic, items }) => [topic, items])),
+    deadLetterTopics: [],
+    readTopics: new Set(['orders']),
+    writtenTopics: new Set([...outputs.keys()].filter((topic) => topic !== 'orders')),
+    requests: new Map(),
+    mayStillSend: false,
+    isUnfinished: false,
+    stall: undefined,
+    isCheckPassed: undefined,
+    traits: new Set(),
+    crash: undefined,
+    ...facts,
   };
+  const trial = {
+    id: 'kill:after-fetch:1',
+    description: 'kill it',
+    fault: 'kill',
+    moment: 'after-fetch',
+    nth: 1,
+    targets: [],
+  } as const;
+  return resultOf(
+    { trial, evidence, notes: [], timeline: [], log: [], checkLog: [], waitedMs: 20_000 },
+    reference,
+    flags,
+  );
 }

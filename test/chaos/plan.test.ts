@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkTrialId, type Profile, plan, replay, trialOf } from '../../src/chaos/faults/plan.ts';
+import { checkTrialId, inShard, type Profile, plan, replay, trialOf } from '../../src/chaos/faults/plan.ts';
 
 const fetch = { step: 'fetch', api: 'Fetch', topic: 'in', count: 1 } as const;
 const produce = { step: 'produce', api: 'Produce', topic: 'out', count: 10 } as const;
@@ -52,5 +52,22 @@ test('the ID of each trial replays it', () => {
     expect(replay(pipeline, trial.id, 1)).toEqual([trial]);
   }
   expect(() => checkTrialId('kill:after-commit')).toThrow('Use one of kill:after-commit:N');
-  expect(() => trialOf(pipeline, 'kill:in-transaction:1')).toThrow('does not apply');
+  expect(() => trialOf({ ...pipeline, steps: [produce] }, 'kill:in-transaction:1')).toThrow('does not apply');
+});
+
+test('a replay finds the corresponding moment after the application has adopted transactions', () => {
+  const transactional: Profile = {
+    ...pipeline,
+    steps: [fetch, produce, { ...commit, step: 'transaction', api: 'EndTxn' }],
+  };
+  expect(trialOf(transactional, 'kill:before-commit:1').id).toBe('kill:in-transaction:1');
+  expect(trialOf(transactional, 'kill:after-commit:2').id).toBe('kill:after-transaction:2');
+});
+
+test('shards split the plan, even if their reference runs were batched differently', () => {
+  const batched = { ...pipeline, steps: [fetch, { ...produce, count: 1 }, commit] };
+  const idsIn = (...profiles: Profile[]) =>
+    profiles.flatMap((profile, index) => inShard(plan(profile), `${index + 1}/3`).map(({ id }) => id));
+  expect(idsIn(pipeline, pipeline, pipeline).sort()).toEqual(idsOf(pipeline).sort());
+  expect(idsIn(pipeline, batched, pipeline)).toEqual(expect.arrayContaining(idsOf(batched)));
 });

@@ -1,16 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { ChaosFlags } from '../../src/chaos/options.ts';
-import type { Expected } from '../../src/chaos/outputs/compare.ts';
 import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
-import { resultOf } from '../../src/chaos/report/result.ts';
 import { summarize, whyUndecided } from '../../src/chaos/report/summary.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
-import { groupBy } from '../../src/common/collections/get-or-insert.ts';
-import { expecting, record } from './items.ts';
+import { expecting, inTopic, record, verdict } from './items.ts';
 
-const inTopic = (topic: string, ...items: Item[]): Item[] =>
-  items.map((item, offset) => ({ partition: 0, offset, ...item, topic }));
 const orders = inTopic('orders', record('ada', { item: 'tea' }), record('bob', { item: 'jam' }));
 const invoices = inTopic('invoices', record('ada', 'invoice for tea'), record('bob', 'invoice for jam'));
 const withoutAda = [...orders, ...invoices.slice(1)];
@@ -25,37 +19,6 @@ const crashAt = (committed: number, resumed = committed) => ({
   },
 });
 
-/** Judges a run that has left `items` in its topics and its state. */
-function verdict(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}, flags: ChaosFlags = {}) {
-  const outputs = groupBy(items, ({ topic }) => topic);
-  const evidence: Evidence = {
-    outputs,
-    readTopics: new Set(['orders']),
-    writtenTopics: new Set([...outputs.keys()].filter((topic) => topic !== 'orders')),
-    requests: new Map(),
-    mayStillSend: false,
-    isUnfinished: false,
-    stall: undefined,
-    isCheckPassed: undefined,
-    traits: new Set(),
-    crash: undefined,
-    ...facts,
-  };
-  const trial = {
-    id: 'kill:after-fetch:1',
-    description: 'kill it',
-    fault: 'kill',
-    moment: 'after-fetch',
-    nth: 1,
-    targets: [],
-  } as const;
-  return resultOf(
-    { trial, evidence, notes: [], timeline: [], log: [], checkLog: [], waitedMs: 20_000 },
-    reference,
-    flags,
-  );
-}
-
 const failed = (problem: string) => ({ status: 'failed', problem });
 const warned = (problem: string) => ({ status: 'warning', problem });
 const PASSED = { status: 'passed' };
@@ -66,9 +29,28 @@ describe('a missing record', () => {
     ['its input in an envelope', record(null, { error: 'failed', order: '{"item":"tea"}' })],
     ['its input in base64', record(null, { payload: btoa('{"item":"tea"}') })],
     ['the record itself', record('ada', 'invoice for tea')],
-  ])('is excused if another topic holds %s', (_, letter) => {
-    const result = verdict(billing, [...withoutAda, ...inTopic('failed', letter)]);
-    expect(result).toMatchObject({ ...PASSED, notes: ['1 record dead-lettered'] });
+  ])('is excused if a dead-letter topic holds %s, and undecided if another topic does', (_, letter) => {
+    const excused = { ...PASSED, notes: ['1 record dead-lettered'], excuses: [expect.stringContaining('must replay')] };
+    const items = [...withoutAda, ...inTopic('failed', letter)];
+    expect(whyUndecided([verdict(billing, items)])).toMatch(/\ndead-letters: \[failed]$/);
+    expect(verdict(billing, items, { deadLetterTopics: ['failed'] })).toMatchObject(excused);
+    expect(verdict(billing, [...withoutAda, ...inTopic('orders.DLT', letter)])).toMatchObject(excused);
+  });
+
+  test.each(['audit', 'payment-deadlines', 'orders.dlq'])('is lost if %s gets a copy even without faults', (topic) => {
+    const copies = inTopic(topic, ...orders);
+    const baseline = new Map([[topic, copies]]);
+    expect(verdict(billing, [...withoutAda, ...copies], { baseline })).toMatchObject(failed('lost'));
+  });
+
+  test('is not excused by the dead letter of an equal record', () => {
+    const twice = [expecting([...invoices, { ...invoices[0]! }])];
+    expect(verdict(twice, [...withoutAda, ...inTopic('orders.dlq', orders[0]!)]).status).toBe('undecided');
+  });
+
+  test('is lost if a failure event takes its place after a bad record', () => {
+    const items = [...withoutAda, ...inTopic('invoices', record('ada', { status: 'rejected' }))];
+    expect(verdict(billing, items, having('bad-record'))).toMatchObject(failed('lost'));
   });
 
   test.each([
@@ -187,8 +169,18 @@ describe('a request', () => {
     expect(verdict([...api, numbered(rows)], [...rows, invoices[1]!], first(false))).toMatchObject(warned('partial'));
   });
 
+  test('that failed excuses a total, but no other row', () => {
+    const total = { ...rowsOf('sold|2')[0]!, request: 2, contributors: [1, 2] };
+    const reference = [...api, expecting([...numbered(rows).items, total])];
+    const leaving = (state: string) => verdict(reference, [...rowsOf(state), invoices[1]!], first(false));
+    expect(leaving('bob|jam\nsold|1')).toMatchObject(PASSED);
+    expect(leaving('bob|jam\nsold|1').excuses.join()).toContain('sold|2');
+    expect(leaving('ada|tea\nbob|jam\nsold|2')).toMatchObject(warned('partial'));
+    expect(leaving('sold|1')).toMatchObject(failed('lost'));
+  });
+
   test('that failed leaves a total undecided', () => {
-    const total = [expecting([{ ...rowsOf('sold|2')[0]!, request: 2 }], { isCumulative: true })];
+    const total = [expecting([{ ...rowsOf('sold|2')[0]!, request: 2, contributors: [1, 2] }])];
     expect(verdict(total, rowsOf('sold|1'), first(false)).status).toBe('skipped');
     expect(verdict(total, rowsOf('sold|1'), first(true))).toMatchObject(failed('changed'));
   });
@@ -225,4 +217,39 @@ test('the summary has the worst result for each property', () => {
     'order per key is kept: not-tested, no key has two records',
     'it recovers without help: held, 2 runs',
   ]);
+});
+
+test('a property that one run leaves undecided has not held', () => {
+  const blocked = verdict(billing, withoutAda, { stall: 'no progress', isUnfinished: true, ...having('bad-record') });
+  expect(
+    summarize([verdict(billing, invoices), blocked]).filter(({ property }) => property === 'nothing is lost'),
+  ).toMatchObject([
+    { status: 'undecided', summary: 'the application did not finish in kill:after-fetch:1; held in 1 run' },
+  ]);
+});
+
+test('a total that counts a bad record is a question, which the printed line decides', () => {
+  const judged = (flags = {}) => verdict([expecting(rowsOf('seen|2'))], rowsOf('seen|3'), having('bad-record'), flags);
+  expect(judged()).toMatchObject({
+    status: 'undecided',
+    question: expect.stringMatching(/\naccept: \[changed:kill]$/),
+  });
+  expect(judged({ accept: ['changed:kill'] })).toMatchObject(PASSED);
+});
+
+describe('a row with an earlier value', () => {
+  const updates = inTopic('orders', record('ada', 'created'), record('ada', 'shipped'));
+  const leaving = (state: string, trait: Trait) =>
+    verdict([expecting(rowsOf('ada|shipped'))], [...updates, ...rowsOf(state)], having(trait));
+
+  test('is a lost update after an outage', () => {
+    const { summary, likelyMistake } = leaving('ada|created', 'dependency-down');
+    expect(`${summary}. ${likelyMistake}`).toMatch(/^1 update lost\. .*dependency/);
+  });
+
+  test('is a warning if a paused instance wrote it, unlike any other value', () => {
+    expect(leaving('ada|created', 'two-instances')).toMatchObject(warned('reordered'));
+    expect(leaving('ada|void', 'two-instances').status).toBe('undecided');
+    expect(leaving('commit failed', 'two-instances')).toMatchObject(failed('lost'));
+  });
 });

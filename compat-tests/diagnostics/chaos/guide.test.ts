@@ -40,6 +40,7 @@ describe.each([
   ['An HTTP API', 'api', 'refuse-once:before-produce:1', 'lost', /acknowledged before|failed send is ignored/],
   ['A database', 'sink', 'kill:before-commit:1', 'repeated', /Make the write idempotent/],
   ['A database', 'careless-sink', 'dependency-down:mid-input:1', 'lost', /dependency is unreachable/],
+  ['A database', 'careless-update', 'dependency-down:mid-input:1', 'lost', /dependency is unreachable/],
   ['A database', 'auto-commit-sink', 'hold-dependency:mid-input:1', 'lost', /committed before the work/],
   ['An outbox', 'outbox', 'kill:before-produce:1', 'lost', /^A dual write/],
   ['A container, or Gradle', 'container', 'kill:after-commit:1', 'lost', /committed before the work/],

@@ -13,11 +13,14 @@ import { assertFails, assertPasses, chaosWith, Project, type Result } from './su
 
 const { targeted } = suiteOptions({ targeted: { type: 'boolean', default: isShort } });
 
-const records = ['ada created', 'ada shipped', 'bob created', 'eve created'].map((update) => {
-  const [id, status] = update.split(' ');
-  return { key: id, value: { json: { id, status } } };
-});
-const ORDERS = { name: 'orders', records };
+function ordersWith(...updates: string[]) {
+  const orders = updates.map((update) => update.split(' '));
+  return { name: 'orders', records: orders.map(([id, status]) => ({ key: id, value: { json: { id, status } } })) };
+}
+
+const ORDERS = ordersWith('ada created', 'ada shipped', 'bob created', 'eve created');
+const COMPACTED = { configs: { 'cleanup.policy': 'compact' } };
+const CUSTOMERS = ['ada', 'bob', 'eve'].map((key, index) => ({ key, value: String(index + 1) }));
 const sql = (statement: string): string =>
   `python -c "import sqlite3; print(*sqlite3.connect('shop.db', 60, isolation_level=None).execute('${statement}'), sep='\\n')"`;
 const DATABASE = { before: `rm -f shop.db*; ${sql('CREATE TABLE orders (id, status, UNIQUE (id, status))')}` };
@@ -43,9 +46,64 @@ interface Bug extends Service {
 const BUGS: Record<string, Bug> = {
   'logs a failed send to a topic': {
     designs: ['logged-error'],
+    config: { 'dead-letters': ['unbilled'] },
     fault: 'refuse-once:before-produce:1',
     problem: 'lost',
     cause: /failed send is ignored/,
+  },
+  'commits first, after a copy to a topic that is not compared': {
+    designs: ['audited'],
+    config: { output: ['invoices'] },
+    fault: 'kill:after-commit:1',
+    problem: 'lost',
+    cause: /committed before the work/,
+  },
+  'commits first, after a copy to payment-deadlines': {
+    designs: ['deadlines'],
+    fault: 'kill:after-commit:1',
+    problem: 'lost',
+    cause: /committed before the work/,
+  },
+  'forgets the customer IDs 1, 2 and 3 when it restarts': {
+    designs: ['cached-lookup'],
+    config: { topics: [ORDERS, { name: 'customers', ...COMPACTED, records: CUSTOMERS }] },
+    fault: 'kill:after-commit:1',
+    problem: 'changed',
+    cause: /lost in a restart/,
+  },
+  'writes one failure event for the rest of a batch': {
+    designs: ['failure-event'],
+    fault: 'malformed:mid-input:1',
+    problem: 'lost',
+    cause: /together with a bad one/,
+  },
+  'numbers its invoices from a counter in memory': {
+    designs: ['numbered'],
+    config: DATABASE,
+    fault: 'kill:before-commit:2',
+    problem: 'changed',
+    cause: /lost in a restart/,
+  },
+  'has a dual write next to a running total': {
+    designs: ['running-total'],
+    config: {
+      ...DATABASE,
+      ...API,
+      strict: true,
+      state: `${sql('SELECT id FROM orders')}; ${sql('SELECT count(*) FROM orders')}`,
+    },
+    fault: 'kill:before-produce:1',
+    problem: 'partial',
+    cause: /^A dual write/,
+  },
+  'lets a retry overtake one of four updates of a key': {
+    designs: ['late-retry'],
+    config: {
+      topics: [ordersWith('ada created', 'ada paid', 'ada packed', 'ada shipped'), { name: 'invoices', ...COMPACTED }],
+    },
+    fault: 'refuse-once:before-produce:1',
+    problem: 'stale',
+    cause: /retried after later records/,
   },
   'passes its check of the rows, and ignores a failed send': {
     designs: ['row-and-send'],
@@ -69,7 +127,7 @@ const BUGS: Record<string, Bug> = {
   },
   'retries created after shipped on a compacted topic': {
     designs: ['late-retry'],
-    config: { topics: [ORDERS, { name: 'invoices', configs: { 'cleanup.policy': 'compact' } }] },
+    config: { topics: [ORDERS, { name: 'invoices', ...COMPACTED }] },
     fault: 'refuse-once:before-produce:1',
     problem: 'stale',
     cause: /retried after later records/,
@@ -135,6 +193,12 @@ describe.concurrent('a service', () => {
     scenario(`that ${name} fails`, async () => assertFails(await judge(bug, 'buggy'), bug.problem, bug.cause));
     scenario(`that no longer ${name} passes`, async () => assertPasses(await judge(bug, 'fixed')));
   }
+
+  fullTest('that keeps a failed record in an undeclared topic is asked about it', async () => {
+    const { code, error } = await judge({ designs: ['logged-error'], fault: 'refuse-once:before-produce:1' }, 'fixed');
+    assert.equal(code, 2);
+    assert.match(error?.message ?? '', /^dead-letters: \[unbilled]$/m);
+  });
 
   fullTest('that stores a request and then fails to publish it gets a warning', async () => {
     const service = {

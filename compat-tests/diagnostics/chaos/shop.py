@@ -1,4 +1,5 @@
 """Services as teams write them, each with and without one bug: `shop.py DESIGN buggy|fixed`."""
+import itertools
 import json
 import os
 import sqlite3
@@ -8,7 +9,7 @@ import time
 import uuid
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from confluent_kafka import OFFSET_END, Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, OFFSET_STORED, Consumer, KafkaException, Producer, TopicPartition
 
 design, is_buggy = sys.argv[1], sys.argv[2] == "buggy"
 address = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
@@ -43,13 +44,17 @@ def parse(record):
         return None
 
 
-def consume_batches(handle, topic="orders", auto_commits=False):
+def consume_batches(handle, topic="orders", auto_commits=False, commits_after=None):
     settings = {"group.id": design, "auto.offset.reset": "earliest", "enable.auto.commit": auto_commits}
     consumer = Consumer(address | settings)
     consumer.subscribe([topic])
     while True:
         records = [record for record in consumer.consume(10, 0.1) if record.error() is None]
-        if records:
+        if records and commits_after:
+            commits_after(records)
+            consumer.commit(asynchronous=False)
+            handle(records)
+        elif records:
             handle(records)
             if not auto_commits:
                 consumer.commit(asynchronous=False)
@@ -115,6 +120,78 @@ def logged_error():
                 send("unbilled", order["id"], json.dumps({"error": "send failed", "order": order}))
 
     consume(handle)
+
+
+def audited(topic="audit"):
+    def copy(records):
+        for order in filter(None, map(parse, records)):
+            send(topic, order["id"], json.dumps({"event": "received", "order": order}))
+
+    if is_buggy:
+        consume(bill, commits_after=copy)
+    consume_batches(lambda records: [copy(records), *map(bill, filter(None, map(parse, records)))])
+
+
+def deadlines():
+    audited("payment-deadlines")
+
+
+def cached_lookup():
+    """The buggy version resumes its lookup topic from the committed offset, so its cache is empty after a restart."""
+    settings = {"group.id": "cache", "auto.offset.reset": "earliest", "enable.partition.eof": True}
+    lookup, customers = Consumer(address | settings), {}
+    lookup.assign([TopicPartition("customers", 0, OFFSET_STORED if is_buggy else OFFSET_BEGINNING)])
+    while (record := lookup.poll(1)) is None or not record.error():
+        if record is not None:
+            customers[record.key().decode()] = int(record.value())
+    lookup.close()
+    consume(lambda order: send("invoices", order["id"], json.dumps(order | {"customerId": customers.get(order["id"])})))
+
+
+def failure_event():
+    def handle(records):
+        for record in records:
+            if order := parse(record):
+                bill(order)
+                continue
+            send("invoices", record.key(), json.dumps({"status": "rejected"}))
+            if is_buggy:
+                return
+
+    consume_batches(handle)
+
+
+def numbered():
+    """The corrected version takes its numbers from the database, and so skips one when it crashes."""
+    counter = itertools.count(1)
+
+    def handle(order):
+        number = next(counter) if is_buggy else sqlite("INSERT INTO orders DEFAULT VALUES RETURNING rowid")[0][0]
+        send("invoices", str(number), json.dumps(order))
+
+    consume(handle)
+
+
+def running_total():
+    """The corrected version uses its table as an outbox."""
+
+    def relay():
+        while True:
+            time.sleep(0.2)
+            try:
+                for (id,) in sqlite("SELECT id FROM orders WHERE status = 'unsent'"):
+                    bill({"id": id, "status": "created"})
+                    sqlite("UPDATE orders SET status = 'sent' WHERE id = ?", id)
+            except KafkaException as error:
+                print(error, flush=True)
+
+    def post(body):
+        store({"id": body["item"], "status": "sent" if is_buggy else "unsent"})
+        if is_buggy:
+            bill({"id": body["item"], "status": "created"})
+
+    in_background(relay)
+    serve(post)
 
 
 def row_and_send():
@@ -277,6 +354,18 @@ def careless_sink():
     def handle(order):
         try:
             insert(order)
+        except Exception:
+            if not is_buggy:
+                raise
+
+    consume(handle)
+
+
+def careless_update():
+    def handle(order):
+        try:
+            if not postgres("UPDATE orders SET item = %s WHERE id = %s RETURNING id", order["item"], order["id"]):
+                postgres("INSERT INTO orders VALUES (%s, %s)", order["id"], order["item"])
         except Exception:
             if not is_buggy:
                 raise

@@ -1,6 +1,6 @@
 /**
  * Injects each fault, from the start of the application until it is free to recover. Only what Apache Kafka, a network
- * or an operating system can do belongs here, because a correct application must always pass (ADR 0141).
+ * or an operating system can do belongs here, because a correct application must never be accused (ADR 0141).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
@@ -57,9 +57,9 @@ function atMoment(
     const isFetch = trial.targets[0]?.step === 'fetch';
     const signalled =
       signal === undefined || isFetch ? undefined : trap.whenFired().then((hasFired) => hasFired && app.signal(signal));
-    // The first moment is due with the first input, so wait longer before using up the input meant for later.
-    const isPatient = trial.nth === 1 || !reference.profile.commits;
-    const quietMs = run.setup.settleMs + (isPatient ? 1.5 * reference.longestSilenceMs : 0);
+    // The first input should trigger the first moment. Wait longer for it, to keep the other input for the fault.
+    const waitsLonger = trial.nth === 1 || !reference.profile.commits;
+    const quietMs = run.timing.settleMs + (waitsLonger ? 1.5 * reference.longestSilenceMs : 0);
     if (!(await feedUntil(run, quietMs, trap.hasFired))) return NOT_REACHED;
     await signalled;
     if (isFetch) {
@@ -74,7 +74,7 @@ function atMoment(
 async function feedUntil(run: Run, quietMs: number, condition: () => Promise<boolean>): Promise<boolean> {
   const { input } = run;
   await input.release();
-  await run.wait(async () => {
+  await run.timing.wait('the moment of the fault', async () => {
     if (await condition()) return true;
     if (!input.hasMore) return run.isIdle;
     if (run.isIdle || (await run.isDrained(quietMs))) await input.release();
@@ -90,7 +90,7 @@ function amidInput(strike: (run: Run, reference: Reference) => Promise<void>): I
     if (!(await run.warmUp())) return NOT_REACHED;
     if (input.wavesLeft > 1) await input.release();
     const isDue = () => (input.isUpfront ? history.hasRecords : run.hasTakenInput());
-    if ((await run.wait(isDue)) !== 'done') return NOT_REACHED;
+    if ((await run.timing.wait('the moment of the fault', isDue)) !== 'done') return NOT_REACHED;
     await strike(run, reference);
     return undefined;
   };
@@ -99,11 +99,11 @@ function amidInput(strike: (run: Run, reference: Reference) => Promise<void>): I
 /** Lets a fault last for `ms`, with more input. It ends early if the application exits, or commits everything. */
 async function endure(run: Run, ms: number, { profile }: Reference): Promise<void> {
   await run.input.releaseDuringFault();
-  await run.until(ms, () => profile.commits && !profile.requests && run.isDrained());
+  await run.timing.hold(ms, () => profile.commits && !profile.requests && run.isDrained());
 }
 
-function holdMs({ setup }: Run, { workMs }: Reference): number {
-  return Math.min(Math.max(workMs + setup.settleMs, MIN_HOLD_MS), MAX_HOLD_MS);
+function holdMs({ timing }: Run, { workMs }: Reference): number {
+  return Math.min(Math.max(workMs + timing.settleMs, MIN_HOLD_MS), MAX_HOLD_MS);
 }
 
 /** Makes the broker unreachable during `work`. Records still arrive, as from producers that can reach it. */
@@ -145,7 +145,7 @@ const killAfterCommit = atMoment(
     await run.refresh();
     const { commits } = run.history;
     await trap.remove();
-    await run.until(MAX_HOLD_MS, () => run.history.commits > commits);
+    await run.timing.hold(MAX_HOLD_MS, () => run.history.commits > commits);
     await killAndRestart(run, trap);
   },
   'SIGSTOP',
@@ -198,8 +198,8 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     const { offsets } = run.history;
     const before = new Map(offsets);
     run.app.signal('SIGTERM');
-    await run.until(IN_FLIGHT_MS);
-    if ([...offsets].some(([key, offset]) => before.get(key) !== offset)) await run.until(EXITING_MS);
+    await run.timing.hold(IN_FLIGHT_MS);
+    if ([...offsets].some(([key, offset]) => before.get(key) !== offset)) await run.timing.hold(EXITING_MS);
     // Output that is still in flight when its producer exits may never arrive.
     if (run.app.exit === undefined) await trap.remove();
     await run.app.kill(GRACE_MS);
@@ -239,7 +239,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
 
   rebalance: atMoment(HOLD_ALL, async (run, trap) => {
     const { done } = await rebalanceGroups(run);
-    await run.until(NOTICE_MS);
+    await run.timing.hold(NOTICE_MS);
     await trap.remove();
     for (const failure of await done) {
       if (failure instanceof KafkaError) run.notes.push(`the rebalance may not have happened: ${failure.message}`);
@@ -250,9 +250,9 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     // A member rejoins after it has revoked its partitions. Only the classic protocol has a request for that.
     const rejoin = await Trap.set(run, [{ api: 'JoinGroup', barrier: true }]);
     const { done } = await rebalanceGroups(run);
-    if (!(await run.until(NOTICE_MS, rejoin.hasFired)) && run.history.apis.has('JoinGroup')) {
+    if (!(await run.timing.hold(NOTICE_MS, rejoin.hasFired)) && run.history.apis.has('JoinGroup')) {
       await trap.remove();
-      await run.until(NOTICE_MS, rejoin.hasFired);
+      await run.timing.hold(NOTICE_MS, rejoin.hasFired);
     }
     await run.app.kill();
     await run.act('SIGKILL');
@@ -268,7 +268,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     withoutBroker(run, async () => {
       await trap.drop();
       await run.input.releaseDuringFault();
-      await run.until(run.setup.outageMs);
+      await run.timing.hold(run.setup.outageMs);
     }),
   ),
 
@@ -276,7 +276,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     withoutBroker(run, async () => {
       await run.start();
       run.input.sendFirstRequest();
-      await run.until(startupMs + run.setup.outageMs / 2);
+      await run.timing.hold(startupMs + run.setup.outageMs / 2);
     }),
 
   'dependency-down': amidInput(async (run, reference) => {
@@ -317,8 +317,10 @@ async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference):
   const second = run.app;
   // Requests are not awaited, because they go to the paused instance. The second may also be waiting for its locks.
   const hasFinished = async (quietMs: number): Promise<boolean> =>
-    run.isReady && run.quietMs >= quietMs && (run.stalledMs >= run.idleMs || (await run.backlog()) === undefined);
-  const ending = await run.wait(() => hasFinished(run.setup.settleMs));
+    run.isReady &&
+    run.timing.quietMs >= quietMs &&
+    (run.timing.stalledMs >= run.timing.idleMs || (await run.backlog()) === undefined);
+  const ending = await run.timing.wait('the second instance', () => hasFinished(run.timing.settleMs));
   if (ending !== 'done' && !(second.exit === 0 && reference.exits)) {
     const why = ending === 'exited' ? endOf(second) : 'did not finish';
     return `a second instance ${why}; use CHAOS_INSTANCE to give it its own ports and directories`;
@@ -326,9 +328,10 @@ async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference):
   await run.act('SIGCONT');
   zombie.signal('SIGCONT');
   await trap.remove();
-  await waitAtMost(run.setup.clock, run.setup.settleMs, zombie.ended);
+  await waitAtMost(run.setup.clock, run.timing.settleMs, zombie.ended);
   // The second instance may have an outbox of its own to empty.
-  if (hasDatabase(run.setup.flags)) await run.wait(() => hasFinished(1.5 * reference.longestSilenceMs));
+  if (hasDatabase(run.setup.flags))
+    await run.timing.wait('the second instance', () => hasFinished(1.5 * reference.longestSilenceMs));
   await run.act('the second instance shuts down');
   second.signal('SIGTERM');
   await second.kill(GRACE_MS);

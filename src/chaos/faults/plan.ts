@@ -79,6 +79,12 @@ const KINDS: readonly (readonly [FaultName, MomentName])[] = [
   ['broker-down', 'mid-batch'],
 ];
 
+/** A transaction takes the place of a commit, so a replay still works after an application has adopted them. */
+const COUNTERPARTS: readonly (readonly string[])[] = [
+  ['before-commit', 'in-transaction'],
+  ['after-commit', 'after-transaction'],
+];
+
 /** What the application does, and what the platform can do to it. */
 export interface Profile {
   readonly steps: readonly StepCount[];
@@ -125,6 +131,19 @@ export function plan(profile: Profile, runs?: number): Trial[] {
   return trials.slice(0, runs);
 }
 
+/**
+ * The trials of one CI job. They are assigned by kind, because their number depends on how the client has batched its
+ * records, which differs between jobs.
+ */
+export function inShard(trials: readonly Trial[], shard = '1/1'): Trial[] {
+  const [index = 1, count = 1] = shard.split('/').map(Number);
+  const kindOf = ({ fault, moment }: Trial): string => `${fault}:${moment}`;
+  const kinds = [...new Set(trials.map(kindOf))];
+  if (count > kinds.length)
+    throw new UntestableError(`--shard ${shard} is invalid. Use at most ${kinds.length} shards`);
+  return trials.filter((trial) => kinds.indexOf(kindOf(trial)) % count === index - 1);
+}
+
 /** Throws if an `--accept` flag names a fault that does not exist. */
 export function checkAccepted(accepted: string): void {
   const [, fault] = accepted.split(':');
@@ -149,7 +168,10 @@ export function replay(profile: Profile, id: string, runs = 8): Trial[] {
 
 export function trialOf(profile: Profile, id: string): Trial {
   const [fault, moment, nth, topic] = id.split(':');
-  const found = firstRound(profile).find((trial) => trial.fault === fault && trial.moment === moment);
+  const moments = [moment, ...(COUNTERPARTS.find((pair) => pair.includes(moment!)) ?? [])];
+  const [found] = moments.flatMap((each) =>
+    firstRound(profile).filter((trial) => trial.fault === fault && trial.moment === each),
+  );
   const hasTopic = topic === undefined || found?.targets.some((target) => target.topic === topic);
   if (found === undefined || !hasTopic)
     throw new UntestableError(`--replay ${id} does not apply to this application or platform`);

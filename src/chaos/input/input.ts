@@ -4,8 +4,9 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { ChaosFlags } from '../options.ts';
+import type { Journal } from '../run/journal.ts';
 import { route, type TestBroker } from '../run/test-broker.ts';
-import { badRecords, type InputRecord, inWaves } from './records.ts';
+import { badRecords, describeRecord, type InputRecord, inWaves } from './records.ts';
 import type { Requests } from './requests.ts';
 
 const DEFAULT_REQUESTS = 8;
@@ -28,6 +29,7 @@ interface InputHost {
   readonly broker: TestBroker;
   readonly clock: Clock;
   readonly requests: Requests;
+  readonly journal: Journal;
   onRelease(): void;
 }
 
@@ -81,7 +83,7 @@ export class Input {
 
   /** Writes the records of the next wave, and starts its requests. */
   async release(): Promise<void> {
-    const { broker, clock, requests, onRelease } = this.#host;
+    const { broker, clock, requests, journal, onRelease } = this.#host;
     const wave = this.#waves.shift();
     if (wave === undefined) return;
     // With one timestamp for all waves, a fault cannot move a record into another window.
@@ -89,9 +91,12 @@ export class Input {
     for (const [topic, ofTopic] of groupBy(wave.records, ({ topic }) => topic)) {
       const records = ofTopic.map(({ topic: _, timestamp = this.#timestamp, ...rest }) => ({ ...rest, timestamp }));
       type Written = { records: { partition: number; offset: number }[] };
+      const sentMs = clock.now();
       const written = await broker.call<Written>('POST', route`/topics/${topic}/records`, { records });
-      for (const { partition, offset } of written.records) {
-        this.endOffsets.set(partitionName({ topic, partition }), offset + 1);
+      for (const [index, { partition, offset }] of written.records.entries()) {
+        const name = partitionName({ topic, partition });
+        this.endOffsets.set(name, offset + 1);
+        journal.add('input', `${name} offset ${offset}: ${describeRecord(ofTopic[index]!)}`, sentMs);
       }
     }
     requests.send(wave.requests);

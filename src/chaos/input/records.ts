@@ -83,3 +83,11 @@ function unusedKey({ key }: InputRecord, records: readonly InputRecord[]): Input
     if (records.every((other) => other.key?.base64 !== base64)) return { base64 };
   }
 }
+
+export function describeRecord({ key, value }: InputRecord): string {
+  return `${textOf(key)} = ${textOf(value)}`;
+}
+
+function textOf(part: Json): string {
+  return String(typeof part === 'object' && part !== null ? Buffer.from(Object(part).base64, 'base64') : part);
+}

@@ -1,20 +1,7 @@
 /** Compares one output of a run with the same output of the reference. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { fieldsOf, type Item, identityOf, isWithin, keyOf } from './item.ts';
-
-/** One output of the reference, and how to compare another run with it. */
-export interface Expected {
-  readonly topic: string;
-  readonly items: readonly Item[];
-  /** The `--ignore` flags, and the fields that differ between runs without faults. */
-  readonly ignored: readonly string[];
-  /** A topic of updates, where correct runs may differ in everything but the last record of each key. */
-  readonly isTable: boolean;
-  /** Whether later requests replace the items of earlier ones, as with a total. Then no request has its own effect. */
-  readonly isCumulative: boolean;
-  /** Whether the runs without faults agree on the order of each key's records. */
-  readonly isOrdered: boolean;
-}
+import { comparedFields, type Expected, flawsOf, identifier } from './expected.ts';
+import { type Field, fieldsOf, type Item, identityOf, isWithin, keyOf } from './item.ts';
 
 export interface Difference {
   readonly missing: readonly Item[];
@@ -28,7 +15,7 @@ export interface Difference {
 export interface Reordering {
   readonly expected: readonly Item[];
   readonly actual: readonly Item[];
-  /** Whether a table ends with an earlier value. */
+  /** Whether an earlier value has overwritten a later one in a table. */
   readonly isStale: boolean;
 }
 
@@ -40,9 +27,13 @@ export function compare(
 ): Difference {
   const identify = identifier(expected);
   const requiredFirst = expected.items.toSorted((a, b) => Number(isOptional(a)) - Number(isOptional(b)));
-  const all = differenceOf(requiredFirst, actual, identify);
-  if (!expected.isTable || isEquivalent(all) || expected.items.some(({ key }) => key === null)) return all;
-  return differenceOf(latestByKey(expected.items), latestByKey(actual), identify);
+  const flaws = flawsOf(expected, actual);
+  const sound = actual.filter((item) => !flaws.has(item));
+  let difference = differenceOf(requiredFirst, sound, identify);
+  if (expected.isTable && !isEquivalent(difference) && expected.items.every(({ key }) => key !== null)) {
+    difference = differenceOf(latestByKey(expected.items), latestByKey(sound), identify);
+  }
+  return { ...difference, unexpected: [...difference.unexpected, ...flaws.keys()] };
 }
 
 /** Whether there is no difference apart from duplicates. */
@@ -80,57 +71,69 @@ export function reorderings(expected: Expected, actual: readonly Item[]): Reorde
     const candidates = found
       .filter((each) => each.ids.includes(wanted[0]!) && differenceOf(items, each.items, identify).missing.length === 0)
       .map(({ items: written, ids }) => {
-        const isStale = expected.isTable && ids.findLast((id) => wanted.includes(id)) !== wanted.at(-1);
-        const inOrder = ids.reduce((matched, id) => matched + Number(id === wanted[matched]), 0);
-        return isStale || inOrder < wanted.length ? { expected: items, actual: written, isStale } : undefined;
+        const endsWithLatest = ids.findLast((id) => wanted.includes(id)) === wanted.at(-1);
+        const isInOrder = ids.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
+        // An overtaken update is stale even if later input overwrites it, because in production none may follow.
+        const isStale = expected.isTable && !(isInOrder && endsWithLatest);
+        return isStale || !isInOrder ? { expected: items, actual: written, isStale } : undefined;
       });
     return candidates.includes(undefined) ? [] : (candidates[0] ?? []);
   });
 }
 
-function identifier(expected: Expected): (item: Item) => string {
-  const ignored = [...expected.ignored, ...sequenceIds(expected)];
-  return (item) => identityOf(item, ignored);
+/** Maps each of the `originals` to the most similar of the `others`, if that looks like another version of it. */
+export function pairUp(originals: readonly Item[], others: readonly Item[], expected: Expected): Map<Item, Item> {
+  const candidates = originals.flatMap((original) =>
+    others.map((other) => ({ original, other, score: similarity(original, other, expected) })),
+  );
+  const [pairs, taken] = [new Map<Item, Item>(), new Set<Item>()];
+  for (const { original, other, score } of candidates.sort((a, b) => b.score - a.score)) {
+    if (score === 0 || pairs.has(original) || taken.has(other)) continue;
+    pairs.set(original, other);
+    taken.add(other);
+  }
+  return pairs;
 }
 
-/**
- * The IDs that may come from a database sequence. They are the same in all runs without faults, but a rollback skips
- * one. They are left out only if the other fields distinguish the items just as well.
- */
-function sequenceIds({ items, ignored }: Expected): string[] {
-  const paths = [...valuesByPath(items)].flatMap(([path, values]) => {
-    const numbers = [...new Set(values)].map((json) => Number(json.replaceAll('"', ''))).sort((a, b) => a - b);
-    const isSequence = numbers.length > 1 && numbers.every((number, index) => number === numbers[0]! + index);
-    return isSequence && /[._-]id$|I[dD]$|^key$|^state\.1$/.test(path) ? [path] : [];
-  });
-  const distinct = (left: readonly string[]) =>
-    new Set(items.map((item) => identityOf(item, [...ignored, ...left]))).size;
-  // A plain `id` is more likely to be generated than an `orderId`.
-  paths.sort((a, b) => a.length - b.length);
-  const left: string[] = [];
-  for (const path of paths) if (distinct([path, ...left]) === distinct([])) left.push(path);
-  return left;
+/** 0 unless the items have mostly the same fields, and the same key or value. Otherwise the number of agreements. */
+function similarity(original: Item, other: Item, expected: Expected): number {
+  const [a = [], b = []] = [original, other].map((item) =>
+    comparedFields(item, expected).filter(([path]) => !isWithin(path, ['key', 'headers'])),
+  );
+  const agreeing = (by: (field: Field) => string): number => {
+    const present = new Set(b.map(by));
+    return a.filter((field) => present.has(by(field))).length;
+  };
+  const isKeyed = original.key !== null && !expected.ignored.includes('key');
+  const hasSameKey = isKeyed && keyOf(original) === keyOf(other);
+  if (2 * agreeing(([path]) => path) < a.length || (isKeyed && !hasSameKey && agreeing(String) < a.length)) return 0;
+  return Number(hasSameKey) + agreeing(String) + agreeing(withoutNumbers);
+}
+
+export function withoutNumbers([path, json]: Field): string {
+  return `${path} ${json.replace(/-?\d+(\.\d+)?/g, '0')}`;
 }
 
 /** All values of each field, as JSON. */
-export function valuesByPath(items: readonly Item[]): Map<string, string[]> {
-  const byPath = groupBy(items.flatMap(fieldsOf), ([path]) => path);
-  return new Map(Array.from(byPath, ([path, fields]) => [path, fields.map(([, json]) => json)]));
+export function valuesByPath(items: readonly Item[], fields = fieldsOf): Map<string, string[]> {
+  const byPath = groupBy(items.flatMap(fields), ([path]) => path);
+  return new Map(Array.from(byPath, ([path, all]) => [path, all.map(([, json]) => json)]));
 }
 
 /** The paths whose values differ between two sets of items that should be alike. */
-export function varyingParts(first: readonly Item[], second: readonly Item[], ignored: readonly string[]): string[] {
+export function varyingParts(first: readonly Item[], second: readonly Item[], expected: Expected): string[] {
   if (first.length !== second.length) return [];
   const [a, b] = [groupBy(first, keyOf), groupBy(second, keyOf)];
   // A random status can be equally frequent in both runs, so compare key by key unless the keys vary too.
   const paths = [...a].some(([key, { length }]) => b.get(key)?.length !== length)
-    ? differingPaths(first, second)
-    : [...a].flatMap(([key, items]) => differingPaths(items, b.get(key)!));
-  return [...new Set(paths)].filter((path) => !isWithin(path, ignored));
+    ? differingPaths(first, second, expected)
+    : [...a].flatMap(([key, items]) => differingPaths(items, b.get(key)!, expected));
+  return [...new Set(paths)];
 }
 
-function differingPaths(first: readonly Item[], second: readonly Item[]): string[] {
-  const [a, b] = [valuesByPath(first), valuesByPath(second)];
+function differingPaths(first: readonly Item[], second: readonly Item[], expected: Expected): string[] {
+  const fields = (item: Item) => comparedFields(item, expected);
+  const [a, b] = [valuesByPath(first, fields), valuesByPath(second, fields)];
   return [...new Set([...a.keys(), ...b.keys()])].filter(
     (path) => a.get(path)?.sort().join() !== b.get(path)?.sort().join(),
   );

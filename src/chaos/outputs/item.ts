@@ -3,11 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../../protocol/json.ts';
 import { count } from '../../common/collections/wording.ts';
 
-/** Takes the place of the topic for a row. No topic can have this name. */
-export const STATE = '(state)';
-
 /** Binary data is `{base64}`. A row has only a value. */
 export interface Item {
+  /** Other outputs than topics have names in parentheses, such as `(state)` or `(state.orders)`. */
   readonly topic: string;
   readonly key: Json;
   readonly value: Json;
@@ -17,6 +15,8 @@ export interface Item {
   readonly offset?: number;
   /** In the reference, the driven request that caused it. */
   readonly request?: number;
+  /** In the reference, all requests that have updated it, if there are several, as for a running total. */
+  readonly contributors?: readonly number[];
 }
 
 /** The items of each output. Those of one key are in the order in which they were written. */
@@ -25,12 +25,25 @@ export type Outputs = ReadonlyMap<string, readonly Item[]>;
 /** A path as `--ignore` takes it, and the value there as JSON. The elements of an array share its path. */
 export type Field = readonly [path: string, json: string];
 
-export function isRow({ topic }: Item): boolean {
-  return topic === STATE;
+/** Marks the string that stands in for a number which JavaScript would round. */
+const LONG_NUMBER = '\uffff';
+const parsedFields = new WeakMap<Item, readonly Field[]>();
+
+export function isRow({ topic }: Pick<Item, 'topic'>): boolean {
+  return topic.startsWith('(state');
+}
+
+export function isRecord({ topic }: Pick<Item, 'topic'>): boolean {
+  return !topic.startsWith('(');
+}
+
+/** The name of an output, as the user writes it. */
+export function nameOf(output: Pick<Item, 'topic'>): string {
+  return isRecord(output) ? output.topic : output.topic.slice(1, -1);
 }
 
 /** The rows in the output of `--state`: the elements of the lists in a JSON document, or else its lines. */
-export function rowsOf(text: string): Item[] {
+export function rowsOf(text: string, topic = '(state)'): Item[] {
   const document = parse(text);
   const elements = (value: unknown): unknown[] => {
     if (Array.isArray(value)) return value;
@@ -46,9 +59,9 @@ export function rowsOf(text: string): Item[] {
     return object === undefined ? (/^[-+\s]*$|^\(\d+ rows?\)/.test(line) ? [] : [line.trim()]) : elements(object);
   });
   return (document === undefined ? lines : elements(document)).map((row) => ({
-    topic: STATE,
+    topic,
     key: null,
-    value: typeof row === 'string' ? row : JSON.stringify(row),
+    value: typeof row === 'string' ? row : stringify(row),
     headers: {},
   }));
 }
@@ -58,15 +71,20 @@ function hasList(value: unknown): boolean {
 }
 
 /** The fields of an item, sorted by path. JSON is parsed wherever it occurs. The columns of a row count from 1. */
-export function fieldsOf(item: Item): Field[] {
+export function fieldsOf(item: Item): readonly Field[] {
+  if (!parsedFields.has(item)) parsedFields.set(item, parseFields(item));
+  return parsedFields.get(item)!;
+}
+
+function parseFields(item: Item): Field[] {
   const fields: Field[] = [];
   const add = (path: string, given: unknown): void => {
     const value = parse(given) ?? given;
     const entries = typeof value === 'object' && value !== null && !('base64' in value) ? Object.entries(value) : [];
-    if (entries.length === 0) fields.push([path, JSON.stringify(value)]);
+    if (entries.length === 0) fields.push([path, stringify(value)]);
     for (const [name, inner] of entries) add(Array.isArray(value) ? path : `${path}.${name}`, inner);
   };
-  if (isRow(item)) add('state', parse(item.value) ?? columnsOf(String(item.value)));
+  if (isRow(item)) add(nameOf(item), parse(item.value) ?? columnsOf(String(item.value)));
   else for (const part of ['key', 'value'] as const) add(part, item[part]);
   for (const [name, value] of Object.entries(item.headers)) add(`headers.${name}`, value);
   return fields.sort(([a], [b]) => Number(a > b) - Number(a < b));
@@ -77,10 +95,11 @@ function columnsOf(line: string): object {
   return Object.fromEntries(line.split(separator).map((column, index) => [index + 1, column.trim()]));
 }
 
-/** Parses a JSON object or array. Long numbers become strings, so that they are not rounded. */
+/** Parses a JSON object or array. Use `stringify` to get its long numbers back unrounded. */
 function parse(text: unknown): object | undefined {
   if (typeof text !== 'string' || !/^\s*[[{]/.test(text)) return undefined;
-  const exact = (token: string): string => (token.length > 15 && !token.startsWith('"') ? `"${token}"` : token);
+  const exact = (token: string): string =>
+    token.length > 15 && !token.startsWith('"') ? `"${LONG_NUMBER}${token}"` : token;
   try {
     return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, exact));
   } catch {
@@ -88,14 +107,17 @@ function parse(text: unknown): object | undefined {
   }
 }
 
+function stringify(value: unknown): string {
+  return JSON.stringify(value).replace(/"\uffff([\d.eE+-]+)"/g, '$1');
+}
+
 /** Whether `path` is one of `parts`, or lies inside one. */
 export function isWithin(path: string, parts: readonly string[]): boolean {
   return parts.some((part) => `${path}.`.startsWith(`${part}.`));
 }
 
-/** Equal for items that differ only in the ignored parts. */
-export function identityOf(item: Item, ignored: readonly string[] = []): string {
-  return JSON.stringify(fieldsOf(item).filter(([path]) => !isWithin(path, ignored)));
+export function identityOf(item: Item): string {
+  return JSON.stringify(fieldsOf(item));
 }
 
 export function keyOf({ key }: Item): string {
@@ -118,7 +140,7 @@ export function describeItem(item: Item, others: readonly Item[] = []): string {
   };
   const hasTwin = others.some((other) => isDeepStrictEqual([other.topic, other.key, other.value], [topic, key, value]));
   return [
-    `${isRow(item) ? 'row' : topic}: `,
+    `${topic === '(state)' ? 'row' : nameOf(item)}: `,
     key === null ? '' : `${shown(key)} = `,
     shown(value),
     hasTwin ? ` with headers ${shown(headers)}` : '',

@@ -1,26 +1,30 @@
 /** Reads the outputs of a run: its committed records, and the rows of `--state`. */
 import type { Json } from '../../../protocol/json.ts';
+import { stateCommands } from '../options.ts';
 import type { ProcessTree } from '../run/process-tree.ts';
 import type { Run } from '../run/run.ts';
 import { route } from '../run/test-broker.ts';
-import { type Item, type Outputs, rowsOf, STATE } from './item.ts';
+import { type Item, type Outputs, rowsOf } from './item.ts';
 
 export interface Reading {
   /** Every topic that the application has read or written, and the state. */
   readonly outputs: Outputs;
-  /** The `--state` command, if it failed. */
+  /** A `--state` command that failed. */
   readonly stateFailure: ProcessTree | undefined;
 }
 
 /** A change of the state counts as progress, because the broker cannot see that work. */
 export async function readOutputs(run: Run): Promise<Reading> {
-  const { state } = run.setup.flags;
-  const printed = state === undefined ? undefined : await run.shell(state);
-  const outputs = await readTopics(run);
-  if (printed?.exit !== 0) return { outputs, stateFailure: printed };
-  const rows = rowsOf(printed.stdout);
-  run.observeState(JSON.stringify(rows.map(({ value }) => value).sort()));
-  return { outputs: outputs.set(STATE, rows), stateFailure: undefined };
+  const states = new Map<string, readonly Item[]>();
+  let stateFailure: ProcessTree | undefined;
+  for (const [name, command] of stateCommands(run.setup.flags)) {
+    const printed = await run.shell(command);
+    if (printed.exit === 0) states.set(name, rowsOf(printed.stdout, name));
+    else stateFailure = printed;
+  }
+  const rows = [...states.values()].flat();
+  if (stateFailure === undefined) run.observeState(JSON.stringify(rows.map(({ value }) => value).sort()));
+  return { outputs: new Map([...(await readTopics(run)), ...states]), stateFailure };
 }
 
 /** Keys and values in a format of the schema registry are returned as JSON text, so that their fields can be compared. */

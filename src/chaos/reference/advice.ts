@@ -3,7 +3,8 @@ import { roughly } from '../../common/config/units.ts';
 import { type Config, linesToAdd, UntestableError } from '../options.ts';
 import { endOf } from '../run/application.ts';
 import { portsOf } from '../run/descendants.ts';
-import { type Ending, failureOf, type Run } from '../run/run.ts';
+import { failureOf, type Run } from '../run/run.ts';
+import type { Ending } from '../run/timing.ts';
 
 export const RESET_ADVICE = `Reset what the previous run left behind. ${linesToAdd("before: psql -c 'TRUNCATE orders'   # or rm -rf DIRECTORY")}`;
 /** A process can outlive its consumer, as when a kafkajs handler throws a `SyntaxError`. */
@@ -54,12 +55,12 @@ export function watchStart(run: Run): () => void {
   };
   return () => {
     const nowMs = setup.clock.monotonic();
-    if (nowMs - checkedMs < setup.settleMs) return;
+    if (nowMs - checkedMs < run.timing.settleMs) return;
     checkedMs = nowMs;
     const latest = signOfTrouble();
     if (latest !== sign) [sign, sinceMs] = [latest, nowMs];
     // The longer it took to get this far, the longer the rest of its start may take.
-    if (sign !== '' && nowMs - sinceMs > Math.max(run.idleMs, sinceMs - run.app.startedMs))
+    if (sign !== '' && nowMs - sinceMs > Math.max(run.timing.idleMs, sinceMs - run.app.startedMs))
       throw notWorking(run, 'stalled');
   };
 }
@@ -91,7 +92,7 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
   if (ending === 'busy') {
     const advice = 'Use less input, raise --timeout, or name only the topics that matter.';
     const topics = linesToAdd(`output: [${[...history.writtenTopics].join(', ')}]`);
-    return `the application was still busy after ${roughly(run.timeoutMs, 'ms')}. ${advice} ${topics}`;
+    return `the application was still busy after ${roughly(run.timing.timeoutMs, 'ms')}. ${advice} ${topics}`;
   }
   const lines = inputLines(run);
   if (!history.hasConnected && (input.isVisible || lines.length === 0)) {

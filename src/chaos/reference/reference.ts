@@ -2,15 +2,17 @@
 import type { Profile } from '../faults/plan.ts';
 import { laterRequests, type Wave, wavesOf } from '../input/input.ts';
 import { loadWorkload } from '../input/records.ts';
-import { type Setup, UntestableError } from '../options.ts';
-import { compare, type Expected } from '../outputs/compare.ts';
-import { type Outputs, STATE } from '../outputs/item.ts';
+import { linesToAdd, type Setup, UntestableError } from '../options.ts';
+import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
+import { type Expected, exactly } from '../outputs/expected.ts';
+import { isRecord, isRow, nameOf, type Outputs } from '../outputs/item.ts';
 import type { Trait } from '../run/history.ts';
 import { HAS_SIGNALS } from '../run/process-tree.ts';
 import type { Expectation } from '../run/run.ts';
 import { RESET_ADVICE } from './advice.ts';
-import { agree, attribute } from './agreement.ts';
+import { agree, agreeWithout, attribute } from './agreement.ts';
 import { type Sample, takeSample } from './sample.ts';
+import { suspectedSequences, withProvenSequences } from './sequences.ts';
 
 /** The first run leaves this request out. That reveals the fields that shift when a request fails, such as an ID. */
 const OMITTED_REQUEST = 2;
@@ -60,10 +62,11 @@ export async function establishReference(setup: Setup): Promise<Reference> {
   const traits = new Set(HABITS.filter((trait) => second.history.traits.has(trait)));
   if ([...first.history.joinedGroups].some((group) => !second.history.joinedGroups.has(group)))
     traits.add('random-group');
-  const outputs = Array.from(new Set([...first.outputs.keys(), ...second.outputs.keys()]), (topic) => {
-    const expected = expectedOf(setup, second, topic, isDriven ? causes : undefined);
-    return expected.isCumulative ? expected : agree(expected, first.outputs.get(topic) ?? [], traits, OMITTED_REQUEST);
-  });
+  // Only the first run starts without committed offsets.
+  if (first.history.traits.has('lists-latest')) traits.add('lists-latest');
+  const outputs = Array.from(new Set([...first.outputs.keys(), ...second.outputs.keys()]), (topic) =>
+    expectedOf(setup, second, topic, isDriven ? causes : undefined),
+  );
   const reference: Reference = {
     ...second.expectation,
     groups: first.groups.filter((group) => second.groups.includes(group)),
@@ -80,11 +83,13 @@ export async function establishReference(setup: Setup): Promise<Reference> {
     outputs,
     sample: second,
   };
-  const confirmed = outputs.some(({ isCumulative }) => isCumulative)
-    ? await confirmReference(setup, reference)
-    : reference;
-  checkStateChanges(confirmed);
-  return confirmed;
+  // The first run had other input if a request was left out, so a third one must show what varies by itself.
+  const agreed = (isDriven ? await confirmReference(setup, reference) : reference).outputs.map((expected) => {
+    const other = first.outputs.get(expected.topic) ?? [];
+    return isDriven ? agreeWithout(OMITTED_REQUEST, expected, other, traits) : agree(expected, other, traits);
+  });
+  checkStateChanges(agreed, second);
+  return { ...reference, outputs: agreed };
 }
 
 /**
@@ -98,6 +103,27 @@ export async function confirmReference(setup: Setup, reference: Reference): Prom
   return { ...reference, outputs: outputs.map((each) => agree(each, other.outputs.get(each.topic) ?? [], traits)) };
 }
 
+/** Makes a run with only the last key's records, in which the IDs from a sequence shift. */
+export async function findSequences(setup: Setup, reference: Reference): Promise<Reference> {
+  const { sample, waves, outputs } = reference;
+  const all = waves.flatMap(({ records }) => records);
+  const ofLastKey = all.filter(({ key }) => key?.base64 === all.at(-1)?.key?.base64);
+  const records = ofLastKey.length < all.length ? ofLastKey : all.slice(1);
+  if (records.length === 0) return reference;
+  // The check was written for the whole input.
+  const { check: _, ...flags } = setup.flags;
+  const sampling = { expectation: sample.expectation, waves: [{ records, requests: [] }] };
+  const partial = await takeSample({ ...setup, flags }, sampling).catch((failure: unknown) => {
+    if (!(failure instanceof UntestableError)) throw failure;
+    const line = `ignore: [${outputs.flatMap(suspectedSequences).join(', ')}]   # if they do`;
+    throw new UntestableError(`IDs changed after a fault. Do they come from a sequence? ${linesToAdd(line)}`);
+  });
+  return {
+    ...reference,
+    outputs: outputs.map((each) => withProvenSequences(each, partial.outputs.get(each.topic) ?? [])),
+  };
+}
+
 /** @param causes the request, if any, that preceded each snapshot and the end */
 function expectedOf(
   { flags }: Setup,
@@ -106,10 +132,11 @@ function expectedOf(
   causes: readonly (number | undefined)[] | undefined,
 ): Expected {
   const { outputs, snapshots, history, compactedTopics } = sample;
-  const isTable = topic !== STATE && (history.traits.has('state-store') || compactedTopics.includes(topic));
+  const isTable = isRecord({ topic }) && (history.traits.has('state-store') || compactedTopics.includes(topic));
   const stages = causes?.map((request, index) => ({ request, items: (snapshots[index] ?? outputs).get(topic) ?? [] }));
-  const content = attribute(stages ?? [{ request: undefined, items: outputs.get(topic) ?? [] }], isTable);
-  return { topic, ...content, ignored: flags.ignore ?? [], isTable, isOrdered: true };
+  const items = stages === undefined ? (outputs.get(topic) ?? []) : attribute(stages, isTable);
+  const superseded = snapshots.flatMap((each) => differenceOf(items, each.get(topic) ?? []).unexpected);
+  return { ...exactly(topic, items), superseded, ignored: flags.ignore ?? [], isTable };
 }
 
 /** Expects each request to add an equal share of the first run's output. One that adds less costs a longer wait. */
@@ -138,12 +165,11 @@ function profileOf(first: Sample, second: Sample): Pick<Profile, 'steps' | 'sign
 }
 
 /** Rows that are left over from the previous run would hide any loss. */
-function checkStateChanges({ outputs, sample }: Reference): void {
-  const state = outputs.find(({ topic }) => topic === STATE);
-  if (state === undefined || state.items.length === 0) return;
-  const { missing, unexpected } = compare(state, sample.snapshots[0]?.get(STATE) ?? []);
-  if (missing.length + unexpected.length > 0) return;
+function checkStateChanges(outputs: readonly Expected[], { snapshots: [initial] }: Sample): void {
+  const states = outputs.filter((each) => isRow(each) && each.items.length > 0);
+  const unchanged = states.find((state) => isEquivalent(compare(state, initial?.get(state.topic) ?? [])));
+  if (unchanged === undefined) return;
   throw new UntestableError(
-    `--state prints the same before and after the input, so it cannot show a loss. ${RESET_ADVICE}`,
+    `${nameOf(unchanged)} prints the same before and after the input, so it cannot show a loss. ${RESET_ADVICE}`,
   );
 }

@@ -4,19 +4,18 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { InitTopic } from '../../services/init/init-state.ts';
 import type { Wave } from '../input/input.ts';
 import { type Setup, UntestableError } from '../options.ts';
-import { type Outputs, STATE } from '../outputs/item.ts';
+import { isRecord, type Outputs } from '../outputs/item.ts';
 import { type Reading, readOutputs, readTopics } from '../outputs/read.ts';
 import type { History, StepCount } from '../run/history.ts';
-import { type Ending, type Expectation, failureOf, Run } from '../run/run.ts';
+import { type Expectation, failureOf, Run } from '../run/run.ts';
 import { route } from '../run/test-broker.ts';
+import type { Ending, Outstanding } from '../run/timing.ts';
 import { CRASH_ADVICE, noOutput, notWorking, RESET_ADVICE, watchStart } from './advice.ts';
 
 /** Kafka Streams keeps its state in such topics, prefixed with its group ID. Their content depends on timing. */
 const STREAMS_TOPIC = /-(changelog|repartition)$|-subscription-(registration|response)(-\d+)?-topic$/;
 /** The same for Quix Streams. */
 const QUIX_TOPIC = /^(changelog|repartition)__/;
-/** A group member may be silent for this long before it commits. Kafka Streams commits every 30 s by default. */
-const MAX_COMMIT_INTERVAL_MS = 35_000;
 
 export interface Sample {
   /** What the next run can expect. */
@@ -31,6 +30,8 @@ export interface Sample {
   /** The time from its first input to its last progress. */
   readonly workMs: number;
   readonly outputs: Outputs;
+  /** All topics that it has read or written, including those that are not compared. */
+  readonly topics: Outputs;
   /** The outputs before each wave. */
   readonly snapshots: readonly Outputs[];
   readonly compactedTopics: readonly string[];
@@ -58,7 +59,7 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
       watch();
       return run.isReady;
     };
-    let ending: Ending = isUp ? await run.wait(isReady) : 'stalled';
+    let ending: Ending = isUp ? await run.timing.wait('the application to start', isReady) : 'stalled';
     const startedMs = setup.clock.monotonic();
     if (ending === 'done') ending = await feed(run, sampling, snapshots);
     const exits = run.app.exit === 0;
@@ -69,29 +70,33 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
       throw notWorking(run, ending, isRepeated);
     // A consumer that starts at the latest offset was not ready in time. The next run knows what to wait for.
     if (expectation.partitions === undefined && history.traits.has('skipped-input')) return learn(run, expectation);
-    const workMs = setup.clock.monotonic() - run.stalledMs - startedMs;
+    const workMs = setup.clock.monotonic() - run.timing.stalledMs - startedMs;
     return { ...(await conclude(run, expectation, isRepeated)), history, exits, workMs, snapshots };
   });
-  return 'outputs' in result ? result : takeSample(setup, { ...sampling, expectation: result });
+  if ('outputs' in result) return result;
+  const sample = await takeSample(setup, { ...sampling, expectation: result });
+  if (!result.isBatch) sample.history.traits.add('lists-latest');
+  return sample;
 }
 
 /** Releases all input, and waits until the application has finished. */
 async function feed(run: Run, { earlier, isComplete }: Sampling, snapshots: Outputs[]): Promise<Ending> {
   const { input, history, setup } = run;
-  let readMs = Number.NEGATIVE_INFINITY;
-  const settlesWith = async (isEnough: (outputs: Outputs) => boolean): Promise<boolean> => {
-    if (run.requests.current !== undefined || setup.clock.monotonic() - readMs < setup.settleMs / 2) return false;
-    const { outputs } = await readOutputs(run);
-    readMs = setup.clock.monotonic();
-    return run.isIdle || (run.quietMs >= setup.settleMs && isEnough(outputs));
-  };
-  while (input.hasMore) {
-    const ending = await run.wait(() =>
-      isComplete === undefined ? run.hasTakenInput() : settlesWith((outputs) => isComplete(outputs, snapshots)),
-    );
-    if (ending !== 'done') return ending;
+  const awaiting = (isEnough: (outputs: Outputs) => boolean) => async (): Promise<Outstanding | undefined> =>
+    isEnough((await readOutputs(run)).outputs) ? undefined : { what: 'any further output', due: 'soon' };
+  const releaseInput = async (): Promise<void> => {
     snapshots.push((await readOutputs(run)).outputs);
     await input.release();
+  };
+  while (isComplete !== undefined && input.hasMore) {
+    const outstanding = awaiting((outputs) => isComplete(outputs, snapshots));
+    const ending = await run.finish('reference', {
+      hasMoreInput: () => false,
+      hasBacklog: async () => false,
+      outstanding,
+    });
+    if (ending !== 'done') return ending;
+    await releaseInput();
   }
   // Only a long silence shows that the first run has finished. Later ones know how much output to expect.
   const isAsEarlier = (outputs: Outputs): boolean =>
@@ -99,15 +104,11 @@ async function feed(run: Run, { earlier, isComplete }: Sampling, snapshots: Outp
     (isComplete?.(outputs, snapshots) ?? true) &&
     (setup.flags.check === undefined || earlier.outputs.size > 0) &&
     [...earlier.outputs].every(([topic, { length }]) => (outputs.get(topic)?.length ?? 0) >= length);
-  return run.wait(
-    async () => {
-      if (!(await settlesWith(isAsEarlier))) return false;
-      if (!history.hasRecords || run.stalledMs >= MAX_COMMIT_INTERVAL_MS) return true;
-      const groups = earlier?.groups.length ?? Math.min(history.joinedGroups.size, 1);
-      return history.committingGroups.size >= groups && (await run.backlog()) === undefined;
-    },
-    Math.max(run.timeoutMs, 2 * MAX_COMMIT_INTERVAL_MS),
-  );
+  const hasBacklog = async (): Promise<boolean> => {
+    const groups = earlier?.groups.length ?? Math.min(history.joinedGroups.size, 1);
+    return history.hasRecords && (history.committingGroups.size < groups || (await run.backlog()) !== undefined);
+  };
+  return run.finish('reference', { releaseInput, hasBacklog, outstanding: awaiting(isAsEarlier) });
 }
 
 async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
@@ -130,7 +131,8 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   if (unwritten !== undefined) {
     throw new UntestableError(`the application wrote nothing to --output ${unwritten}`, run.log);
   }
-  if (topics.length === 0 && check === undefined && !reading.outputs.get(STATE)?.length) throw nothingToCompare;
+  if (topics.length === 0 && check === undefined && [...reading.outputs.values()].flat().every(isRecord))
+    throw nothingToCompare;
   if (written.some((topic) => isOfStreams(topic, history) && topic.includes('changelog')))
     history.traits.add('state-store');
   // Some applications flush only when they shut down.
@@ -139,7 +141,8 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
     expectation: await learn(run, expected, longestSilenceMs),
     steps,
     groups,
-    outputs: new Map(all.filter(([topic]) => topic === STATE || topics.includes(topic))),
+    outputs: new Map(all.filter(([topic]) => !isRecord({ topic }) || topics.includes(topic))),
+    topics: new Map(all),
     compactedTopics: await compactedTopics(run, topics),
   };
 }
@@ -147,7 +150,8 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
 async function checkUserCommands(run: Run, { stateFailure }: Reading, isRepeated: boolean): Promise<void> {
   const { check, liveness, proxy = [] } = run.setup.flags;
   const passes = async (command: string): Promise<boolean> => (await run.shell(command)).exit === 0;
-  if (check !== undefined && isRepeated) await run.wait(async () => run.isIdle || (await passes(check)));
+  if (check !== undefined && isRepeated)
+    await run.timing.wait('--check to pass', () => passes(check), run.timing.idleMs);
   const results = {
     '--state': stateFailure,
     '--check': check === undefined ? undefined : await run.shell(check),

@@ -2,18 +2,30 @@
 import { count } from '../../common/collections/wording.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { describeItem, type Item } from '../outputs/item.ts';
+import type { Warning } from '../reference/warnings.ts';
 import type { Judgement } from '../verdict/checkers.ts';
 import type { RunResult } from './result.ts';
 
 const MAX_ITEMS = 5;
-const HEADINGS = { held: 'Held:', accepted: 'Violated, but accepted:', warning: 'Warnings:', failed: 'Failed:' };
+const HEADINGS = {
+  held: 'Held:',
+  accepted: 'Violated, but accepted:',
+  undecided: 'Undecided:',
+  warning: 'Warnings:',
+  failed: 'Failed:',
+};
 
 /** The JSON report. */
 export interface Report {
-  readonly status: 'passed' | 'failed' | 'untestable';
+  /** `incomplete`: a signal interrupted the command. The runs so far are reported. */
+  readonly status: 'passed' | 'failed' | 'untestable' | 'incomplete';
   /** Why the application could not be tested, or could not be tested to the end. */
   readonly error: { readonly message: string; readonly log: readonly string[] } | null;
   readonly properties: readonly Judgement[];
+  /** The risks that the runs without faults have shown. */
+  readonly warnings: readonly (Warning & Pick<Judgement, 'status'>)[];
+  /** What was excused or ignored in the application's favour. */
+  readonly excused: readonly string[];
   /** The situations that no run has covered. */
   readonly notTested: readonly string[];
   readonly runs: readonly RunResult[];
@@ -46,57 +58,72 @@ export function failureLines(run: RunResult): string[] {
     ...section('What happened:', run.status === 'failed' ? run.timeline : []),
     ...section('Likely mistake:', (run.likelyMistake ?? '').split(/(?<=\.) (?=[A-Z])/)),
     ...section('Replay:', [run.replay]),
+    ...section('Input, requests and logs:', run.logFile === null ? [] : [run.logFile]),
   ];
 }
 
-export function conclusion({ status, properties, notTested, runs }: Report): string[] {
-  const having = (wanted: string): string[] =>
-    properties.flatMap(({ property, status, summary }) => (status === wanted ? `${property} (${summary})` : []));
+export function conclusion({ status, properties, warnings, excused, notTested, runs }: Report): string[] {
+  const having = (wanted: string): string[] => [
+    ...properties.flatMap(({ property, status, summary }) => (status === wanted ? `${property} (${summary})` : [])),
+    ...warnings.flatMap(({ status, text, problem, advice }) =>
+      status === wanted ? [`${text} [${problem}]`, `  ${advice}`] : [],
+    ),
+  ];
   const skipped = countOf(runs, 'skipped');
   const made = count(runs.length - skipped, 'run');
   const hasDuplicates = properties.some(({ problem }) => problem === 'duplicated' || problem === 'repeated');
-  const deadLettering = runs.filter(({ deadLettered }) => deadLettered.length > 0).length;
   const verdicts = {
     passed: [
       `${made} passed${skipped === 0 ? '' : `, ${skipped} skipped`}.`,
-      ...(deadLettering > 0
-        ? [`${deadLettering} left good records in a dead-letter topic, from which someone must replay them.`]
-        : []),
       ...(hasDuplicates ? ['If duplicates are a bug, add --exactly-once.'] : []),
-      ...(countOf(runs, 'warning') > 0 ? ['To fail on warnings, add --strict.'] : []),
+      ...(having('warning').length > 0 ? ['To fail on warnings, add --strict.'] : []),
     ],
-    failed: [`${countOf(runs, 'failed')} of ${made} failed.`],
+    failed: [
+      countOf(runs, 'failed') > 0 ? `${countOf(runs, 'failed')} of ${made} failed.` : 'Failed because of --strict.',
+    ],
     untestable: [],
+    incomplete: [],
   };
   return [
     ...Object.entries(HEADINGS).flatMap(([each, heading]) => section(heading, having(each))),
+    ...section('Excused or ignored:', excused),
     ...section('Not tested:', [...having('not-tested'), ...notTested]),
     '',
     ...verdicts[status],
   ];
 }
 
-export function junitXml({ runs, error }: Report, name: string): string {
+export function junitXml({ status, runs, warnings, error }: Report, name: string): string {
   const cases = runs.map((run) => {
     const remarks = remarksOn(run);
     const content = {
       passed: remarks === '' ? '' : `<system-out>${xml(remarks)}</system-out>`,
       warning: `<system-out>${xml([`warning: ${remarks}`, ...failureLines(run)].join('\n'))}</system-out>`,
-      pending: `<skipped message="${xml(remarks)}"/>`,
+      undecided: `<skipped message="${xml(remarks)}"/>`,
       skipped: `<skipped message="${xml(remarks)}"/>`,
       failed: `<failure type="${run.problem}" message="${xml(run.summary)}">${xml(failureLines(run).join('\n'))}</failure>`,
     }[run.status];
     return testCase(`${run.fault} ${run.description}`, run.durationMs, content);
   });
-  if (error !== null) {
-    cases.push(testCase('setup', 0, `<error message="${xml(error.message)}">${xml(error.log.join('\n'))}</error>`));
+  for (const { problem, status, text, advice } of warnings) {
+    const element = status === 'failed' ? 'failure' : 'system-out';
+    cases.push(testCase(problem, 0, `<${element}>${xml(`${text} ${advice}`)}</${element}>`));
   }
-  const totals = `tests="${cases.length}" failures="${countOf(runs, 'failed')}" errors="${error === null ? 0 : 1}" skipped="${countOf(runs, 'skipped') + countOf(runs, 'pending')}"`;
+  if (error !== null) {
+    cases.push(
+      testCase(
+        status === 'incomplete' ? status : 'setup',
+        0,
+        `<error message="${xml(error.message)}">${xml(error.log.join('\n'))}</error>`,
+      ),
+    );
+  }
+  const totals = `tests="${cases.length}" failures="${countOf([...runs, ...warnings], 'failed')}" errors="${error === null ? 0 : 1}" skipped="${countOf(runs, 'skipped') + countOf(runs, 'undecided')}"`;
   const suite = [`<testsuite name="${xml(name)}" ${totals}>`, ...cases, '</testsuite>'];
   return ['<?xml version="1.0" encoding="UTF-8"?>', '<testsuites>', ...suite, '</testsuites>', ''].join('\n');
 }
 
-function countOf(runs: readonly RunResult[], status: RunResult['status']): number {
+function countOf(runs: readonly { status: string }[], status: RunResult['status']): number {
   return runs.filter((run) => run.status === status).length;
 }
 

@@ -1,9 +1,11 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
-import { type ChaosFlags, hasDatabase, type Problem } from '../options.ts';
-import type { Difference, Expected, Reordering } from '../outputs/compare.ts';
+import { type ChaosFlags, hasDatabase, linesToAdd, type Problem } from '../options.ts';
+import type { Difference, Reordering } from '../outputs/compare.ts';
+import type { Expected } from '../outputs/expected.ts';
 import { countItems, type Item } from '../outputs/item.ts';
 import type { Entry } from '../run/history.ts';
 import { shellLine } from '../run/process-tree.ts';
+import { seconds } from '../run/timing.ts';
 import type { Outcome } from '../trial.ts';
 import { accountFor } from '../verdict/account.ts';
 import { causeOf } from '../verdict/cause.ts';
@@ -14,15 +16,15 @@ const REQUESTS_BEFORE = 5;
 const REQUESTS_AFTER = 3;
 const DURATION_FLAGS = ['outage', 'settle', 'timeout'];
 /** These flags do not affect a single run. */
-const NOT_REPLAYED = ['replay', 'runs', 'keepGoing', 'json', 'junit', 'verbose'];
+const NOT_REPLAYED = ['replay', 'runs', 'shard', 'logs', 'keepGoing', 'json', 'junit', 'verbose'];
 
 /** The result of one run with a fault, as in the JSON report. */
 export interface RunResult extends Difference {
   /** The value for `--replay`. */
   readonly fault: string;
   readonly description: string;
-  /** `skipped`: the fault was not injected, or its effect is unknown. `pending`: output may still have come. */
-  readonly status: 'passed' | 'warning' | 'failed' | 'skipped' | 'pending';
+  /** `skipped`: the fault was not injected, or its effect is unknown. `undecided`: see `question`. */
+  readonly status: 'passed' | 'warning' | 'failed' | 'skipped' | 'undecided';
   /** The first problem that has this status. */
   readonly problem: Problem | null;
   /** For example `3 records lost`. Empty if there is nothing to report. */
@@ -30,6 +32,10 @@ export interface RunResult extends Difference {
   readonly properties: readonly Judgement[];
   readonly reorderings: readonly Reordering[];
   readonly deadLettered: readonly Item[];
+  /** The differences from the reference that do not count against the application. */
+  readonly excuses: readonly string[];
+  /** What the user must decide, with the lines to add. */
+  readonly question: string | null;
   readonly notes: readonly string[];
   /** The requests around the fault. The actions of `samsa chaos` start with `--`. Empty without a problem. */
   readonly timeline: readonly string[];
@@ -37,6 +43,8 @@ export interface RunResult extends Difference {
   readonly checkLog: readonly string[];
   readonly likelyMistake: string | null;
   readonly replay: string;
+  /** The file that records a failed or undecided run. */
+  readonly logFile: string | null;
   readonly durationMs: number;
 }
 
@@ -44,7 +52,7 @@ export function resultOf(
   outcome: Outcome,
   reference: readonly Expected[],
   flags: ChaosFlags,
-): Omit<RunResult, 'replay' | 'durationMs'> {
+): Omit<RunResult, 'replay' | 'logFile' | 'durationMs'> {
   const { trial, evidence, checkLog } = outcome;
   const accounts = evidence === undefined ? [] : accountFor(reference, evidence);
   const properties = evidence === undefined ? [] : judge(accounts, evidence, flags, trial.fault);
@@ -53,13 +61,17 @@ export function resultOf(
   const problem = (failures[0] ?? warnings[0])?.problem ?? null;
   const missing = accounts.flatMap((account) => account.missing);
   const deadLettered = accounts.flatMap((account) => account.deadLettered);
-  const doubts = new Set(accounts.flatMap(({ doubt }) => doubt ?? []));
-  const waited = `${Math.round(outcome.waitedMs / 1000)} s`;
+  const open = properties.find(({ question }) => question !== undefined);
+  const { question } = open ?? {};
+  const hasOnlyTotals =
+    accounts.some(({ uncertain }) => uncertain.length > 0) &&
+    accounts.every(({ uncertain, expected }) => uncertain.length === expected.items.length);
+  const waited = seconds(outcome.waitedMs);
   let status: RunResult['status'] = 'passed';
   if (failures.length > 0) status = 'failed';
-  else if (evidence?.mayStillSend && missing.length > 0) status = 'pending';
+  else if (question !== undefined) status = 'undecided';
   else if (warnings.length > 0) status = 'warning';
-  else if (evidence === undefined || doubts.size > 0) status = 'skipped';
+  else if (evidence === undefined || hasOnlyTotals) status = 'skipped';
   const summaries = [...failures, ...warnings, ...withStatus('accepted')].map(({ summary }) => summary);
   const mayBeLate = problem === 'lost' && hasDatabase(flags);
   const caveat = mayBeLate
@@ -70,16 +82,23 @@ export function resultOf(
     description: trial.description,
     status,
     problem,
-    summary: status === 'pending' ? `${countItems(missing)} not sent within ${waited}` : summaries.join(', '),
-    properties,
+    summary:
+      status === 'undecided'
+        ? `${open?.summary}${evidence?.mayStillSend ? ` within ${waited}` : ''}`
+        : summaries.join(', '),
+    properties: hasOnlyTotals ? properties.filter((each) => each.status !== 'held') : properties,
     missing,
     unexpected: accounts.flatMap((account) => account.unexpected),
     duplicates: accounts.flatMap((account) => account.duplicates),
     reorderings: accounts.flatMap((account) => account.reorderings),
     deadLettered,
+    excuses: [...new Set(accounts.flatMap(({ excuses }) => excuses))],
+    question: question
+      ? `${question.text} ${linesToAdd(...(question.lines ?? [`accept: [${question.problem}:${trial.fault}]`]))}`
+      : null,
     notes: [
       ...outcome.notes,
-      ...doubts,
+      ...(hasOnlyTotals ? ['a request failed, and there are only totals to compare'] : []),
       ...(deadLettered.length > 0 ? [`${countItems(deadLettered)} dead-lettered`] : []),
     ],
     timeline: problem === null ? [] : excerptOf(outcome.timeline),

@@ -2,17 +2,18 @@
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
-import { linesToAdd, type Setup } from '../options.ts';
-import { identityOf } from '../outputs/item.ts';
+import type { Setup } from '../options.ts';
+import { identifier } from '../outputs/expected.ts';
+import { nameOf } from '../outputs/item.ts';
 import type { Reference } from '../reference/reference.ts';
 import { CHECKERS, type Judgement } from '../verdict/checkers.ts';
 import type { RunResult } from './result.ts';
 
-const WORST_FIRST = ['failed', 'warning', 'accepted', 'held', 'not-tested'] as const;
+const BAD = ['failed', 'undecided', 'warning', 'accepted'] as const;
 /** The default delivery timeout of librdkafka. The Java client's is two minutes. */
 const LONGEST_RETRY_MS = 300_000;
 
-/** The worst result for each property, and the runs that had it. */
+/** The results for each property, with their runs. A property has held only if no run violated it or left it undecided. */
 export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>[]): Judgement[] {
   const all = runs.flatMap(({ fault, properties }) => properties.map((each) => ({ ...each, fault })));
   return Object.keys(CHECKERS).flatMap((property) => {
@@ -20,31 +21,62 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
       all.filter((each) => each.property === property),
       ({ status }) => status,
     );
-    const worst = WORST_FIRST.map((status) => byStatus.get(status)).find(Boolean);
-    if (worst === undefined) return [];
-    const { status, problem, summary } = worst[0]!;
-    if (status === 'not-tested') return { property, status, problem, summary };
-    const faults = someOf(new Set(worst.map(faultName)), 3);
-    const number = count(worst.length, 'run');
-    return { property, status, problem, summary: status === 'held' ? number : `${problem} in ${number}: ${faults}` };
+    const bad = BAD.filter((status) => byStatus.has(status));
+    return (bad.length > 0 ? bad : ([byStatus.has('held') ? 'held' : 'not-tested'] as const)).flatMap((status) => {
+      const alike = byStatus.get(status);
+      if (alike === undefined) return [];
+      const { problem, summary } = alike[0]!;
+      if (status === 'not-tested') return { property, status, problem, summary };
+      if (status === 'held') return { property, status, problem, summary: count(alike.length, 'run') };
+      if (status !== 'undecided') return { property, status, problem, summary: `${problem} in ${describeRuns(alike)}` };
+      const [ids, held] = [new Set(alike.map(({ fault }) => fault)), byStatus.get('held')?.length ?? 0];
+      return {
+        property,
+        status,
+        problem,
+        summary: `${summary} in ${[...ids].join(', ')}; held in ${count(held, 'run')}`,
+      };
+    });
   });
+}
+
+function describeRuns(runs: readonly Pick<RunResult, 'fault'>[]): string {
+  return `${count(runs.length, 'run')}: ${someOf(new Set(runs.map(faultName)), 3)}`;
+}
+
+/** Everything that was decided in the application's favour, and the help that production would not give. */
+export function favoursOf({ flags }: Setup, reference: Reference, runs: readonly RunResult[]): string[] {
+  const { outputs, sample, profile, subscriptions } = reference;
+  const ofOutputs = outputs.flatMap((output) => {
+    const { ignored, masked, isTable } = output;
+    const varying = ignored.filter((path) => !masked.includes(path) && !flags.ignore?.includes(path));
+    return [
+      varying.length > 0 && `${varying.join(', ')} in ${nameOf(output)} (generated, or different without faults)`,
+      masked.length > 0 && `UUIDs and timestamps within ${masked.join(', ')} in ${nameOf(output)}`,
+      isTable && `missing updates in ${nameOf(output)}, except each key's last (it is compared as a table)`,
+    ];
+  });
+  const uncompared = [...sample.history.writtenTopics].filter((topic) => !sample.outputs.has(topic));
+  const excuses = runs.flatMap(({ fault, excuses }) => excuses.map((text) => ({ fault, text })));
+  return [
+    flags.ignore !== undefined && `${flags.ignore.join(', ')} (--ignore)`,
+    ...ofOutputs,
+    uncompared.length > 0 && `${uncompared.join(', ')} (written, but not compared)`,
+    ...Array.from(
+      groupBy(excuses, ({ text }) => text),
+      ([text, alike]) => `${text} (${describeRuns(alike)})`,
+    ),
+    profile.group && 'the wait for session and transaction timeouts after a crash (Samsa expires them at once)',
+    subscriptions.length > 0 && "a group's very first start (runs begin with committed offsets)",
+  ].filter((favour) => favour !== false);
 }
 
 /** Explains why runs without a failure are not a pass. */
 export function whyUndecided(
-  runs: readonly Pick<RunResult, 'status' | 'summary' | 'description'>[],
+  runs: readonly Pick<RunResult, 'status' | 'summary' | 'description' | 'question'>[],
 ): string | undefined {
-  const pending = runs.find(({ status }) => status === 'pending');
-  if (pending !== undefined) {
-    return [
-      `${pending.summary} (${pending.description}).`,
-      'The application is still running on input that Samsa cannot see, so it may send them later, as when a lease expires.',
-      `To decide, wait for longer than any lease, and let Samsa supply the input. ${linesToAdd(
-        'timeout: 5m   # or shorten the lease',
-        'drive: COMMAND   # inserts row number $CHAOS_REQUEST; a row that is never sent then counts as lost',
-      )}`,
-    ].join('\n');
-  }
+  const open = runs.find(({ status }) => status === 'undecided');
+  if (open !== undefined) return `${open.summary} (${open.description}).\n${open.question}`;
   const skipped = runs.filter(({ status }) => status === 'skipped').length;
   if (2 * skipped < runs.length) return undefined;
   return `${skipped} of ${count(runs.length, 'run')} had to be skipped, so the application was not tested. Check that --before resets all of its state, and raise --settle if it is slow.`;
@@ -63,9 +95,12 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     ({ step, count }) =>
       step === 'commit' && count < waves.filter(({ records, requests }) => records.length + requests.length > 0).length,
   );
-  const alike = outputs.find(
-    ({ items, ignored }) => items.length > 1 && new Set(items.map((item) => identityOf(item, ignored))).size === 1,
+  const alike = outputs.find((each) => each.items.length > 1 && new Set(each.items.map(identifier(each))).size === 1);
+  const updated = outputs.find(({ isTable, superseded }) => isTable || superseded.length > 0);
+  const [before = [], during = [], after = []] = waves.map(({ records }) =>
+    records.flatMap(({ key }) => key?.base64 ?? []),
   );
+  const isOverwritten = [before, during].some((keys) => keys.length > 0 && keys.every((key) => after.includes(key)));
   return [
     ...Array.from(skipped, ([fault, [run]]) => `${fault} (${run!.notes.join('; ')})`),
     !profile.signals && 'terminate and pause (Windows has no such signals)',
@@ -75,7 +110,10 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
       !profile.requests &&
       waves.at(-1)?.records.length === 0 &&
       'input after a fault (declare at least 3 records)',
-    alike !== undefined && `whether a duplicate hides a loss in ${alike.topic} (make each input different)`,
+    alike !== undefined && `whether a duplicate hides a loss in ${nameOf(alike)} (make each input different)`,
+    updated !== undefined &&
+      isOverwritten &&
+      `lost or stale updates in ${nameOf(updated)}, which later input may overwrite (give the last quarter of the records other keys)`,
     tested.has('broker-down') &&
       traits.has('long-retries') &&
       outageMs <= LONGEST_RETRY_MS &&

@@ -2,6 +2,7 @@
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+import type { Journal } from './journal.ts';
 
 /** The kinds of requests that decide whether records are lost or repeated. */
 export type Step = 'fetch' | 'produce' | 'commit' | 'transaction';
@@ -37,6 +38,8 @@ export type Trait =
   | 'long-retries'
   /** It has fetched from beyond records that it never received. */
   | 'skipped-input'
+  /** It has looked up the end of a partition, as a consumer does that starts at the latest offset. */
+  | 'lists-latest'
   /** It has aborted a transaction. */
   | 'aborts'
   /** A Produce request failed, or was dropped with its connection. */
@@ -105,7 +108,7 @@ export class History {
   readonly offsets = new Map<string, number | null>();
   /** The number of requests that did something, unlike an empty fetch or a repeated commit. */
   activity = 0;
-  /** The number of those that got the work further, unlike a failure, a rejoin or a repeated fetch. */
+  /** The number of requests that advanced the work, unlike a failure, a rejoin or a repeated fetch. */
   progress = 0;
   /** Set when the application is first restarted. */
   crash: Crash | undefined;
@@ -113,6 +116,7 @@ export class History {
   commits = 0;
   /** Whether the latest instance has fetched or produced. */
   hasStarted = false;
+  readonly #journal: Journal;
   readonly #outputs: readonly string[] | undefined;
   readonly #connections = new Set<string>();
   #earlierConnections: ReadonlySet<string> = new Set();
@@ -121,7 +125,8 @@ export class History {
   readonly #fetchOffsets = new Map<string, number | null>();
 
   /** @param outputs if given, writes to other topics are not progress, because they may never end */
-  constructor(outputs: readonly string[] | undefined) {
+  constructor(outputs: readonly string[] | undefined, journal: Journal) {
+    this.#journal = journal;
     this.#outputs = outputs;
   }
 
@@ -150,7 +155,8 @@ export class History {
     this.crash ??= { fetched: new Map(this.#fetched), committed: new Map(this.#committed), resumed: new Map() };
   }
 
-  record(entry: Entry): void {
+  record(entry: Entry, source: string, timeMs?: number): void {
+    this.#journal.add(source, entry.text, timeMs);
     if (entry.isAction || this.timeline.length < MAX_ENTRIES) this.timeline.push(entry);
   }
 
@@ -174,12 +180,15 @@ export class History {
     if (step === 'fetch') this.#addFetch(request, isLatest);
     if (step === 'produce') for (const topic of topics) this.writtenTopics.add(topic);
     if (step === 'commit') this.commits++;
-    // A commit that covers no new record is no moment for a fault.
-    if (!this.#isActivity(request, isApplied)) return;
+    // Empty fetches and commits that cover no new record are not counted, so no fault aims at them.
+    if (!this.#isActivity(request, isApplied)) {
+      if (error !== null || api === 'LeaveGroup') this.#journal.add('kafka', describe(request), request.timestampMs);
+      return;
+    }
     if (step !== undefined) this.#count(step, request);
     this.activity++;
     if (isApplied && step !== 'fetch' && api !== 'SyncGroup') this.progress++;
-    this.record({ text: describe(request), isAction: false, hasFailed: !isApplied });
+    this.record({ text: describe(request), isAction: false, hasFailed: !isApplied }, 'kafka', request.timestampMs);
   }
 
   #addToGroup({ api, groupId: group, partitions }: TracedRequest, isApplied: boolean): void {
@@ -258,6 +267,7 @@ function* traitsOf({ api, client, request, memberId, committed, error, outcome }
   if (client.clientId.includes('-StreamThread-')) yield 'streams';
   if (api === 'TxnOffsetCommit' && memberId === null) yield 'no-generation';
   if (committed === false) yield 'aborts';
+  if (api === 'ListOffsets' && /"timestamp":"?-1\b/.test(JSON.stringify(request))) yield 'lists-latest';
   if (api === 'EndTxn') yield 'transactions';
   if (api === 'OffsetCommit') yield 'plain-commits';
   if (api !== 'Produce') return;

@@ -2,6 +2,7 @@
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import type { Timer } from '../../common/platform/clock.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { Input, type Wave } from '../input/input.ts';
@@ -9,23 +10,19 @@ import { Requests } from '../input/requests.ts';
 import { type CommandLine, type Setup, UntestableError } from '../options.ts';
 import { Application, ErrorLog, endOf } from './application.ts';
 import { type GroupPartition, History, type OpenTransaction, type Trait } from './history.ts';
+import { Journal } from './journal.ts';
 import { Network } from './network.ts';
 import { type Host, ProcessTree } from './process-tree.ts';
 import { route, type TestBroker, tolerate } from './test-broker.ts';
+import { type Ending, type Mode, type Signs, Timing } from './timing.ts';
 
 const POLL_MS = 100;
 /** How long an application may take to exit after SIGTERM, as with `docker stop`. */
 export const GRACE_MS = 10_000;
-/** After this many `--settle` periods, a silent application is idle. Clients auto-commit every 5 s by default. */
-const IDLE_PERIODS = 10;
-const MIN_IDLE_MS = 10_000;
-const SILENCE_MARGIN_MS = 5000;
-/** The silence after which the next input is released. */
-const PACE_MS = 300;
+/** A run that takes this long reports what it is waiting for, and again at this interval. */
+const STATUS_INTERVAL_MS = 10_000;
 /** How long the broker may take to confirm that a group has committed everything. */
 const CONFIRM_MS = 200;
-/** On a busy machine, a start can take this many times longer than in the reference. */
-const STARTUP_FACTOR = 4;
 
 /** What earlier runs have shown about the application. */
 export interface Expectation {
@@ -44,16 +41,13 @@ export interface Expectation {
   readonly longestSilenceMs: number;
 }
 
-/** Why `Run.wait` returned. `busy` means that the application has worked for longer than `--timeout`. */
-export type Ending = 'done' | 'exited' | 'stalled' | 'busy';
-
-type Condition = () => boolean | Promise<boolean>;
-
 export class Run {
   readonly setup: Setup;
   readonly network: Network;
   readonly broker: TestBroker;
   readonly history: History;
+  readonly journal: Journal;
+  readonly timing: Timing;
   readonly input: Input;
   readonly requests: Requests;
   /** What a reader should know about the run, whatever its result. */
@@ -65,13 +59,14 @@ export class Run {
   readonly #trees: ProcessTree[] = [];
   readonly #errors = new ErrorLog();
   #app: Application | undefined;
+  #firstApp: Application | undefined;
   #state: string | undefined;
   #sequence = 0;
   readonly #refreshing = new Mutex();
   #isReadingOverHttp = false;
   #isWarmingUp = false;
-  #activityMs = 0;
-  #progressMs = 0;
+  #starts = 0;
+  #statusTimer: Timer | undefined;
 
   /** Starts a broker, runs `--before`, calls `work`, and stops everything that was started. */
   static async of<T>(setup: Setup, expected: Expectation, waves: readonly Wave[], work: (run: Run) => Promise<T>) {
@@ -81,7 +76,12 @@ export class Run {
       return await run
         .#prepare()
         .then(() => work(run))
-        .finally(() => run.#close());
+        .finally(() => run.#close())
+        .catch(async (failure: unknown) => {
+          const path = run.history.hasConnected && (await setup.saveJournal('unfinished', run.journal.lines));
+          if (path) setup.onProgress(`The unfinished run is recorded in ${path}`);
+          throw failure;
+        });
     } finally {
       await network.close();
     }
@@ -99,29 +99,41 @@ export class Run {
     this.#expected = expected;
     this.network = network;
     this.broker = broker;
-    this.history = new History(flags.output);
+    this.journal = new Journal(clock);
+    this.history = new History(flags.output, this.journal);
+    this.timing = new Timing({
+      clock,
+      flags,
+      startupMs: () => this.#app?.startupMs ?? expected.startupMs,
+      longestSilenceMs: expected.longestSilenceMs,
+      hasExited: () => this.app.exit !== undefined,
+      poll: () => this.#tick(),
+    });
     this.requests = new Requests({
       clock,
-      attempt: (request) => this.#execute(flags.drive!, setup.timeoutMs / 2, { CHAOS_REQUEST: String(request) }),
+      attempt: (request) => this.#execute(flags.drive!, this.timing.timeoutMs / 2, { CHAOS_REQUEST: String(request) }),
       // The first request shows that the application has started, and the last that it has recovered.
       retryMs: (isLastQueued) =>
-        this.#isWarmingUp || (isLastQueued && !this.input.hasMore) ? Number.POSITIVE_INFINITY : this.idleMs,
+        this.#isWarmingUp || (isLastQueued && !this.input.hasMore) ? Number.POSITIVE_INFINITY : this.timing.idleMs,
       onOutcome: async (request, { isAcknowledged }) => {
         await this.refresh();
         const text = `request ${request} ${isAcknowledged ? 'is acknowledged' : 'fails'}`;
-        this.history.record({ text, isAction: false });
-        this.#restartTimers();
+        this.history.record({ text, isAction: false }, 'input');
+        this.timing.noteProgress();
       },
     });
     const onRelease = (): void => {
       this.commitsAtRelease = this.history.commits;
-      this.#restartTimers();
+      this.timing.noteProgress();
     };
-    this.input = new Input(waves, expected.isBatch, { broker, clock, requests: this.requests, onRelease });
+    const { requests, journal } = this;
+    this.input = new Input(waves, expected.isBatch, { broker, clock, requests, journal, onRelease });
   }
 
   async #prepare(): Promise<void> {
     const { before } = this.setup.flags;
+    this.timing.status = '--before';
+    this.#reportStatus();
     const reset = before === undefined ? undefined : await this.shell(before);
     if (reset !== undefined && reset.exit !== 0) throw new UntestableError(failureOf('--before', reset));
     const offsets = this.#expected.subscriptions.map((each) => ({ ...each, offset: 0 }));
@@ -130,7 +142,15 @@ export class Run {
     await this.#readTrace();
   }
 
+  #reportStatus(): void {
+    this.#statusTimer = this.setup.clock.after(STATUS_INTERVAL_MS, () => {
+      this.setup.onProgress(`  waiting for ${this.timing.status}`);
+      this.#reportStatus();
+    });
+  }
+
   async #close(): Promise<void> {
+    this.#statusTimer?.cancel();
     await Promise.all([this.requests.stop(), ...this.#trees.map((tree) => tree.kill())]);
   }
 
@@ -143,13 +163,21 @@ export class Run {
     return this.#errors.followedBy(this.app);
   }
 
+  /** Like `log`, but it ends with the last lines of the instance that the fault hit. */
+  get firstLog(): string[] {
+    return this.#errors.followedBy(this.#firstApp!);
+  }
+
   /** @param instance 2 for an instance that runs next to the first, and may need another port or directory */
   async start(instance: 1 | 2 = 1): Promise<void> {
     const { commands, flags, clock } = this.setup;
     while (this.input.isUpfront && this.input.hasMore) await this.input.release();
     await this.refresh();
     this.history.expectInstance();
+    const source = `instance ${++this.#starts}`;
+    this.journal.add('chaos', `${source} starts`);
     const onOutput = (text: string): void => {
+      this.journal.add(source, text);
       this.#errors.add(text);
       this.setup.onOutput(text);
     };
@@ -157,7 +185,8 @@ export class Run {
     const services = [];
     for (const each of commands) services.push(await this.#spawn(each, { CHAOS_INSTANCE: `${instance}` }, host));
     this.#app = new Application(services, clock.monotonic());
-    this.#restartTimers();
+    this.#firstApp ??= this.#app;
+    this.timing.noteProgress();
   }
 
   /**
@@ -170,7 +199,7 @@ export class Run {
         if (!condition()) watch();
         return condition();
       };
-      return (await this.wait(isMet, 2 * this.timeoutMs)) === 'done';
+      return (await this.timing.wait('the application to start', isMet, this.timing.startTimeoutMs)) === 'done';
     };
     await this.start();
     if (this.input.isUpfront) return true;
@@ -180,10 +209,11 @@ export class Run {
     // A request that goes to the database, as for an outbox relay, succeeds before the application is up.
     const { history } = this;
     const isUp = (): boolean =>
-      history.hasStarted || this.stalledMs >= (history.hasConnected ? this.idleMs : this.timeoutMs);
+      history.hasStarted ||
+      this.timing.stalledMs >= (history.hasConnected ? this.timing.idleMs : this.timing.timeoutMs);
     if (this.input.isDriven && !(await reaches(() => this.requests.current === undefined && isUp()))) return false;
     this.#isWarmingUp = false;
-    this.app.startupMs = this.#progressMs - this.app.startedMs;
+    this.#noteStarted();
     this.longestSilenceMs = 0;
     this.#errors.clear();
     return true;
@@ -205,6 +235,7 @@ export class Run {
 
   /** Shuts down the application gracefully, and expires whatever it leaves behind. */
   async stop(): Promise<void> {
+    this.timing.status = 'the application to shut down';
     this.app.signal('SIGTERM');
     await this.app.kill(GRACE_MS);
     for (
@@ -240,7 +271,7 @@ export class Run {
   }
 
   /** Runs a shell command to its end, or kills it after `limitMs`. */
-  shell(command: string, limitMs = this.setup.timeoutMs): Promise<ProcessTree> {
+  shell(command: string, limitMs = this.timing.timeoutMs): Promise<ProcessTree> {
     return this.#execute(command, limitMs, { CHAOS_ACKNOWLEDGED: this.requests.acknowledged.join(' ') });
   }
 
@@ -258,46 +289,25 @@ export class Run {
     return tree;
   }
 
-  /** The time since the application last did anything, or was given something to do. */
-  get quietMs(): number {
-    return this.setup.clock.monotonic() - this.#activityMs;
-  }
-
-  /** Like `quietMs`, but failed and repeated requests do not count. */
-  get stalledMs(): number {
-    return this.setup.clock.monotonic() - this.#progressMs;
-  }
-
-  /** How long a healthy application can be silent. Its startup time shows how slow the machine is at the moment. */
-  get idleMs(): number {
-    const { longestSilenceMs, startupMs } = this.#expected;
-    const configuredMs = Math.max(MIN_IDLE_MS, IDLE_PERIODS * this.setup.settleMs);
-    return Math.max(configuredMs, longestSilenceMs + SILENCE_MARGIN_MS, this.app.startupMs ?? startupMs);
-  }
-
-  /** How long an application may make no progress before it counts as stuck. */
-  get timeoutMs(): number {
-    return Math.max(this.setup.timeoutMs, 2 * this.idleMs, STARTUP_FACTOR * this.#expected.startupMs);
-  }
-
   /** Whether records that are written now reach the application, even if it starts at the latest offset. */
   get isReady(): boolean {
     return this.app.startupMs !== undefined;
   }
 
   get isIdle(): boolean {
-    return this.isReady && this.requests.current === undefined && this.stalledMs >= this.idleMs;
+    return this.isReady && this.requests.current === undefined && this.timing.stalledMs >= this.timing.idleMs;
   }
 
   /** Whether it has received all released input, and paused. It need not have committed. */
   async hasTakenInput(): Promise<boolean> {
-    if (!this.isReady || this.requests.current !== undefined || this.quietMs < PACE_MS) return false;
+    if (!this.isReady || this.requests.current !== undefined || !this.timing.hasPaused) return false;
     return this.unfetched === undefined || (await this.backlog()) === undefined;
   }
 
   /** Whether it has finished all released input, as far as the broker can tell, and has been silent since. */
-  async isDrained(quietMs = this.setup.settleMs): Promise<boolean> {
-    const isQuiet = (): boolean => this.isReady && this.requests.current === undefined && this.quietMs >= quietMs;
+  async isDrained(quietMs = this.timing.settleMs): Promise<boolean> {
+    const isQuiet = (): boolean =>
+      this.isReady && this.requests.current === undefined && this.timing.quietMs >= quietMs;
     if (!isQuiet() || (await this.backlog()) !== undefined) return false;
     await this.refresh();
     return isQuiet();
@@ -327,42 +337,27 @@ export class Run {
     }
   }
 
-  /** Waits up to `ms` for a condition, or until the application exits. Resolves to whether the condition was met. */
-  async until(ms: number, condition: Condition = () => false): Promise<boolean> {
-    const { clock } = this.setup;
-    const deadlineMs = clock.monotonic() + ms;
-    while (!(await condition())) {
-      if (clock.monotonic() >= deadlineMs || this.app.exit !== undefined) return false;
-      await this.#tick();
-    }
-    return true;
-  }
-
-  /** Waits for a condition, for as long as the application makes progress at least every `stallMs`. */
-  async wait(condition: Condition, stallMs = this.timeoutMs): Promise<Ending> {
-    let busyMs = 0;
-    for (;;) {
-      const [hasExited, progressMs, isStalled] = [
-        this.app.exit !== undefined,
-        this.#progressMs,
-        this.stalledMs >= stallMs,
-      ];
-      await this.#tick();
-      if (hasExited) return 'exited';
-      if (await condition()) return 'done';
-      if (isStalled && progressMs === this.#progressMs) return 'stalled';
-      // A start or a backoff is not work.
-      busyMs += Math.min(this.#progressMs - progressMs, SILENCE_MARGIN_MS);
-      if (busyMs > this.timeoutMs) return 'busy';
-    }
+  /** Releases the remaining input, and waits until the run is over. */
+  finish(mode: Mode, signs: Partial<Signs> & Pick<Signs, 'outstanding'>): Promise<Ending> {
+    return this.timing.finish(mode, {
+      isReady: () => this.isReady,
+      request: () => this.requests.current,
+      hasMoreInput: () => this.input.hasMore,
+      hasTakenInput: () => this.hasTakenInput(),
+      releaseInput: () => this.input.release(),
+      hasBacklog: async () => (await this.backlog()) !== undefined,
+      hasMovedOn: () => false,
+      isUnhealthy: async () => false,
+      ...signs,
+    });
   }
 
   /** Records an action in the timeline, after the requests that preceded it. */
   async act(text: string, trait?: Trait): Promise<void> {
     await this.refresh();
-    this.history.record({ text, isAction: true });
+    this.history.record({ text, isAction: true }, 'chaos');
     if (trait !== undefined) this.history.traits.add(trait);
-    this.#restartTimers();
+    this.timing.noteProgress();
   }
 
   observeState(state: string): void {
@@ -389,7 +384,7 @@ export class Run {
       for (const request of requests) {
         if (!(this.#isReadingOverHttp && request.client.connectionId.startsWith('local-'))) history.add(request);
       }
-      if (activity !== history.activity) this.#activityMs = this.setup.clock.monotonic();
+      if (activity !== history.activity) this.timing.noteActivity();
       if (progress !== history.progress) this.#noteProgress();
     });
   }
@@ -397,7 +392,11 @@ export class Run {
   async #tick(): Promise<void> {
     await sleep(this.setup.clock, POLL_MS, this.setup.signal);
     await this.refresh();
-    if (!this.isReady && this.#hasStarted()) this.app.startupMs = this.#progressMs - this.app.startedMs;
+    if (!this.isReady && this.#hasStarted()) this.#noteStarted();
+  }
+
+  #noteStarted(): void {
+    this.app.startupMs = this.setup.clock.monotonic() - this.timing.stalledMs - this.app.startedMs;
   }
 
   #hasStarted(): boolean {
@@ -405,16 +404,16 @@ export class Run {
     const { partitions = [...this.input.partitions] } = this.#expected;
     if (partitions.length === 0) return this.input.isDriven || hasStarted;
     // It may read some partitions only later, or only in its first start.
-    return partitions.every((name) => positions.has(name)) || (positions.size > 0 && this.stalledMs >= this.idleMs);
+    return (
+      partitions.every((name) => positions.has(name)) ||
+      (positions.size > 0 && this.timing.stalledMs >= this.timing.idleMs)
+    );
   }
 
   #noteProgress(): void {
-    if (this.#app?.startupMs !== undefined) this.longestSilenceMs = Math.max(this.longestSilenceMs, this.stalledMs);
-    this.#restartTimers();
-  }
-
-  #restartTimers(): void {
-    this.#progressMs = this.#activityMs = this.setup.clock.monotonic();
+    if (this.#app?.startupMs !== undefined)
+      this.longestSilenceMs = Math.max(this.longestSilenceMs, this.timing.stalledMs);
+    this.timing.noteProgress();
   }
 
   async #readTrace(): Promise<readonly TracedRequest[]> {

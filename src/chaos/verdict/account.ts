@@ -1,81 +1,230 @@
-/** Accounts for every difference from the reference: it is either explained by evidence, undecidable, or a defect. */
-import { compare, type Difference, type Expected, type Reordering, reorderings } from '../outputs/compare.ts';
-import type { Item } from '../outputs/item.ts';
+/**
+ * Accounts for every difference from the reference. A declaration, a convention or an experiment can excuse it. What
+ * only a guess explains becomes a question. The rest is left for the checkers.
+ */
+import type { Problem } from '../options.ts';
+import { compare, type Difference, pairUp, type Reordering, reorderings, withoutNumbers } from '../outputs/compare.ts';
+import { comparedFields, type Expected, identifier, ignoring } from '../outputs/expected.ts';
+import { countItems, describeItem, type Item, isRow, nameOf } from '../outputs/item.ts';
+import { findDeadLetters, isDeadLetterTopic } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
-import { isAmong, isSideTopic, originsOf } from './origins.ts';
+import { originsOf } from './origins.ts';
+
+/** A difference that only the user can judge. */
+export interface Question {
+  /** What it is, unless the user excuses it. */
+  readonly problem: Problem;
+  readonly text: string;
+  /** The lines that decide it. By default, the one that accepts the problem under this fault. */
+  readonly lines?: readonly string[];
+}
 
 /** The inherited lists hold only the differences that nothing explains. */
 export interface Account extends Difference {
   readonly expected: Expected;
+  /** Maps missing items to the unexpected ones that are other versions of them. */
+  readonly changes: ReadonlyMap<Item, Item>;
+  /** The missing items whose other version is an earlier one. */
+  readonly outdated: readonly Item[];
   /** The absent effects of requests that were not acknowledged. */
   readonly unacknowledged: readonly Item[];
+  /** The totals to which a failed request may or may not have contributed. */
+  readonly uncertain: readonly Item[];
   readonly deadLettered: readonly Item[];
-  /** Why some differences can be neither excused nor blamed on the application. */
-  readonly doubt: string | undefined;
   readonly reorderings: readonly Reordering[];
+  readonly questions: readonly Question[];
+  /** Describes what was excused, for the summary. */
+  readonly excuses: readonly string[];
 }
 
 export function accountFor(reference: readonly Expected[], evidence: Evidence): Account[] {
-  const { outputs, requests, traits, writtenTopics } = evidence;
-  const sideTopics = [...writtenTopics].filter((topic) => isSideTopic(topic, reference, evidence));
-  const letters = sideTopics.flatMap((topic) => outputs.get(topic) ?? []);
-  const isOptional = ({ request }: Item) => request !== undefined && !requests.get(request)?.isAcknowledged;
-  const isRepeatable = ({ request }: Item) => (requests.get(request ?? 0)?.attempts ?? 0) > 1;
-  const hasFailedRequest = [...requests.values()].some(
-    ({ isAcknowledged, attempts }) => !isAcknowledged || attempts > 1,
-  );
-  // The reference does not show what the application should write for a bad record, or for a request that fails.
-  const hasOtherInput = hasFailedRequest || traits.has('bad-record');
-
-  return reference.map((expected) => {
-    const actual = outputs.get(expected.topic) ?? [];
-    const { missing, unexpected, duplicates } = compare(expected, actual, isOptional);
-    const required = missing.filter((item) => !isOptional(item));
-    const { deadLettered, isAmbiguous } = findDeadLetters(required, letters, expected, evidence);
-    const lost = required.filter((item) => !deadLettered.includes(item));
-    const mayHaveChanged =
-      (hasFailedRequest && expected.isCumulative) || traits.has('bad-record') || deadLettered.length > 0;
-    let doubt: string | undefined;
-    if (isAmbiguous) doubt = 'the dead letters cannot be matched with the missing output';
-    else if (mayHaveChanged && lost.length > 0 && lost.length <= unexpected.length) {
-      doubt = 'input that failed may have changed other values';
-    }
-    const mayAdd = hasOtherInput || mayHaveChanged || doubt !== undefined || sideTopics.includes(expected.topic);
-    const certain = { ...expected, items: expected.items.filter((item) => !isOptional(item) && !isRepeatable(item)) };
-    return {
-      expected,
-      missing: doubt === undefined ? lost : [],
-      unexpected: mayAdd ? [] : unexpected,
-      duplicates: duplicates.filter((item) => !isRepeatable(item)),
-      unacknowledged: missing.filter(isOptional),
-      deadLettered,
-      doubt,
-      reorderings: (expected.isOrdered ? reorderings(certain, actual) : []).filter((each) =>
-        hasOneSource(each.expected, expected, evidence),
-      ),
-    };
-  });
+  const accounts = reference.map((expected) => excuseDeadLetters(accountForRequests(expected, evidence), evidence));
+  // Input that has been dead-lettered, or may have been, can leave traces in any output.
+  const isDiverted = accounts.some(({ deadLettered, questions }) => deadLettered.length + questions.length > 0);
+  return accounts.map((account) => explainOrder(explainChanges(account, evidence, isDiverted), evidence));
 }
 
-function findDeadLetters(missing: readonly Item[], letters: readonly Item[], expected: Expected, evidence: Evidence) {
-  if (letters.length === 0) return { deadLettered: [], isAmbiguous: false };
-  const { items, ignored } = expected;
-  const isKept = (origin: Item) => isAmong(letters, origin, evidence.outputs.get(origin.topic)!, []);
-  const origins = (item: Item) => originsOf(item, evidence, ignored);
-  const deadLettered = missing.filter(
-    (item) => isAmong(letters, item, items, ignored) || origins(item).some((records) => records.every(isKept)),
+/** The requests that were not acknowledged, and have had only some of their effects. */
+export function halfApplied(accounts: readonly Account[]): number[] {
+  const absent = accounts.flatMap(({ unacknowledged }) => unacknowledged);
+  const present = accounts
+    .flatMap(({ expected }) => expected.items)
+    .filter((item) => !item.contributors && !absent.includes(item));
+  const requests = new Set(absent.map(({ request }) => request!));
+  return [...requests].filter((number) => present.some(({ request }) => request === number));
+}
+
+/** Whether a request may have been applied any number of times. */
+function isInDoubt(request: number, { requests }: Evidence): boolean {
+  const { isAcknowledged = false, attempts = 0 } = requests.get(request) ?? {};
+  return !isAcknowledged || attempts > 1;
+}
+
+function hasFailedRequest(evidence: Evidence): boolean {
+  return [...evidence.requests.keys()].some((request) => isInDoubt(request, evidence));
+}
+
+/** Compares an output. Only an acknowledged request must have its effect, and one that was sent twice may have it twice. */
+function accountForRequests(reference: Expected, evidence: Evidence): Account {
+  const { outputs, requests } = evidence;
+  const dependent = hasFailedRequest(evidence) ? reference.dependent : [];
+  const expected = ignoring(reference, dependent);
+  const actual = outputs.get(expected.topic) ?? [];
+  const uncertain = expected.items.filter(({ contributors }) =>
+    contributors?.some((each) => isInDoubt(each, evidence)),
   );
-  const others = missing.filter((item) => !deadLettered.includes(item));
-  return { deadLettered, isAmbiguous: others.length > 0 && others.every((item) => origins(item).flat().some(isKept)) };
+  const isOptional = ({ request }: Item) => request !== undefined && !requests.get(request)?.isAcknowledged;
+  const isRepeatable = ({ request }: Item) => (requests.get(request ?? 0)?.attempts ?? 0) > 1;
+  const { missing, unexpected, duplicates } = compare(expected, actual, isOptional);
+  const totals = [
+    ...pairUp(
+      missing.filter((item) => uncertain.includes(item)),
+      unexpected,
+      expected,
+    ).values(),
+  ];
+  const absent = missing.filter((item) => !uncertain.includes(item));
+  const ordered = expected.items.filter(
+    (item) => !isOptional(item) && !isRepeatable(item) && !uncertain.includes(item),
+  );
+  return {
+    expected,
+    missing: absent.filter((item) => !isOptional(item)),
+    unexpected: unexpected.filter((item) => !totals.includes(item)),
+    duplicates: duplicates.filter((item) => !isRepeatable(item)),
+    changes: new Map(),
+    outdated: [],
+    unacknowledged: absent.filter(isOptional),
+    uncertain,
+    deadLettered: [],
+    reorderings: expected.isOrdered ? reorderings({ ...expected, items: ordered }, actual) : [],
+    questions: [],
+    excuses: [
+      ...[...dependent, ...uncertain.map((item) => describeItem(item))].map(
+        (what) => `${what}, a total that depends on a failed request`,
+      ),
+      ...(absent.some(isOptional) || duplicates.some(isRepeatable)
+        ? ['missing or repeated effects of requests that failed']
+        : []),
+    ],
+  };
+}
+
+function excuseDeadLetters(account: Account, evidence: Evidence): Account {
+  const { expected } = account;
+  const written = [...evidence.writtenTopics];
+  const declared = written.filter((topic) => isDeadLetterTopic(topic, evidence));
+  // A retry topic does not keep a record, because the application takes it out again.
+  const undeclared = written.filter((topic) => !declared.includes(topic) && !evidence.readTopics.has(topic));
+  const [missing, deadLettered, questions, excuses]: [Item[], Item[], Question[], string[]] = [
+    [],
+    [],
+    [],
+    [...account.excuses],
+  ];
+  for (const item of account.missing) {
+    const search = (topics: readonly string[]) => findDeadLetters(item, account.missing, topics, expected, evidence);
+    const {
+      letters: [letter],
+      isCertain,
+    } = search(declared);
+    const topic = (letter ?? search(undeclared).letters[0])?.topic;
+    const isMissing = `${describeItem(item)} is missing`;
+    if (topic === undefined) missing.push(item);
+    else if (isCertain) {
+      deadLettered.push(item);
+      excuses.push(`good input that went to ${topic}, from which someone must replay it`);
+    } else if (letter === undefined) {
+      const text = `${isMissing}, but ${topic} has a copy of it or its input. It is lost, unless that is a dead-letter topic.`;
+      questions.push({ problem: 'lost', text, lines: [`dead-letters: [${topic}]`] });
+    } else {
+      const advice = 'Give each input a value of its own that appears in its output, or accept this.';
+      questions.push({
+        problem: 'lost',
+        text: `${isMissing}, and it is unclear whether its input is in ${topic}. ${advice}`,
+      });
+    }
+  }
+  return { ...account, missing, deadLettered, questions, excuses };
+}
+
+/** Pairs missing and unexpected items. That names the problem, but never makes up for a missing item. */
+function explainChanges(account: Account, evidence: Evidence, isDiverted: boolean): Account {
+  const { expected } = account;
+  const { traits } = evidence;
+  const pairs = pairUp(account.missing, account.unexpected, expected);
+  const isMutable = expected.isTable || isRow(expected);
+  const outdated = [...pairs].flatMap(([item, found]) =>
+    isMutable && isEarlier(found, item, expected, evidence) ? item : [],
+  );
+  const formatOf = (item: Item): string => comparedFields(item, expected).map(withoutNumbers).join();
+  const guessFor = (item: Item, found: Item): string | undefined => {
+    if ((isDiverted || traits.has('bad-record')) && formatOf(item) === formatOf(found)) {
+      return 'Is that a total, which a bad or dead-lettered record may affect?';
+    }
+    const mayBeOverwritten = traits.has('two-instances') && isMutable && !outdated.includes(item);
+    return mayBeOverwritten ? 'Is that an old value, which the paused instance may write?' : undefined;
+  };
+  const changes = new Map([...pairs].filter((pair) => guessFor(...pair) === undefined));
+  const questions = [...pairs].flatMap(([item, found]): Question[] =>
+    changes.has(item)
+      ? []
+      : [{ problem: 'changed', text: `${describeItem(item)} became ${describeItem(found)}. ${guessFor(item, found)}` }],
+  );
+  // The reference does not show what the application should write for input that fails.
+  const mayAdd =
+    isDiverted || traits.has('bad-record') || hasFailedRequest(evidence) || isDeadLetterTopic(expected.topic, evidence);
+  const paired = new Set(pairs.values());
+  const extra = account.unexpected.filter((item) => !paired.has(item));
+  const excuse = `${countItems(extra)} more in ${nameOf(expected)}, after input that failed`;
+  return {
+    ...account,
+    missing: account.missing.filter((item) => changes.has(item) || !pairs.has(item)),
+    unexpected: [...changes.values(), ...(mayAdd ? [] : extra)],
+    changes,
+    outdated: outdated.filter((item) => changes.has(item)),
+    questions: [...account.questions, ...questions],
+    excuses: [...account.excuses, ...(mayAdd && extra.length > 0 ? [excuse] : [])],
+  };
+}
+
+/** Whether the reference had `found` before `item`, or whether it stems from earlier input. */
+function isEarlier(found: Item, item: Item, expected: Expected, evidence: Evidence): boolean {
+  const identify = identifier(expected);
+  if (identify(found) === identify(item)) return false;
+  if ([...expected.superseded, ...expected.items].some((each) => identify(each) === identify(found))) return true;
+  const [before = [], after = []] = [found, item].map((each) => originsOf(each, evidence, expected.ignored).flat());
+  return (
+    before.length > 0 && before.every((a) => after.every((b) => sourceOf(a) === sourceOf(b) && a.offset! < b.offset!))
+  );
 }
 
 /** Kafka orders only the records of one partition, so outputs that stem from several have no order to keep. */
-function hasOneSource(items: readonly Item[], { ignored }: Expected, evidence: Evidence): boolean {
-  const [first = [], ...others] = items.map((item) =>
-    originsOf(item, evidence, ignored)
-      .filter((records) => records.every(({ partition }) => partition === records[0]!.partition))
-      .map(([record]) => `${record!.topic} ${record!.partition}`),
-  );
-  const isConsumed = originsOf(items[0]!, evidence, ignored).length > 0;
-  return !isConsumed || first.some((source) => others.every((sources) => sources.includes(source)));
+function explainOrder(account: Account, evidence: Evidence): Account {
+  const { topic, ignored } = account.expected;
+  const [kept, questions, excuses]: [Reordering[], Question[], string[]] = [
+    [],
+    [...account.questions],
+    [...account.excuses],
+  ];
+  for (const reordering of account.reorderings) {
+    const origins = reordering.expected.map((item) => originsOf(item, evidence, ignored));
+    const sources = origins.flat(2).map(sourceOf);
+    const share = (quantifier: 'some' | 'every'): boolean =>
+      sources.length === 0 ||
+      sources.some((source) =>
+        origins.every((topics) => topics.some((records) => records[quantifier]((each) => sourceOf(each) === source))),
+      );
+    if (!share('some')) excuses.push(`the order in ${topic} of records that stem from different partitions`);
+    else if (share('every') || !reordering.isStale) kept.push(reordering);
+    else {
+      const text = `${describeItem(reordering.expected.at(-1)!)} is out of order. Do that key's updates stem from several partitions?`;
+      questions.push({ problem: 'stale', text });
+    }
+  }
+  return { ...account, reorderings: kept, questions, excuses };
+}
+
+function sourceOf({ topic, partition }: Item): string {
+  return `${topic} ${partition}`;
 }

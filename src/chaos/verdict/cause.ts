@@ -1,7 +1,7 @@
 /** Derives the likely mistake from the history of a run. It names none that the requests contradict. */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Problem } from '../options.ts';
-import { type Item, isRow, STATE } from '../outputs/item.ts';
+import { type Item, isRow } from '../outputs/item.ts';
 import type { Account } from './account.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf } from './origins.ts';
@@ -37,7 +37,7 @@ const CAUSES = {
   commitOrEffect:
     'If effects are missing, their offsets were probably committed before the work was done. If they are repeated, the write is not idempotent. Use --state to see which.',
   lostState:
-    'The output depends on state that is lost in a restart, or that changes when a record is processed again. Store the state together with the offsets.',
+    'The output depends on state that is lost in a restart, or that changes when a record is processed again. Store the state together with the offsets. If the field may differ, add it to ignore.',
   streams:
     'Kafka Streams processes records again after this fault, and applies them twice to its state. Set processing.guarantee=exactly_once_v2.',
   stateStore:
@@ -109,7 +109,7 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   const isRedelivered = (origin: Item): boolean => isBelow(crash?.fetched, origin) && !isPassedOver(origin);
   const uncommitted = isOfRequest ? [] : origins.filter((each) => !each.some(isCommitted)).flat();
   const isSkipped = traits.has('skipped-input') || (uncommitted.some(isPassedOver) && !traits.has('transactions'));
-  const hasOnlyRows = accounts.some(({ expected }) => expected.topic === STATE) && !missing.some(isRow);
+  const hasOnlyRows = accounts.some(({ expected }) => isRow(expected)) && !missing.some(isRow);
 
   if (isSkipped) return traits.has('random-group') ? 'randomGroup' : 'latestOffset';
   if (traits.has('no-acks') && (hasFailedWrite(evidence) || traits.has('write-dropped'))) return 'noAcks';

@@ -2,8 +2,9 @@
 import { count } from '../../common/collections/wording.ts';
 import type { ChaosFlags, Problem } from '../options.ts';
 import { latestByKey, varyingParts } from '../outputs/compare.ts';
-import { countItems, isRow, STATE } from '../outputs/item.ts';
-import type { Account } from './account.ts';
+import { flawsOf } from '../outputs/expected.ts';
+import { countItems, type Item, isRecord, isRow } from '../outputs/item.ts';
+import { type Account, halfApplied, type Question } from './account.ts';
 import type { Evidence } from './evidence.ts';
 
 interface Violation {
@@ -12,7 +13,10 @@ interface Violation {
   readonly summary: string;
 }
 
-type Result = Violation | { readonly status: 'held' } | { readonly status: 'not-tested'; readonly summary: string };
+type Result =
+  | Violation
+  | { readonly status: 'held' }
+  | { readonly status: 'not-tested' | 'undecided'; readonly summary: string; readonly question?: Question };
 
 /** Returns undefined if the property does not apply to the run. */
 type Checker = (accounts: readonly Account[], evidence: Evidence) => Result | undefined;
@@ -20,50 +24,73 @@ type Checker = (accounts: readonly Account[], evidence: Evidence) => Result | un
 const HELD = { status: 'held' } as const;
 const violated = (problem: Problem, summary: string): Result => ({ status: 'violated', problem, summary });
 const notTested = (summary: string): Result => ({ status: 'not-tested', summary });
-const UNFINISHED = notTested('the application did not finish');
+const undecided = (summary: string): Result => ({ status: 'undecided', summary });
+const UNFINISHED = undecided('the application did not finish');
+const UNSEEN_INPUT: Question = {
+  problem: 'lost',
+  text: 'The application is still running on input that Samsa cannot see, so it may send them later, as when a lease expires.\nTo decide, wait for longer than any lease, and let Samsa supply the input.',
+  lines: [
+    'timeout: 5m   # or shorten the lease',
+    'drive: COMMAND   # inserts row number $CHAOS_REQUEST; a row that is never sent then counts as lost',
+  ],
+};
 
-/** An output that lacks more items than it has gained has lost some. Otherwise its values have changed. */
-const hasLoss = ({ missing, unexpected }: Account): boolean => missing.length > unexpected.length;
+function asking(problem: Problem, accounts: readonly Account[]): Result | undefined {
+  const question = accounts.flatMap(({ questions }) => questions).find((each) => each.problem === problem);
+  return question && { status: 'undecided', summary: `output may be ${problem}`, question };
+}
 
-const nothingLost: Checker = (accounts, { isUnfinished, mayStillSend }) => {
+/** The items that are there, but lack an update. Without a crash or a second instance, nothing was applied twice. */
+function lostUpdates({ expected, changes, outdated }: Account, { traits, crash }: Evidence): readonly Item[] {
+  if (traits.has('two-instances')) return [];
+  return isRow(expected) && traits.has('dependency-down') && crash === undefined ? [...changes.keys()] : outdated;
+}
+
+const nothingLost: Checker = (accounts, evidence) => {
   if (accounts.length === 0) return notTested('there is no topic or --state to compare');
-  const missing = accounts.filter(hasLoss).flatMap((account) => account.missing);
-  const doubt = accounts.find((account) => account.doubt)?.doubt;
-  if (isUnfinished) return UNFINISHED;
-  if (missing.length === 0) return doubt === undefined ? HELD : notTested(doubt);
-  if (mayStillSend) return notTested(`${countItems(missing)} not sent`);
-  return violated('lost', `${countItems(missing)} lost`);
+  if (evidence.isUnfinished) return UNFINISHED;
+  const absent = accounts.flatMap(({ missing, changes }) => missing.filter((item) => !changes.has(item)));
+  const updates = accounts.flatMap((account) => lostUpdates(account, evidence)).length;
+  const lost = [countItems(absent), updates > 0 && count(updates, 'update')].filter(Boolean).join(' and ');
+  if (lost !== '' && evidence.mayStillSend)
+    return { status: 'undecided', summary: `${lost} not sent`, question: UNSEEN_INPUT };
+  if (lost !== '') return violated('lost', `${lost} lost`);
+  const hasChanges =
+    accounts.some(({ missing, outdated }) => missing.length > outdated.length) || asking('changed', accounts);
+  return asking('lost', accounts) ?? (hasChanges ? undecided('a changed value may hide a loss') : HELD);
 };
 
-const nothingChanged: Checker = (accounts, { isUnfinished, mayStillSend, traits }) => {
+const nothingChanged: Checker = (accounts, evidence) => {
   if (accounts.length === 0) return undefined;
-  if (isUnfinished || (mayStillSend && accounts.some(hasLoss))) return UNFINISHED;
-  const changed = accounts.filter((account) => account.unexpected.length > 0 && !hasLoss(account));
-  if (changed.length === 0) return HELD;
-  const items = countItems(changed.flatMap(({ unexpected }) => unexpected));
-  const isOverwrite = ({ missing, unexpected, expected }: Account): boolean =>
-    missing.length === unexpected.length && (expected.isTable || missing.every(isRow));
-  if (traits.has('two-instances') && changed.every(isOverwrite)) return violated('reordered', `${items} overwritten`);
-  const fields = changed.flatMap(({ missing, unexpected, expected }) =>
-    varyingParts(missing, unexpected, expected.ignored),
+  if (evidence.isUnfinished) return UNFINISHED;
+  const changed = accounts.flatMap((account) => {
+    const earlier = [...account.outdated, ...lostUpdates(account, evidence)].map((item) => account.changes.get(item));
+    return account.unexpected.filter((item) => !earlier.includes(item));
+  });
+  const fields = accounts.flatMap(({ changes, expected }) => [
+    ...varyingParts([...changes.keys()], [...changes.values()], expected),
+    ...new Set([...flawsOf(expected, evidence.outputs.get(expected.topic) ?? []).values()].flat()),
+  ]);
+  const how = fields.length > 0 ? `changed in ${fields.join(', ')}` : 'unexpected';
+  if (changed.length > 0) return violated('changed', `${countItems(changed)} ${how}`);
+  const overwritten = evidence.traits.has('two-instances') ? accounts.flatMap(({ outdated }) => outdated) : [];
+  return (
+    asking('changed', accounts) ??
+    (overwritten.length > 0 ? violated('reordered', `${countItems(overwritten)} overwritten`) : HELD)
   );
-  return violated('changed', fields.length > 0 ? `${items} changed in ${fields.join(', ')}` : `${items} unexpected`);
 };
 
-const nothingDuplicated: Checker = (accounts) => {
-  const duplicates = accounts.flatMap((account) => account.duplicates).filter((item) => !isRow(item));
-  if (accounts.every(({ expected }) => expected.topic === STATE)) return undefined;
-  return duplicates.length === 0 ? HELD : violated('duplicated', `${countItems(duplicates)} duplicated`);
-};
-
-const noRowRepeated: Checker = (accounts) => {
-  const rows = accounts.find(({ expected }) => expected.topic === STATE)?.duplicates;
-  if (rows === undefined) return undefined;
-  return rows.length === 0 ? HELD : violated('repeated', `${countItems(rows)} repeated`);
-};
+function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
+  return (accounts) => {
+    const outputs = accounts.filter(({ expected }) => isOfKind(expected));
+    const copies = outputs.flatMap(({ duplicates }) => duplicates);
+    if (outputs.length === 0) return undefined;
+    return copies.length === 0 ? HELD : violated(problem, `${countItems(copies)} ${problem}`);
+  };
+}
 
 const orderPerKey: Checker = (accounts, { traits, isUnfinished }) => {
-  const topics = accounts.map(({ expected }) => expected).filter(({ topic }) => topic !== STATE);
+  const topics = accounts.map(({ expected }) => expected).filter(isRecord);
   if (topics.length === 0) return undefined;
   const withSequences = topics.filter(({ items }) => {
     const keyed = items.filter(({ key }) => key !== null);
@@ -75,19 +102,23 @@ const orderPerKey: Checker = (accounts, { traits, isUnfinished }) => {
   const found = accounts.flatMap((account) => account.reorderings);
   // Only a transaction can keep a paused instance from writing its old record, and many teams do without.
   const stale = traits.has('two-instances') ? [] : found.filter(({ isStale }) => isStale);
-  if (stale.length > 0) return violated('stale', `${count(stale.length, 'key')} left with an old value`);
-  return found.length === 0 ? HELD : violated('reordered', `${count(found.length, 'key')} out of order`);
+  if (stale.length > 0) return violated('stale', `${count(stale.length, 'key')} overwritten with an old value`);
+  return (
+    asking('stale', accounts) ??
+    (found.length === 0 ? HELD : violated('reordered', `${count(found.length, 'key')} out of order`))
+  );
 };
 
-const allOrNothing: Checker = (accounts, { requests, isUnfinished }) => {
-  const separable = accounts.filter(({ expected }) => !expected.isCumulative);
-  if (requests.size === 0 || separable.length < 2) return undefined;
+const allOrNothing: Checker = (accounts, { isUnfinished }) => {
+  const items = accounts.flatMap(({ expected }) => expected.items);
+  const causes = items.flatMap(({ request, contributors }) => (contributors ? [] : (request ?? [])));
+  if (new Set(causes).size === causes.length) {
+    return items.some(({ contributors }) => contributors)
+      ? notTested('a total does not show which requests it includes')
+      : undefined;
+  }
   if (isUnfinished) return UNFINISHED;
-  const absent = separable.flatMap(({ unacknowledged }) => unacknowledged);
-  const present = separable.flatMap(({ expected }) => expected.items).filter((item) => !absent.includes(item));
-  const partial = [...requests.keys()].filter((number) =>
-    [absent, present].every((items) => items.some(({ request }) => request === number)),
-  );
+  const partial = halfApplied(accounts);
   return partial.length === 0 ? HELD : violated('partial', `${count(partial.length, 'failed request')} half applied`);
 };
 
@@ -112,8 +143,8 @@ const checkPasses: Checker = (_, { isCheckPassed, isUnfinished, traits }) => {
 export const CHECKERS: Readonly<Record<string, Checker>> = {
   'nothing is lost': nothingLost,
   'no value changes': nothingChanged,
-  'no record is duplicated': nothingDuplicated,
-  'no row is repeated': noRowRepeated,
+  'no record is duplicated': noCopies(isRecord, 'duplicated'),
+  'no row is repeated': noCopies(isRow, 'repeated'),
   'order per key is kept': orderPerKey,
   'requests are all or nothing': allOrNothing,
   'it recovers without help': recovers,
@@ -122,29 +153,38 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
 };
 
 /** These can be a deliberate policy. */
-const WARNINGS: readonly Problem[] = ['repeated', 'reordered', 'partial', 'bad-record'];
+const WARNINGS: readonly Problem[] = ['repeated', 'reordered', 'partial', 'bad-record', 'starts-at-latest'];
 
 /** What a checker found, after the team's policy has been applied. */
 export interface Judgement {
   readonly property: string;
-  readonly status: 'failed' | 'warning' | 'accepted' | 'held' | 'not-tested';
+  readonly status: 'failed' | 'undecided' | 'warning' | 'accepted' | 'held' | 'not-tested';
   readonly problem: Problem | null;
   readonly summary: string;
+  /** Set if the user must decide before the application can pass. */
+  readonly question?: Question;
+}
+
+function isAccepted(problem: Problem, { accept = [] }: ChaosFlags, fault?: string): boolean {
+  return accept.includes(problem) || accept.includes(`${problem}:${fault}`);
 }
 
 /** @param fault the name by which `--accept` can refer to the run */
+export function severityOf(problem: Problem, flags: ChaosFlags, fault?: string): 'failed' | 'warning' | 'accepted' {
+  if (isAccepted(problem, flags, fault)) return 'accepted';
+  if (flags.exactlyOnce && (problem === 'duplicated' || problem === 'repeated')) return 'failed';
+  if (problem === 'duplicated') return 'accepted';
+  return WARNINGS.includes(problem) && !flags.strict ? 'warning' : 'failed';
+}
+
 export function judge(accounts: readonly Account[], evidence: Evidence, flags: ChaosFlags, fault: string): Judgement[] {
-  const { accept = [], exactlyOnce = false, strict = false } = flags;
-  const severityOf = ({ problem }: Violation): Judgement['status'] => {
-    if (accept.includes(problem) || accept.includes(`${problem}:${fault}`)) return 'accepted';
-    if (exactlyOnce && (problem === 'duplicated' || problem === 'repeated')) return 'failed';
-    if (problem === 'duplicated') return 'accepted';
-    return WARNINGS.includes(problem) && !strict ? 'warning' : 'failed';
-  };
-  return Object.entries(CHECKERS).flatMap(([property, checker]) => {
+  return Object.entries(CHECKERS).flatMap(([property, checker]): Judgement | [] => {
     const result = checker(accounts, evidence);
     if (result === undefined) return [];
-    const status = result.status === 'violated' ? severityOf(result) : result.status;
-    return { property, problem: null, summary: '', ...result, status };
+    if (result.status === 'violated') return { property, ...result, status: severityOf(result.problem, flags, fault) };
+    if (result.status === 'undecided' && result.question && isAccepted(result.question.problem, flags, fault)) {
+      return { property, status: 'accepted', problem: result.question.problem, summary: result.summary };
+    }
+    return { property, problem: null, summary: '', ...result };
   });
 }

@@ -6,6 +6,10 @@ import type { Crash, Trait } from '../run/history.ts';
 export interface Evidence {
   /** Every topic that the application has read or written, and the state unless its command failed. */
   readonly outputs: Outputs;
+  /** The same topics after the reference run. */
+  readonly baseline: Outputs;
+  /** The `--dead-letters` flags. */
+  readonly deadLetterTopics: readonly string[];
   readonly readTopics: ReadonlySet<string>;
   readonly writtenTopics: ReadonlySet<string>;
   /** By request number. A request that was never sent has no entry. */

@@ -11,7 +11,10 @@ export function addChaosCommand(program: Command): void {
         'compare its output. The address is in KAFKA_BOOTSTRAP_SERVERS.',
     )
     .argument('[command...]', 'the application, after --')
-    .addHelpText('after', '\nExit code: 0 it passed, 1 a bug was found, 2 the application could not be tested.')
+    .addHelpText(
+      'after',
+      '\nExit code: 0 it passed, 1 a bug was found, 2 it could not be tested, or you must decide something.',
+    )
     .action(async (command: string[], flags: ChaosFlags) => {
       const { chaos } = await import('./chaos.ts');
       const { env, stdout, stderr } = process;

@@ -18,7 +18,7 @@ import { addChaosOptions } from './flags.ts';
 
 const INIT_KEYS = ['topics', 'configs', 'schemas', 'users', 'acls'];
 const OWN_KEYS = ['command', 'commands', ...INIT_KEYS];
-const PATH_KEYS = ['init', 'junit'];
+const PATH_KEYS = ['init', 'junit', 'logs'];
 
 /** A flag or command on the command line replaces the file's. */
 export async function loadConfig(command: readonly string[], given: ChaosFlags): Promise<Config> {
@@ -50,7 +50,12 @@ function flagsIn(source: Source, entries: ReadonlyMap<string, unknown>): ChaosFl
     const keys = [...OWN_KEYS, ...parser.options.map((option) => option.name())];
     const option = parser.options.find((each) => each.name() === key);
     if (option === undefined) return reject(`unknown key ${key}.${didYouMean(key, keys)}`);
-    const args = [value].flat().flatMap((each) => {
+    const named =
+      key === 'state' && typeof value === 'object' && !Array.isArray(value) ? Object.entries(value ?? {}) : [];
+    if (named.some(([name, command]) => !/^\w+$/.test(name) || typeof command !== 'string')) {
+      reject('expected NAME: COMMAND, with only letters, digits and _ in the name');
+    }
+    const args = (named.length > 0 ? named.map((entry) => entry.join(': ')) : [value].flat()).flatMap((each) => {
       if (option.isBoolean())
         return each === true ? `--${key}` : each === false ? [] : reject('expected true or false');
       if (typeof each === 'object') return reject(`${key} must be text; put it in quotes if it contains a colon`);

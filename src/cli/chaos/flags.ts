@@ -1,6 +1,6 @@
 /** Declares the options of `samsa chaos`. The keys of its file are parsed as the same options. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { CONFIG_FILE, PROBLEMS } from '../../chaos/options.ts';
+import { CONFIG_FILE, LOGS_DIRECTORY, PROBLEMS, stateCommands } from '../../chaos/options.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import { collect, PORT } from '../node-options.ts';
 
@@ -22,15 +22,21 @@ export function addChaosOptions(command: Command): Command {
     .option('-s, --set <key=value>', 'a broker configuration value', collect)
     .addOption(new Option('--brokers <n>', 'run a cluster of n brokers').argParser(atLeast(1)).conflicts('port'))
     .optionsGroup('Judging the result:')
-    .option('--state <command>', 'prints the rows of a database, which are compared like records')
+    .option(
+      '--state <command>',
+      'prints the rows of a table, to compare like records. For several, use NAME: COMMAND',
+      state,
+    )
     .option('--check <command>', 'must exit with 0 at the end of each run')
     .option('--output <topic>', 'compare only this topic (default: all that the application writes)', collect)
+    .option('--dead-letters <topic>', 'a topic in which a record is not lost (default: names such as *.dlq)', collect)
     .option('--ignore <field>', 'do not compare key, value, headers, or a part such as value.at or state.3', field)
     .option('--exactly-once', 'fail on duplicate records and repeated rows too')
     .option('--strict', 'fail on warnings too')
     .option('--accept <problem>', 'do not fail on a problem, such as repeated or lost:broker-down', problem)
     .optionsGroup('Runs:')
     .option('--runs <n>', 'the number of runs with a fault (default: enough to try each kind)', atLeast(1))
+    .option('--shard <i/n>', 'make only a share of the runs, such as 1/3 in the first of three CI jobs', shard)
     .option('--replay <fault>', 'inject only this fault, as printed by a failure, in up to 8 runs or --runs')
     .option('--keep-going', 'continue after a failure')
     .option('--outage <time>', 'how long the broker is down; other outages last half as long (default: 30s)', duration)
@@ -39,6 +45,7 @@ export function addChaosOptions(command: Command): Command {
     .optionsGroup('Reporting:')
     .option('--json', 'print the result as JSON')
     .option('--junit <file>', 'write the result as JUnit XML')
+    .option('--logs <directory>', `where failed and undecided runs are recorded (default: ${LOGS_DIRECTORY})`)
     .option('-v, --verbose', "show the application's output");
 }
 
@@ -54,6 +61,18 @@ function listOf(pattern: RegExp, expected: string): (text: string, earlier: stri
     if (pattern.test(text)) return collect(text, earlier);
     throw new InvalidArgumentError(`Expected ${expected}.`);
   };
+}
+
+function state(text: string, earlier: string[] | undefined): string[] {
+  const all = collect(text, earlier);
+  if (stateCommands({ state: all }).size === all.length) return all;
+  throw new InvalidArgumentError('Give each command a name of its own, as in orders: COMMAND.');
+}
+
+function shard(text: string): string {
+  const [, index, count] = /^([1-9]\d*)\/(\d+)$/.exec(text) ?? [];
+  if (Number(index) <= Number(count)) return text;
+  throw new InvalidArgumentError('Expected the number of this job and of all jobs, such as 1/3.');
 }
 
 function atLeast(min: number): (text: string) => number {

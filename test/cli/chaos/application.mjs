@@ -37,6 +37,7 @@ if (behaviour === 'child') {
 const { DATABASE, KAFKA_BOOTSTRAP_SERVERS } = process.env;
 if (behaviour === 'appends' && readFileSync(DATABASE, 'utf8').includes('last')) process.exit(0);
 
+console.log('starting');
 // A timeout would make it repeat a request on a busy machine, and kafkajs' defaults are as short as 1 s.
 const NEVER_MS = 1_200_000;
 const kafka = new kafkajs.Kafka({

@@ -36,7 +36,11 @@ async function run(command: string[], flags: ChaosFlags = {}, signals = new Even
   const stream = (name: keyof typeof printed) => ({ write: (text: unknown) => (printed[name] += String(text)) });
   const env = { ...process.env, DATABASE, npm_command: 'exec' };
   const host = { env, stdout: stream('stdout'), stderr: stream('stderr'), signals };
-  const code = await chaos(command, { init, settle: NEVER_MS, timeout: NEVER_MS, outage: NEVER_MS, ...flags }, host);
+  const code = await chaos(
+    command,
+    { init, logs: home, settle: NEVER_MS, timeout: NEVER_MS, outage: NEVER_MS, ...flags },
+    host,
+  );
   return { code, ...printed };
 }
 
@@ -53,6 +57,10 @@ test('a lost record fails with its cause and a replay command, as text and as JU
   expect(xml).toContain('tests="1" failures="1" errors="0"');
   expect(xml).toContain('<failure type="lost" message="1 record lost">');
   expect(xml).not.toContain('<tea>');
+  const journal = readFileSync(/logs:\n {2}(.*)/.exec(stdout)![1]!, 'utf8');
+  expect(journal).toMatch(
+    /Z instance 1 starting\n.*input +orders-0 offset 0: first.*kafka +OffsetCommit.*chaos +restart.*instance 2 starting\n/s,
+  );
 });
 
 test("a topic counts as Kafka Streams' state only if it is named after the group and a store", LONG, async () => {
@@ -109,6 +117,15 @@ test('an application that starts at the latest offset gets its input, and is not
   expect(await run(application('correct', 'latest'), only('kill:before-produce'))).toMatchObject({ code: 0 });
   const { stdout } = await run(application('commits-first', 'latest'));
   expect(stdout).toContain('Missing:\n  invoices: first');
+});
+
+test('a new group gets a warning if it starts at the latest offset', LONG, async () => {
+  const warning = /Warnings:.*crash before its first commit/s;
+  expect(await run(application('correct', 'latest'), { runs: 1 })).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(warning),
+  });
+  expect((await run(application('correct'), { runs: 1 })).stdout).not.toMatch(warning);
 });
 
 test.each([
@@ -176,7 +193,7 @@ test('a pass says so if only --proxy could expose a background commit', LONG, as
 });
 
 test('state that is left over from the previous run is not a pass', LONG, async () => {
-  const { code, stderr } = await run(application('correct'), { state: 'echo tea' });
+  const { code, stderr } = await run(application('correct'), { state: ['echo tea'] });
   expect(code).toBe(2);
   expect(stderr).toMatch(/prints the same before and after the input.*\nbefore: /s);
 });
@@ -186,7 +203,7 @@ test('the command finds a database write that is not idempotent, with --before a
   const before = shellLine(script("fs.writeFileSync(process.env.DATABASE, '')"));
   const check = shellLine(script("assert.equal(fs.readFileSync(process.env.DATABASE, 'utf8'), 'first last ')"));
   const flags = ['--init', init, '--before', before, '--check', check, '--replay', 'kill:before-commit:1', '--json'];
-  const limits = ['--settle', `${NEVER_MS}ms`, '--timeout', `${NEVER_MS}ms`];
+  const limits = ['--logs', home, '--settle', `${NEVER_MS}ms`, '--timeout', `${NEVER_MS}ms`];
   const args = [MAIN, 'chaos', ...flags, ...limits, '--', ...application('appends')];
   const options = { env, encoding: 'utf8', timeout: POLL_TIMEOUT_MS } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, args, options);
@@ -197,15 +214,15 @@ test('the command finds a database write that is not idempotent, with --before a
 
 const setupOf = (command: string[], clock = new SystemClock(), signal = new AbortController().signal): Setup => ({
   commands: [command],
-  flags: {},
+  flags: { settle: NEVER_MS, timeout: NEVER_MS },
   init: ORDERS,
   directory: home,
   outageMs: NEVER_MS,
   env: process.env,
   clock,
   signal,
-  settleMs: NEVER_MS,
-  timeoutMs: NEVER_MS,
+  onProgress: () => {},
+  saveJournal: async () => null,
   launchBroker,
   onOutput: () => {},
 });
@@ -224,7 +241,7 @@ const AS_BATCH = {
 test('an application that keeps running has finished once its offsets are committed, however slow the check is', () =>
   Run.of(setupOf(application('stays')), AS_BATCH, [], async (run) => {
     await run.start();
-    expect(await run.wait(() => run.isDrained(0))).toBe('done');
+    expect(await run.timing.wait('a commit', () => run.isDrained(0))).toBe('done');
     expect([...run.history.offsets]).toEqual([['billing orders-0', 2]]);
     expect(await run.backlog(0)).toBeUndefined();
   }));
@@ -295,15 +312,21 @@ async function listenForChild() {
   return { port: String((server.address() as AddressInfo).port), child };
 }
 
-test.each(['parent', 'detaching-parent'])('an interruption stops the child of a %s too', async (parent) => {
-  const { port, child } = await listenForChild();
-  const signals = new EventEmitter();
-  const running = run(application(parent, port), {}, signals);
-  const { closed } = await child;
-  signals.emit('SIGINT');
-  expect((await running).code).toBe(130);
-  await closed;
-});
+test.each(['parent', 'detaching-parent'])(
+  'an interruption stops the child of a %s, and writes the reports',
+  async (parent) => {
+    const { port, child } = await listenForChild();
+    const signals = new EventEmitter();
+    const junit = join(home, `${parent}.xml`);
+    const running = run(application(parent, port), { junit, json: true }, signals);
+    const { closed } = await child;
+    signals.emit('SIGINT');
+    const { code, stdout } = await running;
+    expect([code, JSON.parse(stdout).status]).toEqual([130, 'incomplete']);
+    expect(readFileSync(junit, 'utf8')).toMatch(/errors="1".*name="incomplete"/s);
+    await closed;
+  },
+);
 
 describe.runIf(HAS_SIGNALS)('a process tree', () => {
   const start = (command: string[], clock?: SystemClock) => ProcessTree.start(command, setupOf(command, clock));

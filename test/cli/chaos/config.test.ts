@@ -37,11 +37,18 @@ test('the command line overrides the file', async () => {
   expect(config).toMatchObject({ commands: [['node', 'billing.js']], flags: { timeout: 5, exactlyOnce: true } });
 });
 
+test('state takes named commands', async () => {
+  const { flags } = await load('command: x\nstate: { orders: cat orders, stock: cat stock }');
+  expect(flags.state).toEqual(['orders: cat orders', 'stock: cat stock']);
+});
+
 test.each([
   ['exactlyOnce: true', 'Did you mean exactly-once?'],
   ['timeout: 5', 'Expected a time such as'],
   ['strict: yes', 'expected true or false'],
-  ['state: [a, b]', 'takes one value'],
+  ['check: [a, b]', 'takes one value'],
+  ['state: [a, b]', 'a name of its own'],
+  ['shard: 4/3', 'such as 1/3'],
   ['accept: loss', 'Expected one of lost'],
   ['topics: [{ nam: orders }]', 'name'],
 ])('%s is rejected with its line', async (line, message) => {

@@ -1,0 +1,138 @@
+/** Tests an application: establishes the reference, makes one run per fault, and collects the results. */
+import { count } from '../common/collections/wording.ts';
+import { inShard, plan, replay, type Trial } from './faults/plan.ts';
+import type { Setup } from './options.ts';
+import { valuesByPath } from './outputs/compare.ts';
+import { countItems, isRecord, isWithin } from './outputs/item.ts';
+import { confirmReference, establishReference, findSequences, type Reference } from './reference/reference.ts';
+import { assumingSequences } from './reference/sequences.ts';
+import { warningsAbout } from './reference/warnings.ts';
+import { failureLines, type Report, remarksOn } from './report/format.ts';
+import { type RunResult, resultOf } from './report/result.ts';
+import { favoursOf, gapsOf, summarize } from './report/summary.ts';
+import { type Outcome, runTrial } from './trial.ts';
+import { severityOf } from './verdict/checkers.ts';
+
+export interface CampaignHost {
+  replayCommand(fault: string): string;
+  /** Called when the reference is established, and after each run. */
+  onResult(status: RunResult['status'], text: string): void;
+}
+
+export type Results = Omit<Report, 'status' | 'error'>;
+
+export const NO_RESULTS: Results = { properties: [], warnings: [], excused: [], notTested: [], runs: [] };
+
+export class Campaign {
+  readonly #setup: Setup;
+  readonly #host: CampaignHost;
+  readonly #runs: RunResult[] = [];
+  #reference: Reference | undefined;
+  #warnings: Report['warnings'] = [];
+
+  constructor(setup: Setup, host: CampaignHost) {
+    this.#setup = setup;
+    this.#host = host;
+  }
+
+  /** Rejects with an `UntestableError` if a run cannot be made. `results` still has the earlier ones. */
+  async run(): Promise<void> {
+    const { flags, onProgress } = this.#setup;
+    onProgress(`Running the application ${flags.drive === undefined ? 'twice' : 'three times'} without faults`);
+    const reference = await establishReference(this.#setup);
+    this.#host.onResult('passed', describeReference(reference));
+    for (const part of unusedIgnores(reference, flags.ignore))
+      onProgress(`--ignore ${part} matches nothing in the output`);
+    this.#adopt(reference);
+    const { profile } = reference;
+    const trials =
+      flags.replay === undefined
+        ? inShard(plan(profile, flags.runs), flags.shard)
+        : replay(profile, flags.replay, flags.runs);
+    if (flags.replay === undefined) {
+      const warnings = await warningsAbout(this.#setup, reference);
+      this.#warnings = warnings.map((each) => ({ ...each, status: severityOf(each.problem, flags) }));
+    } else if (trials.length > 1) {
+      onProgress(`Repeating the fault up to ${trials.length} times, because a run can miss a race`);
+    }
+    for (const [index, trial] of trials.entries()) {
+      const run = await this.#try(trial);
+      this.#runs.push(run);
+      const text = [run.description, remarksOn(run)].filter(Boolean).join(': ');
+      this.#host.onResult(run.status, `${index + 1}/${trials.length} ${text}`);
+      if (preventsPass(run) && flags.keepGoing !== true) break;
+    }
+  }
+
+  get results(): Results {
+    const [setup, reference, runs] = [this.#setup, this.#reference, this.#runs];
+    if (reference === undefined) return NO_RESULTS;
+    const { replay, keepGoing, shard } = setup.flags;
+    const untried = plan(reference.profile).filter(({ id }) => !runs.some(({ fault }) => fault === id)).length;
+    const hasStopped = runs.some(preventsPass) && replay === undefined && keepGoing !== true;
+    const why = hasStopped ? ' (add --keep-going)' : shard === undefined ? '' : ' (in other shards)';
+    return {
+      properties: summarize(runs),
+      warnings: this.#warnings,
+      excused: favoursOf(setup, reference, runs),
+      notTested: [...gapsOf(setup, reference, runs), ...(untried > 0 ? [count(untried, 'other fault') + why] : [])],
+      runs,
+    };
+  }
+
+  async #try(trial: Trial): Promise<RunResult> {
+    const { clock, saveJournal } = this.#setup;
+    const startedMs = clock.now();
+    const outcome = await runTrial(this.#setup, this.#reference!, trial);
+    const result = await this.#judge(outcome);
+    const durationMs = Math.round(clock.now() - startedMs);
+    const run = { ...result, replay: this.#host.replayCommand(trial.id), logFile: null, durationMs };
+    if (!preventsPass(run)) return run;
+    const heading = [`${run.summary} (${run.description})`, run.question ?? [], failureLines(run)].flat();
+    return { ...run, logFile: await saveJournal(trial.id, [...heading, '', ...outcome.journal.lines]) };
+  }
+
+  /** Before a changed value is blamed on the fault, further runs without faults must fail to explain it. */
+  async #judge(outcome: Outcome) {
+    const setup = this.#setup;
+    const result = (outputs = this.#reference!.outputs) => resultOf(outcome, outputs, setup.flags);
+    const differences = ({ missing, unexpected, question }: ReturnType<typeof result>): number =>
+      missing.length + unexpected.length + Number(question !== null);
+    if (differences(result(this.#reference!.outputs.map(assumingSequences))) < differences(result())) {
+      setup.onProgress('Running without faults again, to find out which IDs come from a sequence');
+      this.#adopt(await findSequences(setup, this.#reference!));
+    }
+    const { missing, unexpected, properties } = result();
+    const hasChanges =
+      (missing.length > 0 && unexpected.length > 0) ||
+      properties.some(({ question }) => question?.problem === 'changed');
+    if (hasChanges && preventsPass(result())) {
+      setup.onProgress('Running without faults again, to find out whether values change by themselves');
+      this.#adopt(await confirmReference(setup, this.#reference!));
+    }
+    return result();
+  }
+
+  #adopt(reference: Reference): void {
+    const known = this.#reference?.outputs.flatMap(({ ignored }) => ignored) ?? this.#setup.flags.ignore ?? [];
+    const added = new Set(reference.outputs.flatMap(({ ignored }) => ignored).filter((path) => !known.includes(path)));
+    if (added.size > 0)
+      this.#setup.onProgress(`Ignoring what differs between runs without faults: ${[...added].join(', ')}`);
+    this.#reference = reference;
+  }
+}
+
+function preventsPass({ status }: Pick<RunResult, 'status'>): boolean {
+  return status === 'failed' || status === 'undecided';
+}
+
+function unusedIgnores({ outputs }: Reference, ignore: readonly string[] = []): string[] {
+  const paths = [...valuesByPath(outputs.flatMap(({ items }) => items)).keys()];
+  return ignore.filter((part) => part.includes('.') && !paths.some((path) => isWithin(path, [part])));
+}
+
+function describeReference({ outputs }: Reference): string {
+  const topics = outputs.filter(isRecord).map(({ topic, items }) => `${count(items.length, 'record')} in ${topic}`);
+  const parts = [...topics, countItems(outputs.flatMap((each) => (isRecord(each) ? [] : each.items)))].filter(Boolean);
+  return parts.length === 0 ? 'the check passes' : `the reference has ${parts.join(', ')}`;
+}

@@ -1,0 +1,35 @@
+/** Finds the risks that the runs with a fault cannot show. */
+import type { Problem, Setup } from '../options.ts';
+import { Run } from '../run/run.ts';
+import type { Reference } from './reference.ts';
+
+export interface Warning {
+  readonly problem: Problem;
+  readonly text: string;
+  readonly advice: string;
+}
+
+const STARTS_AT_LATEST: Warning = {
+  problem: 'starts-at-latest',
+  text: 'A new group starts at the latest offset, so a crash before its first commit loses records.',
+  advice: 'Set auto.offset.reset=earliest, or fromBeginning: true in kafkajs.',
+};
+
+export async function warningsAbout(setup: Setup, reference: Reference): Promise<Warning[]> {
+  return (await skipsInputAsNewGroup(setup, reference)) ? [STARTS_AT_LATEST] : [];
+}
+
+/** All other runs begin with committed offsets. This one does not, and input arrives while the application is down. */
+async function skipsInputAsNewGroup(setup: Setup, reference: Reference): Promise<boolean> {
+  const { traits, profile, isBatch, waves } = reference;
+  if (!traits.has('lists-latest') || !profile.commits || !profile.records || isBatch) return false;
+  const records = waves.map((wave) => ({ ...wave, requests: [] }));
+  return Run.of(setup, { ...reference, subscriptions: [] }, records, async (run) => {
+    if (!(await run.warmUp())) return false;
+    await run.app.kill();
+    await run.input.release();
+    await run.restart();
+    await run.timing.wait('the application to start', () => run.isReady);
+    return [...run.input.endOffsets.keys()].some((name) => (run.history.crash?.resumed.get(name) ?? 0) > 0);
+  });
+}

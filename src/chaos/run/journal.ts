@@ -1,0 +1,37 @@
+/** Everything that happens in one run, by time: input, requests, faults, and the log of every instance. */
+import { stripVTControlCharacters } from 'node:util';
+import type { Clock } from '../../common/platform/clock.ts';
+import { printableLine } from '../../common/platform/printable.ts';
+
+/** Each source has its own limit, so that a log in a retry loop does not displace the others. */
+const MAX_LINES_PER_SOURCE = 20_000;
+const MAX_LINE_LENGTH = 2000;
+
+export class Journal {
+  readonly #clock: Clock;
+  readonly #entries: { timeMs: number; source: string; text: string }[] = [];
+  readonly #counts = new Map<string, number>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(source: string, text: string, timeMs = this.#clock.now()): void {
+    for (const line of text.split(/\r?\n/).filter(Boolean)) {
+      const count = (this.#counts.get(source) ?? 0) + 1;
+      if (count > MAX_LINES_PER_SOURCE) return;
+      this.#counts.set(source, count);
+      const kept = count < MAX_LINES_PER_SOURCE ? line.slice(0, MAX_LINE_LENGTH) : '(further lines are omitted)';
+      this.#entries.push({ timeMs, source, text: kept });
+    }
+  }
+
+  get lines(): string[] {
+    return this.#entries
+      .toSorted((a, b) => a.timeMs - b.timeMs)
+      .map(({ timeMs, source, text }) => {
+        const plain = printableLine(stripVTControlCharacters(text).replaceAll('\t', '    '));
+        return `${new Date(timeMs).toISOString().slice(11)} ${source.padEnd(10)} ${plain}`;
+      });
+  }
+}

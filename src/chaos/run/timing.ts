@@ -1,0 +1,205 @@
+/**
+ * Decides how long a run waits, and when it is over. All limits count from the application's last progress.
+ *
+ *   starting → feeding → working → committing → confirming → done
+ *
+ * The phase is derived anew at each poll, so a restart or late activity takes a run back to an earlier one.
+ */
+import type { Clock } from '../../common/platform/clock.ts';
+import type { ChaosFlags } from '../options.ts';
+
+const DEFAULT_SETTLE_MS = 1000;
+const DEFAULT_TIMEOUT_MS = 60_000;
+/** The next input is released after this much silence. */
+const PACE_MS = 300;
+/** The default auto-commit interval. A healthy application is often silent for this long. */
+const AUTO_COMMIT_MS = 5000;
+/** Kafka Streams commits every 30 s by default. */
+const LATEST_COMMIT_MS = 35_000;
+
+/** `stalled`: no progress within the limit. `busy`: steady progress, but for longer than the timeout. */
+export type Ending = 'done' | 'exited' | 'stalled' | 'busy' | 'unhealthy';
+
+/**
+ * - `reference`: no fault. It is not yet known whether the application commits at all.
+ * - `fault`: a stall fails the run, so it must last for the whole timeout.
+ * - `brief`: a stall is only a warning, or has already been reported.
+ */
+export type Mode = 'reference' | 'fault' | 'brief';
+
+/** Output that may still arrive: `soon`, or `late`, as when a lease must expire first. */
+export interface Outstanding {
+  readonly what: string;
+  readonly due: 'soon' | 'late';
+}
+
+/** What the state machine can observe and do. */
+export interface Signs {
+  isReady(): boolean;
+  /** The driven request in progress. */
+  request(): number | undefined;
+  hasMoreInput(): boolean;
+  hasTakenInput(): Promise<boolean>;
+  releaseInput(): Promise<void>;
+  hasBacklog(): Promise<boolean>;
+  /** Whether the consumer is alive despite its backlog. A failed commit need not be repeated. */
+  hasMovedOn(): boolean;
+  isUnhealthy(): Promise<boolean>;
+  outstanding(): Promise<Outstanding | undefined>;
+}
+
+export interface TimingHost {
+  readonly clock: Clock;
+  readonly flags: Pick<ChaosFlags, 'settle' | 'timeout'>;
+  /** The application's startup time, which also shows how slow the machine is. */
+  startupMs(): number;
+  /** The longest that the application has worked without showing progress, in runs without faults. */
+  readonly longestSilenceMs: number;
+  hasExited(): boolean;
+  /** Sleeps briefly, and catches up on what the application has done. */
+  poll(): Promise<void>;
+}
+
+interface Phase {
+  readonly waitsFor: string;
+  readonly limitMs: number;
+  readonly atLimit: Ending;
+}
+
+export type Condition = () => boolean | Promise<boolean>;
+
+export class Timing {
+  readonly settleMs: number;
+  /** Describes the current wait, for the progress display. */
+  status = '';
+  readonly #host: TimingHost;
+  #activityMs = 0;
+  #progressMs = 0;
+  #busyMs = 0;
+
+  constructor(host: TimingHost) {
+    this.#host = host;
+    this.settleMs = host.flags.settle ?? DEFAULT_SETTLE_MS;
+  }
+
+  /** Records a request that got nothing done, such as a failed write or a rejoin. */
+  noteActivity(): void {
+    this.#activityMs = this.#host.clock.monotonic();
+  }
+
+  /** Records that the application has done some work, or has been given some. */
+  noteProgress(): void {
+    // Cap each interval, so that startup and retry delays do not count as work.
+    this.#busyMs += Math.min(this.stalledMs, AUTO_COMMIT_MS);
+    this.#progressMs = this.#activityMs = this.#host.clock.monotonic();
+  }
+
+  get quietMs(): number {
+    return this.#host.clock.monotonic() - this.#activityMs;
+  }
+
+  get stalledMs(): number {
+    return this.#host.clock.monotonic() - this.#progressMs;
+  }
+
+  get hasPaused(): boolean {
+    return this.quietMs >= PACE_MS;
+  }
+
+  /** How long a healthy application can be silent. */
+  get idleMs(): number {
+    const { longestSilenceMs, startupMs } = this.#host;
+    return this.#capped(
+      Math.max(2 * AUTO_COMMIT_MS, 10 * this.settleMs, longestSilenceMs + AUTO_COMMIT_MS, startupMs()),
+    );
+  }
+
+  /** How long an application may make no progress. Only the default grows on a slow machine. */
+  get timeoutMs(): number {
+    return this.#host.flags.timeout ?? Math.max(DEFAULT_TIMEOUT_MS, 2 * this.idleMs, 4 * this.#host.startupMs());
+  }
+
+  get startTimeoutMs(): number {
+    return this.#capped(2 * this.timeoutMs);
+  }
+
+  #capped(ms: number): number {
+    return Math.min(ms, this.#host.flags.timeout ?? ms);
+  }
+
+  /** Releases the remaining input, and waits until the run is over. */
+  finish(mode: Mode, signs: Signs): Promise<Ending> {
+    const { clock } = this.#host;
+    const stalls = (waitsFor: string, limitMs = this.timeoutMs): Phase => ({ waitsFor, limitMs, atLimit: 'stalled' });
+    const ends = (waitsFor: string, limitMs: number): Phase => ({ waitsFor, limitMs, atLimit: 'done' });
+    const isIdle = (): boolean => signs.isReady() && this.stalledMs >= this.idleMs;
+    const isSettled = (): boolean => this.quietMs >= this.settleMs || this.stalledMs >= this.idleMs;
+    let latest: { outstanding: Outstanding | undefined; hasBacklog: boolean; atMs: number } | undefined;
+
+    return this.#run(async () => {
+      if (await signs.isUnhealthy()) return 'unhealthy';
+      if (!signs.isReady() && this.stalledMs < this.timeoutMs) return stalls('the application to start');
+      if (signs.request() !== undefined) return stalls(`request ${signs.request()} to succeed`);
+      if (signs.hasMoreInput()) {
+        if (isIdle() || (await signs.hasTakenInput())) {
+          await signs.releaseInput();
+          this.#busyMs = 0;
+        }
+        return stalls('the application to fetch its input');
+      }
+      // Reading the outputs runs the user's commands, so it is done once per settle period.
+      if (isSettled() && (latest === undefined || clock.monotonic() - latest.atMs >= this.settleMs)) {
+        latest = {
+          hasBacklog: await signs.hasBacklog(),
+          outstanding: await signs.outstanding(),
+          atMs: clock.monotonic(),
+        };
+      }
+      if (!isSettled() || latest === undefined) return stalls('the application to finish');
+      const { outstanding, hasBacklog } = latest;
+      if (hasBacklog && !(isIdle() && outstanding === undefined && signs.hasMovedOn())) {
+        if (mode === 'reference') return ends('a commit', this.#capped(Math.max(LATEST_COMMIT_MS, this.idleMs)));
+        return stalls('a commit', mode === 'brief' ? this.idleMs : this.timeoutMs);
+      }
+      if (outstanding === undefined) return 'done';
+      return ends(outstanding.what, outstanding.due === 'late' ? this.timeoutMs : this.idleMs);
+    });
+  }
+
+  /** Waits for a condition, for as long as the application makes progress at least every `limitMs`. */
+  wait(waitsFor: string, condition: Condition, limitMs = this.timeoutMs): Promise<Ending> {
+    return this.#run(async () => ((await condition()) ? 'done' : { waitsFor, limitMs, atLimit: 'stalled' }));
+  }
+
+  /** Lets a fault last for `ms`, or until the condition is met or the application exits. Resolves to whether it was met. */
+  async hold(ms: number, condition: Condition = () => false): Promise<boolean> {
+    const { clock, hasExited, poll } = this.#host;
+    const startedMs = clock.monotonic();
+    while (!(await condition())) {
+      const elapsedMs = clock.monotonic() - startedMs;
+      if (elapsedMs >= ms || hasExited()) return false;
+      this.status = `the fault to end (${seconds(elapsedMs)} of ${seconds(ms)})`;
+      await poll();
+    }
+    return true;
+  }
+
+  async #run(step: () => Promise<Phase | Ending>): Promise<Ending> {
+    this.#busyMs = 0;
+    for (;;) {
+      // An exit or a stall counts only once the requests that preceded it have been read.
+      const [hasExited, stalledMs, progressMs] = [this.#host.hasExited(), this.stalledMs, this.#progressMs];
+      await this.#host.poll();
+      if (hasExited) return 'exited';
+      const phase = await step();
+      if (typeof phase === 'string') return phase;
+      if (stalledMs >= phase.limitMs && progressMs === this.#progressMs) return phase.atLimit;
+      if (this.#busyMs > this.timeoutMs) return 'busy';
+      this.status = `${phase.waitsFor} (no progress for ${seconds(this.stalledMs)} of ${seconds(phase.limitMs)})`;
+    }
+  }
+}
+
+export function seconds(ms: number): string {
+  return `${Math.round(ms / 1000)} s`;
+}
