@@ -524,6 +524,12 @@ const diagnostics: Suites = {
     files: ['diagnostics/chaos/services.test.ts'],
     short: '--short',
   },
+  'chaos-incidents': {
+    does: '`samsa chaos` finds the bugs behind failed and hanging calls, outages, repeated input, backlogs and rebalances',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/incidents.test.ts'],
+    short: '--short',
+  },
   'chaos-guide': {
     does: 'docs/chaos.md runs as written, with PostgreSQL and Podman',
     tier: 'nightly',

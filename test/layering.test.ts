@@ -192,6 +192,7 @@ const decompressors = [
   'services/http/routes/console.ts',
   // Code that never runs in a broker process.
   'admin/backup',
+  'chaos',
   'cli',
 ];
 

@@ -4,9 +4,15 @@ import { inShard, plan, replay, type Trial } from './faults/plan.ts';
 import type { Setup } from './options.ts';
 import { valuesByPath } from './outputs/compare.ts';
 import { countItems, isRecord, isWithin } from './outputs/item.ts';
-import { confirmReference, establishReference, findSequences, type Reference } from './reference/reference.ts';
+import {
+  confirmReference,
+  establishBacklogReference,
+  establishReference,
+  findSequences,
+  type Reference,
+} from './reference/reference.ts';
 import { assumingSequences } from './reference/sequences.ts';
-import { warningsAbout } from './reference/warnings.ts';
+import { findingsIn, type Warning, warningsAbout } from './reference/warnings.ts';
 import { failureLines, type Report, remarksOn } from './report/format.ts';
 import { type RunResult, resultOf } from './report/result.ts';
 import { favoursOf, gapsOf, summarize } from './report/summary.ts';
@@ -27,8 +33,9 @@ export class Campaign {
   readonly #setup: Setup;
   readonly #host: CampaignHost;
   readonly #runs: RunResult[] = [];
-  #reference: Reference | undefined;
-  #warnings: Report['warnings'] = [];
+  /** For the ordinary input, and for the whole of a large one. */
+  readonly #references: { ordinary?: Reference; whole?: Reference } = {};
+  readonly #warnings: Warning[] = [];
 
   constructor(setup: Setup, host: CampaignHost) {
     this.#setup = setup;
@@ -47,11 +54,10 @@ export class Campaign {
     const { profile } = reference;
     const trials =
       flags.replay === undefined
-        ? inShard(plan(profile, flags.runs), flags.shard)
+        ? inShard(plan(profile, flags), flags.shard)
         : replay(profile, flags.replay, flags.runs);
     if (flags.replay === undefined) {
-      const warnings = await warningsAbout(this.#setup, reference);
-      this.#warnings = warnings.map((each) => ({ ...each, status: severityOf(each.problem, flags) }));
+      this.#warnings.push(...(await warningsAbout(this.#setup, reference)));
     } else if (trials.length > 1) {
       onProgress(`Repeating the fault up to ${trials.length} times, because a run can miss a race`);
     }
@@ -65,16 +71,18 @@ export class Campaign {
   }
 
   get results(): Results {
-    const [setup, reference, runs] = [this.#setup, this.#reference, this.#runs];
+    const [setup, reference, runs] = [this.#setup, this.#references.ordinary, this.#runs];
     if (reference === undefined) return NO_RESULTS;
-    const { replay, keepGoing, shard } = setup.flags;
-    const untried = plan(reference.profile).filter(({ id }) => !runs.some(({ fault }) => fault === id)).length;
+    const { replay, keepGoing, shard, skip = [] } = setup.flags;
+    const untried = plan(reference.profile, { skip }).filter(
+      ({ id }) => !runs.some(({ fault }) => fault === id),
+    ).length;
     const hasStopped = runs.some(preventsPass) && replay === undefined && keepGoing !== true;
     const why = hasStopped ? ' (add --keep-going)' : shard === undefined ? '' : ' (in other shards)';
     return {
       properties: summarize(runs),
-      warnings: this.#warnings,
-      excused: favoursOf(setup, reference, runs),
+      warnings: this.#warnings.map((each) => ({ ...each, status: severityOf(each.problem, setup.flags) })),
+      excused: [...new Set(Object.values(this.#references).flatMap((each) => favoursOf(setup, each, runs)))],
       notTested: [...gapsOf(setup, reference, runs), ...(untried > 0 ? [count(untried, 'other fault') + why] : [])],
       runs,
     };
@@ -83,8 +91,9 @@ export class Campaign {
   async #try(trial: Trial): Promise<RunResult> {
     const { clock, saveJournal } = this.#setup;
     const startedMs = clock.now();
-    const outcome = await runTrial(this.#setup, this.#reference!, trial);
-    const result = await this.#judge(outcome);
+    const reference = await this.#referenceFor(trial);
+    const outcome = await runTrial(this.#setup, reference, trial);
+    const result = await this.#judge(outcome, reference);
     const durationMs = Math.round(clock.now() - startedMs);
     const run = { ...result, replay: this.#host.replayCommand(trial.id), logFile: null, durationMs };
     if (!preventsPass(run)) return run;
@@ -92,15 +101,28 @@ export class Campaign {
     return { ...run, logFile: await saveJournal(trial.id, [...heading, '', ...outcome.journal.lines]) };
   }
 
+  async #referenceFor({ moment }: Trial): Promise<Reference> {
+    const { ordinary, whole } = this.#references;
+    if (moment !== 'whole-input') return ordinary!;
+    if (whole !== undefined) return whole;
+    this.#setup.onProgress(`Running the application without faults on all ${ordinary!.backlog.length} records`);
+    const reference = this.#adopt(await establishBacklogReference(this.#setup, ordinary!));
+    this.#warnings.push(
+      ...findingsIn(reference).filter(({ advice }) => this.#warnings.every((known) => known.advice !== advice)),
+    );
+    return reference;
+  }
+
   /** Before a changed value is blamed on the fault, further runs without faults must fail to explain it. */
-  async #judge(outcome: Outcome) {
+  async #judge(outcome: Outcome, initial: Reference) {
+    let reference = initial;
     const setup = this.#setup;
-    const result = (outputs = this.#reference!.outputs) => resultOf(outcome, outputs, setup.flags);
+    const result = (outputs = reference.outputs) => resultOf(outcome, outputs, setup.flags);
     const differences = ({ missing, unexpected, question }: ReturnType<typeof result>): number =>
       missing.length + unexpected.length + Number(question !== null);
-    if (differences(result(this.#reference!.outputs.map(assumingSequences))) < differences(result())) {
+    if (differences(result(reference.outputs.map(assumingSequences))) < differences(result())) {
       setup.onProgress('Running without faults again, to find out which IDs come from a sequence');
-      this.#adopt(await findSequences(setup, this.#reference!));
+      reference = this.#adopt(await findSequences(setup, reference));
     }
     const { missing, unexpected, properties } = result();
     const hasChanges =
@@ -108,17 +130,19 @@ export class Campaign {
       properties.some(({ question }) => question?.problem === 'changed');
     if (hasChanges && preventsPass(result())) {
       setup.onProgress('Running without faults again, to find out whether values change by themselves');
-      this.#adopt(await confirmReference(setup, this.#reference!));
+      reference = this.#adopt(await confirmReference(setup, reference));
     }
     return result();
   }
 
-  #adopt(reference: Reference): void {
-    const known = this.#reference?.outputs.flatMap(({ ignored }) => ignored) ?? this.#setup.flags.ignore ?? [];
+  #adopt(reference: Reference): Reference {
+    const known =
+      this.#references.ordinary?.outputs.flatMap(({ ignored }) => ignored) ?? this.#setup.flags.ignore ?? [];
     const added = new Set(reference.outputs.flatMap(({ ignored }) => ignored).filter((path) => !known.includes(path)));
     if (added.size > 0)
       this.#setup.onProgress(`Ignoring what differs between runs without faults: ${[...added].join(', ')}`);
-    this.#reference = reference;
+    this.#references[reference.isPaced ? 'whole' : 'ordinary'] = reference;
+    return reference;
   }
 }
 

@@ -17,7 +17,11 @@ export const PROBLEMS = [
   'stuck',
   'bad-record',
   'check-failed',
+  'duplicate-input',
+  'no-timeout',
   'starts-at-latest',
+  'acks-1',
+  'finding',
 ] as const;
 
 export type Problem = (typeof PROBLEMS)[number];
@@ -33,6 +37,11 @@ export interface ChaosFlags {
   readonly signal?: string;
   /** Each is `PORT:HOST:PORT`. */
   readonly proxy?: readonly string[];
+  /** Each is `PORT` for a stub, or `PORT:HOST:PORT`. */
+  readonly api?: readonly string[];
+  /** An optional status code, and the body. */
+  readonly apiResponse?: string;
+  readonly idempotencyHeader?: string;
   readonly init?: string;
   readonly drive?: string;
   readonly requests?: number;
@@ -50,6 +59,7 @@ export interface ChaosFlags {
   readonly strict?: boolean;
   /** Each is `PROBLEM` or `PROBLEM:FAULT`. */
   readonly accept?: readonly string[];
+  readonly skip?: readonly string[];
   readonly runs?: number;
   /** `INDEX/COUNT`, counting from 1. */
   readonly shard?: string;

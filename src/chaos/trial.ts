@@ -1,10 +1,11 @@
 /** Runs the application with one fault, supervises its recovery, and collects the evidence. */
 import { sleep } from '../common/async/sleep.ts';
-import { INJECT, NOT_REACHED } from './faults/faults.ts';
+import { INJECT } from './faults/faults.ts';
 import type { Trial } from './faults/plan.ts';
+import { NOT_REACHED } from './faults/steps.ts';
 import { hasDatabase, type Setup, UntestableError } from './options.ts';
-import { countItems, isRecord } from './outputs/item.ts';
-import { readOutputs, readTopics } from './outputs/read.ts';
+import { countItems, isRow } from './outputs/item.ts';
+import { readOutputs, readWrites } from './outputs/read.ts';
 import type { Reference } from './reference/reference.ts';
 import { assumingSequences } from './reference/sequences.ts';
 import { endOf } from './run/application.ts';
@@ -21,6 +22,8 @@ const RESTART_BACKOFF = [0, 0, 0.1, 0.5];
 /** Like Kubernetes, Samsa restarts an application after three failed liveness probes. */
 const PROBE_FAILURES = 3;
 const PROBE_INTERVAL_MS = 1000;
+/** A consumer that is evicted this often without committing anything will never get through its backlog. */
+const MAX_EVICTIONS = 3;
 
 export interface Outcome {
   readonly trial: Trial;
@@ -86,7 +89,7 @@ class Recovery {
     const result = { log: this.#log ?? run.firstLog, checkLog, waitedMs: run.timing.stalledMs };
     // Some applications flush only when they shut down.
     if (outstanding !== undefined && !isUnfinished) await run.stop();
-    const outputs = new Map([...evidence.outputs, ...(await readTopics(run))]);
+    const outputs = new Map([...evidence.outputs, ...(await readWrites(run))]);
     return { ...result, evidence: { ...evidence, outputs, isUnfinished, stall: this.#stall } };
   }
 
@@ -96,7 +99,11 @@ class Recovery {
     const { clock, signal } = run.setup;
     for (let restarts = 0; ; restarts++) {
       const ending = await this.#letWork();
-      // Slowness is not proof of a bug.
+      if (this.#isLooping) {
+        this.#stall = `the application dropped out of its group ${MAX_EVICTIONS} times without a commit`;
+        return false;
+      }
+      // An application that is still making progress may just be slow, so this is not reported as a bug.
       if (ending === 'busy' && !this.#hasBadRecord) {
         throw new UntestableError('the application was still busy when it ran out of time; raise --timeout', run.log);
       }
@@ -118,6 +125,11 @@ class Recovery {
       await sleep(clock, backoff * run.timing.timeoutMs, signal);
       await run.restart();
     }
+  }
+
+  get #isLooping(): boolean {
+    const { traits, evictions } = this.#run.history;
+    return traits.has('backlog') && evictions >= MAX_EVICTIONS;
   }
 
   async #describe(ending: Ending): Promise<string> {
@@ -142,6 +154,7 @@ class Recovery {
   async #letWork(): Promise<Ending> {
     const run = this.#run;
     const { outputs, startupMs, exits } = this.#reference;
+    const failsProbe = livenessProbe(run, this.#reference);
     const ending = await run.finish(this.#hasBadRecord || this.#stall !== undefined ? 'brief' : 'fault', {
       // An application that finds its own input may have nothing left to send after a restart.
       isReady: () => run.isReady || (!run.input.isVisible && run.timing.stalledMs >= 2 * startupMs),
@@ -150,7 +163,7 @@ class Recovery {
         return run.input.release();
       },
       hasMovedOn: () => !run.unfetched && (outputs.length > 0 || run.history.commits > run.commitsAtRelease),
-      isUnhealthy: livenessProbe(run, this.#reference),
+      isUnhealthy: async () => this.#isLooping || failsProbe(),
       outstanding: async () => {
         this.#latest = await this.#observe();
         return (
@@ -192,15 +205,19 @@ class Recovery {
   #outstandingIn(evidence: Evidence): Outstanding | undefined {
     const { crash, mayStillSend, isCheckPassed, traits } = evidence;
     const accounts = accountFor(this.#reference.outputs.map(assumingSequences), evidence);
-    const missing = accounts.flatMap(({ missing, outdated }) =>
-      missing.filter((item) => !(traits.has('two-instances') && outdated.includes(item))),
+    // A changed value is only a warning if a paused instance or a repeated input has caused it.
+    const isRepeated = traits.has('duplicate-input');
+    const missing = accounts.flatMap(({ missing, outdated, changes }) =>
+      missing.filter(
+        (item) => !(isRepeated ? changes.has(item) : traits.has('two-instances') && outdated.includes(item)),
+      ),
     );
     // Missing output can still come from a table, or from an instance that has kept it and is backing off.
     const due = hasDatabase(this.#run.setup.flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
     if (missing.length > 0) return { what: `${countItems(missing)} of the reference`, due };
-    if (isCheckPassed === false) return { what: '--check to pass', due };
+    if (isCheckPassed === false) return { what: '--check to pass', due: isRepeated ? 'soon' : due };
     const others = accounts.flatMap(({ expected, unexpected, duplicates, reorderings, questions }) =>
-      [unexpected, reorderings, questions, isRecord(expected) ? [] : duplicates].flat(),
+      [unexpected, reorderings, questions, isRow(expected) ? duplicates : []].flat(),
     );
     const differs = others.length + halfApplied(accounts).length > 0;
     return differs ? { what: 'the output to match the reference', due: 'soon' } : undefined;

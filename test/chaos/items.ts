@@ -41,6 +41,7 @@ export function verdict(reference: Expected[], items: Item[], facts: Partial<Evi
     moment: 'after-fetch',
     nth: 1,
     targets: [],
+    dependency: undefined,
   } as const;
   return resultOf(
     { trial, evidence, notes: [], timeline: [], log: [], checkLog: [], waitedMs: 20_000 },

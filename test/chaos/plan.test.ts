@@ -11,16 +11,47 @@ const pipeline: Profile = {
   commits: true,
   records: true,
   requests: false,
-  proxy: false,
+  json: false,
+  backlog: false,
+  cluster: false,
+  dependencies: [],
 };
-const idsOf = (profile: Profile, runs?: number): string[] => plan(profile, runs).map(({ id }) => id);
+const service: Profile = {
+  ...pipeline,
+  json: true,
+  backlog: true,
+  dependencies: [
+    { port: 15432, isApi: false, hasWrites: true, writesPerInput: 0 },
+    { port: 18080, isApi: true, hasWrites: true, writesPerInput: 2 },
+  ],
+};
+const idsOf = (profile: Profile, flags = {}): string[] => plan(profile, flags).map(({ id }) => id);
 
 test('a plan has only the moments that the application has', () => {
   expect(idsOf(pipeline).join()).not.toContain('transaction');
   const producer = idsOf({ ...pipeline, steps: [produce], group: false, commits: false, records: false });
   expect(producer).toContain('lose-response:after-produce:1');
   expect(producer.join()).not.toMatch(/fetch|commit|rebalance|pause|malformed|tombstone|dependency/);
-  expect(idsOf({ ...pipeline, proxy: true })).toContain('dependency-down:mid-input:1');
+  expect(idsOf(pipeline).join()).not.toMatch(/call|empty-object|whole-input/);
+});
+
+test('each dependency fails separately, and so does each call that one input causes', () => {
+  expect(
+    idsOf(service)
+      .filter((id) => /^(dependency-down|fail-call)/.test(id))
+      .sort(),
+  ).toEqual([
+    'dependency-down:mid-input:1:15432',
+    'dependency-down:mid-input:1:18080',
+    'fail-call:at-call:1:18080',
+    'fail-call:at-call:2:18080',
+  ]);
+});
+
+test('redundant kinds run only with --runs, and skipped faults never do', () => {
+  expect(idsOf(pipeline)).not.toContain('kill-in-rebalance:mid-batch:1');
+  expect(idsOf(pipeline, { runs: 40 })).toContain('kill-in-rebalance:mid-batch:1');
+  expect(idsOf(pipeline, { runs: 80, skip: ['pause'] }).join()).not.toContain('pause');
 });
 
 test('a topic that is written after another gets faults of its own', () => {
@@ -39,17 +70,17 @@ test('a platform without signals gets no SIGTERM and no pause', () => {
 });
 
 test('further runs spread over the moments that the reference runs had', () => {
-  const ids = idsOf(pipeline, 200);
+  const ids = idsOf(pipeline, { runs: 200 });
   expect(ids).toHaveLength(200);
   const numbers = ids.filter((id) => id.startsWith('kill:after-commit:')).map((id) => id.split(':')[2]);
   expect([...new Set(numbers)].sort()).toEqual(['1', '2', '3', '4']);
 });
 
 test('the ID of each trial replays it', () => {
-  for (const trial of plan(pipeline, 50)) {
+  for (const trial of plan(service, { runs: 80 })) {
     checkTrialId(trial.id);
-    expect(replay(pipeline, trial.id)).toEqual(Array(8).fill(trial));
-    expect(replay(pipeline, trial.id, 1)).toEqual([trial]);
+    expect(replay(service, trial.id)).toEqual(Array(8).fill(trial));
+    expect(replay(service, trial.id, 1)).toEqual([trial]);
   }
   expect(() => checkTrialId('kill:after-commit')).toThrow('Use one of kill:after-commit:N');
   expect(() => trialOf({ ...pipeline, steps: [produce] }, 'kill:in-transaction:1')).toThrow('does not apply');

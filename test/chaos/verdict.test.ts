@@ -253,3 +253,12 @@ describe('a row with an earlier value', () => {
     expect(leaving('commit failed', 'two-instances')).toMatchObject(failed('lost'));
   });
 });
+
+test('input that arrives twice causes at most a warning, unless something is lost', () => {
+  const [twice, exactlyOnce] = [having('duplicate-input'), true];
+  expect(verdict([expecting(rows)], [...rows, rows[0]!], twice, { exactlyOnce })).toMatchObject(
+    warned('duplicate-input'),
+  );
+  expect(verdict(billing, [...invoices, invoices[0]!], twice)).toMatchObject(PASSED);
+  expect(verdict(billing, withoutAda, twice)).toMatchObject(failed('lost'));
+});

@@ -37,9 +37,9 @@ def bill_carelessly(order):
 
 
 def parse(record):
-    """Returns None for a malformed record or a tombstone."""
+    """Returns None for a malformed record, a tombstone or an empty object."""
     try:
-        return json.loads(record.value())
+        return json.loads(record.value()) or None
     except (TypeError, ValueError):
         return None
 

@@ -58,6 +58,6 @@ export function assertFails({ code, runs, details }: Result, problem: string, ca
 export function assertPasses({ code, runs, details }: Result): void {
   assert.equal(code, 0, details);
   // A later moment may not come about in every run, but each first one must.
-  const skipped = runs.filter(({ fault, status }) => status === 'skipped' && fault.endsWith(':1'));
+  const skipped = runs.filter(({ fault, status }) => status === 'skipped' && fault.split(':')[2] === '1');
   assert.deepEqual(skipped, []);
 }

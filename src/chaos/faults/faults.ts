@@ -4,13 +4,16 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
+import { badRecords, copiesOfFirst } from '../input/records.ts';
 import { hasDatabase } from '../options.ts';
 import type { Reference } from '../reference/reference.ts';
 import { endOf } from '../run/application.ts';
 import { HAS_SIGNALS } from '../run/process-tree.ts';
 import { GRACE_MS, type Run } from '../run/run.ts';
 import { route, tolerate } from '../run/test-broker.ts';
+import { DEPENDENCY_FAULTS } from './dependency-faults.ts';
 import { type FaultName, MOMENTS, type Trial } from './plan.ts';
+import { endure, feedUntil, holdMs, type Inject, MAX_HOLD_MS, NOT_REACHED, restart } from './steps.ts';
 import { FOREVER, Trap } from './trap.ts';
 
 /** How long the application works on a fetch response before a fault "after a fetch". */
@@ -21,15 +24,11 @@ const IN_FLIGHT_MS = 2000;
 const EXITING_MS = 6000;
 /** How long a member needs to notice a rebalance. The default heartbeat interval is 3 s. */
 const NOTICE_MS = 4000;
-/** The longest that output is held. Clients time out their requests after 30 s by default. */
-const MAX_HOLD_MS = 15_000;
-/** Output is held for long enough to see an auto-commit, which clients send every 5 s by default. */
-const MIN_HOLD_MS = 6500;
-
-/** Resolves to the reason if the fault could not be injected. */
-type Inject = (run: Run, trial: Trial, reference: Reference) => Promise<string | undefined>;
-
-export const NOT_REACHED = 'the application did not reach that moment';
+/** Behind a backlog, the dependencies add this much time per record, up to a limit for the whole input. */
+const SLOW_RECORD_MS = 100;
+const MAX_SLOW_MS = 60_000;
+/** A steady input has one wave per poll, and lasts for three rebalances. */
+const STEADY_WAVES = 120;
 
 /**
  * Starts the application, and calls `strike` when it reaches the trial's moment.
@@ -70,42 +69,6 @@ function atMoment(
   };
 }
 
-/** Releases input, and more of it whenever the application has finished. Resolves to whether the condition was met. */
-async function feedUntil(run: Run, quietMs: number, condition: () => Promise<boolean>): Promise<boolean> {
-  const { input } = run;
-  await input.release();
-  await run.timing.wait('the moment of the fault', async () => {
-    if (await condition()) return true;
-    if (!input.hasMore) return run.isIdle;
-    if (run.isIdle || (await run.isDrained(quietMs))) await input.release();
-    return false;
-  });
-  return condition();
-}
-
-/** Starts the application, and calls `strike` once it has processed some of its input. */
-function amidInput(strike: (run: Run, reference: Reference) => Promise<void>): Inject {
-  return async (run, _trial, reference) => {
-    const { input, history } = run;
-    if (!(await run.warmUp())) return NOT_REACHED;
-    if (input.wavesLeft > 1) await input.release();
-    const isDue = () => (input.isUpfront ? history.hasRecords : run.hasTakenInput());
-    if ((await run.timing.wait('the moment of the fault', isDue)) !== 'done') return NOT_REACHED;
-    await strike(run, reference);
-    return undefined;
-  };
-}
-
-/** Lets a fault last for `ms`, with more input. It ends early if the application exits, or commits everything. */
-async function endure(run: Run, ms: number, { profile }: Reference): Promise<void> {
-  await run.input.releaseDuringFault();
-  await run.timing.hold(ms, () => profile.commits && !profile.requests && run.isDrained());
-}
-
-function holdMs({ timing }: Run, { workMs }: Reference): number {
-  return Math.min(Math.max(workMs + timing.settleMs, MIN_HOLD_MS), MAX_HOLD_MS);
-}
-
 /** Makes the broker unreachable during `work`. Records still arrive, as from producers that can reach it. */
 async function withoutBroker(run: Run, work: () => Promise<unknown>): Promise<undefined> {
   const { kafka } = run.network;
@@ -120,7 +83,7 @@ async function withoutBroker(run: Run, work: () => Promise<unknown>): Promise<un
 
 function badRecord(value: string | null): Inject {
   return async (run) => {
-    run.input.insertRecord(value);
+    run.input.insert((records) => badRecords(records, value));
     if (!(await run.warmUp())) return NOT_REACHED;
     await run.act(`the input includes a record with the value ${value}`, 'bad-record');
     return undefined;
@@ -150,13 +113,6 @@ const killAfterCommit = atMoment(
   },
   'SIGSTOP',
 );
-
-/** Replaces an instance that has ended. Input keeps arriving while none is running. */
-async function restart(run: Run, trap?: Trap): Promise<void> {
-  await trap?.drop();
-  await run.input.releaseDuringFault();
-  await run.restart();
-}
 
 /** Starts a rebalance of each group. The result settles when the extra member has left again. */
 async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unknown[]> }> {
@@ -279,28 +235,50 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
       await run.timing.hold(startupMs + run.setup.outageMs / 2);
     }),
 
-  'dependency-down': amidInput(async (run, reference) => {
-    const { dependencies } = run.network;
-    await run.act('the dependency is down', 'dependency-down');
-    for (const proxy of dependencies) await proxy.close();
-    await endure(run, run.setup.outageMs / 2, reference);
-    await run.act('the dependency is up');
-    for (const proxy of dependencies) await proxy.open();
-  }),
-
-  'hold-dependency': amidInput(async (run, reference) => {
-    const { dependencies } = run.network;
-    await run.act('the dependency stops responding');
-    for (const proxy of dependencies) proxy.blackHole();
-    await endure(run, holdMs(run, reference), reference);
-    await run.app.kill();
-    await run.act('SIGKILL');
-    for (const proxy of dependencies) await proxy.close().then(() => proxy.open());
-    await restart(run);
-  }),
+  ...DEPENDENCY_FAULTS,
 
   malformed: badRecord('{"truncated'),
   tombstone: badRecord(null),
+  'empty-object': badRecord('{}'),
+
+  'repeat-input': async (run) => {
+    run.input.insert(copiesOfFirst);
+    if (!(await run.warmUp())) return NOT_REACHED;
+    await run.act('the first input record arrives twice', 'duplicate-input');
+    return undefined;
+  },
+
+  backlog: async (run, _trial, { sample }) => {
+    const { input, network, setup, timing } = run;
+    input.regroup(1);
+    if (!(await run.warmUp())) return NOT_REACHED;
+    const slowMs = Math.min(SLOW_RECORD_MS * input.recordCount, MAX_SLOW_MS);
+    const delayMs = Math.min(SLOW_RECORD_MS, slowMs / sample.roundTrips);
+    for (const { proxy } of network.dependencies) {
+      proxy.filter = async (direction) => direction === 'response' || sleep(setup.clock, delayMs).then(() => true);
+    }
+    // Allow for processing it several times, which is what shows that a batch is never committed.
+    timing.backlogMs = 4 * (slowMs + sample.workMs);
+    await run.act(`${input.recordCount} records arrive at once`, 'backlog');
+    return undefined;
+  },
+
+  'busy-rebalance': async (run, _trial, { sample }) => {
+    const { input, timing } = run;
+    input.regroup(STEADY_WAVES);
+    if (!(await run.warmUp())) return NOT_REACHED;
+    timing.backlogMs = 4 * sample.workMs;
+    await run.act('input keeps arriving', 'rebalances');
+    const rebalances = [];
+    do {
+      rebalances.push((await rebalanceGroups(run)).done);
+      await timing.hold(NOTICE_MS, () => input.release().then(() => !input.hasMore));
+    } while (input.wavesLeft > STEADY_WAVES / 4 && run.app.exit === undefined);
+    await timing.hold(NOTICE_MS, () => input.release().then(() => !input.hasMore));
+    while (input.hasMore) await input.release();
+    await Promise.all(rebalances);
+    return undefined;
+  },
 };
 
 async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference): Promise<string | undefined> {

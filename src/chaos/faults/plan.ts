@@ -1,6 +1,6 @@
 /** Chooses the faults to try, from the requests that the application sent in the reference runs. */
 
-import { UntestableError } from '../options.ts';
+import { type ChaosFlags, UntestableError } from '../options.ts';
 import type { Step, StepCount } from '../run/history.ts';
 
 interface Moment {
@@ -22,10 +22,18 @@ export const MOMENTS = {
   'after-transaction': { steps: ['transaction'], isAfter: true, text: 'after transaction # has ended' },
   'mid-batch': { steps: ['produce', 'fetch'], isAfter: false, text: 'while it processes batch #' },
   'at-start': { steps: [], isAfter: false, text: 'when it starts' },
+  'at-call': { steps: [], isAfter: false, text: 'at call #' },
+  'whole-input': { steps: [], isAfter: false, text: 'using the whole input' },
   'mid-input': { steps: [], isAfter: false, text: 'in the middle of its input' },
 } as const satisfies Record<string, Moment>;
 
-/** Each fault needs some properties of the `Profile`. */
+interface Fault {
+  readonly text: string;
+  readonly needs: readonly (keyof Profile)[];
+  /** Selects the dependencies that it affects, one per run. */
+  readonly affects?: (dependency: DependencyProfile) => boolean;
+}
+
 const FAULTS = {
   kill: { text: 'kill it', needs: [] },
   terminate: { text: 'stop it with SIGTERM', needs: ['signals'] },
@@ -39,20 +47,38 @@ const FAULTS = {
   'move-leader': { text: 'move the leader', needs: [] },
   'broker-down': { text: 'take the broker down', needs: [] },
   'broker-late': { text: 'keep the broker down', needs: [] },
-  'dependency-down': { text: 'take its dependency down', needs: ['proxy'] },
-  'hold-dependency': { text: 'stall its dependency and kill it', needs: ['proxy'] },
+  'dependency-down': { text: 'take its dependency down', needs: [], affects: () => true },
+  'hold-dependency': { text: 'stall its dependency and kill it', needs: [], affects: ({ isApi }) => !isApi },
+  'hold-call': { text: 'let one call hang and kill it,', needs: ['commits'], affects: () => true },
+  'hang-call': { text: 'never respond', needs: [], affects: ({ isApi }) => isApi },
+  'fail-call': { text: 'respond with HTTP 500', needs: [], affects: ({ isApi }) => isApi },
+  'lose-call-response': { text: 'lose the response', needs: [], affects: ({ hasWrites }) => hasWrites },
   malformed: { text: 'send a malformed record', needs: ['records'] },
   tombstone: { text: 'send a tombstone', needs: ['records'] },
-} as const;
+  'empty-object': { text: 'send a record without fields', needs: ['json'] },
+  'repeat-input': { text: 'send a record twice', needs: ['records'] },
+  backlog: { text: 'build up a backlog,', needs: ['backlog'] },
+  'busy-rebalance': { text: 'rebalance its group while records arrive,', needs: ['backlog', 'group'] },
+} as const satisfies Record<string, Fault>;
 
 export type FaultName = keyof typeof FAULTS;
 export type MomentName = keyof typeof MOMENTS;
 
-/** The kinds of runs. Those that most often find a bug come first. */
-const KINDS: readonly (readonly [FaultName, MomentName])[] = [
+const takes = ({ steps }: Profile, wanted: Step): boolean => steps.some(({ step }) => step === wanted);
+const ON_REQUEST = () => false;
+const WITHOUT_PRODUCE = (profile: Profile) => !takes(profile, 'produce');
+
+/**
+ * The kinds of runs. Those that most often find a bug come first. A condition marks a kind that found only bugs which
+ * others find too (ADR 0251). The default plan has it only for applications to which those others do not apply.
+ */
+const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Profile) => boolean])[] = [
   ['kill', 'after-commit'],
   ['kill', 'before-commit'],
+  ['fail-call', 'at-call'],
+  ['lose-call-response', 'at-call'],
   ['hold-output', 'before-produce'],
+  ['hold-call', 'at-call'],
   ['hold-dependency', 'mid-input'],
   ['dependency-down', 'mid-input'],
   ['refuse-writes', 'before-produce'],
@@ -61,22 +87,27 @@ const KINDS: readonly (readonly [FaultName, MomentName])[] = [
   ['kill', 'in-transaction'],
   ['kill', 'after-transaction'],
   ['pause', 'before-produce'],
-  ['kill', 'before-produce'],
-  ['kill', 'after-produce'],
-  ['kill', 'after-fetch'],
-  ['terminate', 'after-fetch'],
+  ['kill', 'before-produce', ({ commits }) => !commits],
+  ['kill', 'after-produce', ({ commits, requests }) => !commits || requests],
+  ['kill', 'after-fetch', WITHOUT_PRODUCE],
+  ['terminate', 'after-fetch', WITHOUT_PRODUCE],
   ['lose-response', 'after-produce'],
-  ['lose-response', 'after-commit'],
-  ['lose-response', 'after-transaction'],
-  ['move-leader', 'after-produce'],
-  ['rebalance', 'mid-batch'],
-  ['kill-in-rebalance', 'mid-batch'],
-  ['pause', 'before-commit'],
-  ['pause', 'in-transaction'],
+  ['lose-response', 'after-commit', ON_REQUEST],
+  ['lose-response', 'after-transaction', ON_REQUEST],
+  ['move-leader', 'after-produce', ({ cluster }) => cluster],
+  ['rebalance', 'mid-batch', ON_REQUEST],
+  ['kill-in-rebalance', 'mid-batch', ON_REQUEST],
+  ['pause', 'before-commit', WITHOUT_PRODUCE],
+  ['pause', 'in-transaction', ON_REQUEST],
   ['malformed', 'mid-input'],
   ['tombstone', 'mid-input'],
+  ['empty-object', 'mid-input'],
+  ['repeat-input', 'mid-input'],
+  ['hang-call', 'at-call'],
   ['broker-late', 'at-start'],
   ['broker-down', 'mid-batch'],
+  ['backlog', 'whole-input'],
+  ['busy-rebalance', 'whole-input'],
 ];
 
 /** A transaction takes the place of a commit, so a replay still works after an application has adopted them. */
@@ -95,7 +126,20 @@ export interface Profile {
   /** Whether its input includes records, and driven requests. */
   readonly records: boolean;
   readonly requests: boolean;
-  readonly proxy: boolean;
+  /** Whether its input has JSON objects, and whether it is large. */
+  readonly json: boolean;
+  readonly backlog: boolean;
+  readonly cluster: boolean;
+  readonly dependencies: readonly DependencyProfile[];
+}
+
+export interface DependencyProfile {
+  readonly port: number;
+  readonly isApi: boolean;
+  /** Whether the application's writes to it are an output. */
+  readonly hasWrites: boolean;
+  /** The number of writes to an API per input. Each may be made by different code. */
+  readonly writesPerInput: number;
 }
 
 /** One fault at one moment. */
@@ -108,25 +152,41 @@ export interface Trial {
   readonly nth: number;
   /** The requests that mark the moment. Whichever of them first occurs for the nth time triggers the fault. */
   readonly targets: readonly StepCount[];
+  readonly dependency: DependencyProfile | undefined;
 }
 
 /**
  * By default, tries each kind at its first moment, which every run reaches however its records are batched. Then it
- * aims at the topics that are written later, and kills the application in the middle of its work.
- * With `runs`, further rounds spread over the remaining moments.
+ * aims at later topics and calls, and kills the application in the middle of its work.
+ * With `runs`, the remaining kinds follow, and further rounds spread over the remaining moments.
  */
-export function plan(profile: Profile, runs?: number): Trial[] {
-  const first = firstRound(profile);
+export function plan(profile: Profile, { runs, skip = [] }: Pick<ChaosFlags, 'runs' | 'skip'> = {}): Trial[] {
+  const round = (isDefault: boolean): Trial[] =>
+    firstRound(
+      profile,
+      KINDS.filter(([fault, , condition]) => !skip.includes(fault) && (condition?.(profile) ?? true) === isDefault),
+    );
+  const [first, others] = [round(true), round(false)];
   const countOf = ({ targets }: Trial): number => Math.max(1, ...targets.map(({ count }) => count));
   const middle = first.filter((trial) => trial.fault === 'kill' && countOf(trial) > 1);
   const laterTopics = first
     .filter(({ fault }) => fault === 'hold-output' || fault === 'refuse-writes')
     .flatMap((trial) => trial.targets.slice(1).map(({ topic }) => at(trial, 1, topic)));
-  const trials = [...first, ...laterTopics, ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1))];
-  for (let round = 1; first.length > 0 && trials.length < (runs ?? 0); round++) {
+  const laterCalls = first
+    .filter(({ fault }) => fault === 'fail-call')
+    .flatMap((trial) => [2, 3].filter((nth) => nth <= trial.dependency!.writesPerInput).map((nth) => at(trial, nth)));
+  const trials = [
+    ...first,
+    ...laterTopics,
+    ...laterCalls,
+    ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1)),
+  ];
+  if (runs === undefined) return trials;
+  trials.push(...others);
+  for (let index = 1; trials.length > 0 && trials.length < runs; index++) {
     // Multiples of the golden ratio fill an interval evenly.
-    const share = (round * 0.618034) % 1;
-    trials.push(...first.map((trial) => at(trial, Math.floor(share * countOf(trial)) + 1)));
+    const share = (index * 0.618034) % 1;
+    trials.push(...[...first, ...others].map((trial) => at(trial, Math.floor(share * countOf(trial)) + 1)));
   }
   return trials.slice(0, runs);
 }
@@ -144,16 +204,20 @@ export function inShard(trials: readonly Trial[], shard = '1/1'): Trial[] {
   return trials.filter((trial) => kinds.indexOf(kindOf(trial)) % count === index - 1);
 }
 
-/** Throws if an `--accept` flag names a fault that does not exist. */
-export function checkAccepted(accepted: string): void {
-  const [, fault] = accepted.split(':');
-  if (fault === undefined || Object.hasOwn(FAULTS, fault)) return;
-  throw new UntestableError(`--accept ${accepted} is invalid. The faults are ${Object.keys(FAULTS).join(', ')}`);
+/** Throws if `--accept` or `--skip` names a fault that does not exist. */
+export function checkFaultNames({ accept = [], skip = [] }: ChaosFlags): void {
+  const unknown = [...accept.flatMap((each) => each.split(':').slice(1)), ...skip].find(
+    (name) => !Object.hasOwn(FAULTS, name),
+  );
+  if (unknown === undefined) return;
+  throw new UntestableError(
+    `there is no fault ${unknown} to accept or skip. The faults are ${Object.keys(FAULTS).join(', ')}`,
+  );
 }
 
 /** Throws if `id` is not the ID of a trial, whatever the application. */
 export function checkTrialId(id: string): void {
-  const kinds = KINDS.map((kind) => kind.join(':'));
+  const kinds = KINDS.map(([fault, moment]) => `${fault}:${moment}`);
   if (kinds.includes(/^([^:]*:[^:]*):[1-9]\d{0,8}(:[^:]+)?$/.exec(id)?.[1] ?? '')) return;
   throw new UntestableError(`--replay ${id} is invalid. Use one of ${kinds.map((kind) => `${kind}:N`).join(', ')}`);
 }
@@ -167,36 +231,36 @@ export function replay(profile: Profile, id: string, runs = 8): Trial[] {
 }
 
 export function trialOf(profile: Profile, id: string): Trial {
-  const [fault, moment, nth, topic] = id.split(':');
+  const [fault, moment, nth, target] = id.split(':');
   const moments = [moment, ...(COUNTERPARTS.find((pair) => pair.includes(moment!)) ?? [])];
-  const [found] = moments.flatMap((each) =>
-    firstRound(profile).filter((trial) => trial.fault === fault && trial.moment === each),
-  );
-  const hasTopic = topic === undefined || found?.targets.some((target) => target.topic === topic);
-  if (found === undefined || !hasTopic)
-    throw new UntestableError(`--replay ${id} does not apply to this application or platform`);
-  return at(found, Number(nth), topic);
+  const found = moments
+    .flatMap((each) => firstRound(profile).filter((trial) => trial.fault === fault && trial.moment === each))
+    .find(({ targets, dependency }) =>
+      [undefined, dependency?.port.toString(), ...targets.map(({ topic }) => topic)].includes(target),
+    );
+  if (found === undefined) throw new UntestableError(`--replay ${id} does not apply to this application or platform`);
+  return at(found, Number(nth), found.dependency === undefined ? target : undefined);
 }
 
-function firstRound(profile: Profile): Trial[] {
-  return KINDS.flatMap(([fault, moment]) => {
-    const steps: readonly Step[] = MOMENTS[moment].steps;
-    const step = steps.find((each) => profile.steps.some((taken) => taken.step === each));
-    if ((step === undefined && steps.length > 0) || !FAULTS[fault].needs.every((need) => profile[need])) return [];
-    return [at({ fault, moment, targets: profile.steps.filter((taken) => taken.step === step) }, 1)];
+function firstRound(profile: Profile, kinds = KINDS): Trial[] {
+  return kinds.flatMap(([fault, moment]) => {
+    const { steps }: Moment = MOMENTS[moment];
+    const { needs, affects }: Fault = FAULTS[fault];
+    const step = steps.find((each) => takes(profile, each));
+    if ((step === undefined && steps.length > 0) || !needs.every((need) => profile[need])) return [];
+    const targets = profile.steps.filter((taken) => taken.step === step);
+    const dependencies = affects === undefined ? [undefined] : profile.dependencies.filter(affects);
+    return dependencies.map((dependency) => at({ fault, moment, targets, dependency }, 1));
   });
 }
 
-function at(
-  { fault, moment, targets }: Pick<Trial, 'fault' | 'moment' | 'targets'>,
-  nth: number,
-  topic?: string,
-): Trial {
+function at(kind: Pick<Trial, 'fault' | 'moment' | 'targets' | 'dependency'>, nth: number, topic?: string): Trial {
+  const { fault, moment, targets, dependency } = kind;
+  const when = MOMENTS[moment].text.replace('#', topic ? `${nth} to ${topic}` : `${nth}`);
   return {
-    id: [fault, moment, nth, topic].filter(Boolean).join(':'),
-    description: `${FAULTS[fault].text} ${MOMENTS[moment].text.replace('#', topic ? `${nth} to ${topic}` : `${nth}`)}`,
-    fault,
-    moment,
+    ...kind,
+    id: [fault, moment, nth, topic ?? dependency?.port].filter(Boolean).join(':'),
+    description: `${FAULTS[fault].text} ${when}${dependency ? `, on port ${dependency.port}` : ''}`,
     nth,
     targets: targets.filter((target) => topic === undefined || target.topic === topic),
   };

@@ -1,12 +1,11 @@
 /** The input of one run, released in three waves: before, during and after the fault. */
-import type { Json } from '../../../protocol/json.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { ChaosFlags } from '../options.ts';
 import type { Journal } from '../run/journal.ts';
 import { route, type TestBroker } from '../run/test-broker.ts';
-import { badRecords, describeRecord, type InputRecord, inWaves } from './records.ts';
+import { byTopic, describeRecord, type InputRecord, inWaves } from './records.ts';
 import type { Requests } from './requests.ts';
 
 const DEFAULT_REQUESTS = 8;
@@ -22,7 +21,22 @@ export function laterRequests({ drive, requests = DEFAULT_REQUESTS }: ChaosFlags
 }
 
 export function wavesOf(records: readonly InputRecord[], requests: readonly number[]): Wave[] {
-  return inWaves(records).map((part, index) => ({ records: part, requests: inWaves(requests)[index]! }));
+  const topics = byTopic(records).map(inWaves);
+  return inWaves(requests).map((part, index) => ({
+    records: topics.flatMap((waves) => waves[index]!),
+    requests: part,
+  }));
+}
+
+/** Splits records into `length` waves, each with an equal share of every topic. */
+export function evenWaves(records: readonly InputRecord[], length: number): Wave[] {
+  const topics = byTopic(records);
+  return Array.from({ length }, (_, index) => ({
+    records: topics.flatMap((all) =>
+      all.slice(Math.ceil((index * all.length) / length), Math.ceil(((index + 1) * all.length) / length)),
+    ),
+    requests: [],
+  }));
 }
 
 interface InputHost {
@@ -39,6 +53,8 @@ export class Input {
   /** Whether all input is there when the application starts. */
   readonly isUpfront: boolean;
   readonly isDriven: boolean;
+  /** Without the records that a fault adds. */
+  readonly recordCount: number;
   readonly partitions: ReadonlySet<string>;
   /** The offset after the last released record, by partition name. */
   readonly endOffsets = new Map<string, number>();
@@ -54,6 +70,7 @@ export class Input {
     this.isVisible = this.#waves.length > 0;
     this.isUpfront = isBatch || !this.isVisible;
     this.isDriven = waves.some(({ requests }) => requests.length > 0);
+    this.recordCount = this.#records.length;
     this.partitions = new Set(waves.flatMap(({ records }) => records.map(partitionName)));
   }
 
@@ -65,14 +82,19 @@ export class Input {
     return this.#waves.length > 0;
   }
 
-  /** Puts a record with this value between the others of each topic. */
-  insertRecord(value: Json): void {
-    const bad = badRecords(
-      this.#waves.flatMap(({ records }) => records),
-      value,
-    );
+  get #records(): InputRecord[] {
+    return this.#waves.flatMap(({ records }) => records);
+  }
+
+  regroup(waves: number): void {
+    this.#waves = evenWaves(this.#records, waves);
+  }
+
+  /** @param choose returns the extra records, each by the record that it goes in front of */
+  insert(choose: (records: readonly InputRecord[]) => ReadonlyMap<InputRecord, InputRecord>): void {
+    const extra = choose(this.#records);
     this.#waves = this.#waves.map(({ records, requests }) => ({
-      records: records.flatMap((record) => (bad.has(record) ? [bad.get(record)!, record] : record)),
+      records: records.flatMap((record) => (extra.has(record) ? [extra.get(record)!, record] : record)),
       requests,
     }));
   }

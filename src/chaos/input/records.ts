@@ -7,6 +7,10 @@ import type { InitState, InitTopic } from '../../services/init/init-state.ts';
 import type { Setup } from '../options.ts';
 import { route, type TestBroker } from '../run/test-broker.ts';
 
+/** An input with this many records is large. Ordinary runs then use only the first few of each topic. */
+export const BACKLOG_RECORDS = 100;
+export const FEW_RECORDS = 8;
+
 export interface InputRecord extends TopicPartition {
   readonly key: { readonly base64: string } | null;
   readonly value: Json;
@@ -20,6 +24,8 @@ export interface Workload {
   readonly init: InitState;
   /** Topic by topic, as declared. The partitions of a topic alternate. */
   readonly records: readonly InputRecord[];
+  /** The whole input if it is large, and otherwise empty. */
+  readonly backlog: readonly InputRecord[];
 }
 
 /** Lets a broker validate, encode and partition the records. */
@@ -33,7 +39,12 @@ export async function loadWorkload({ init, flags, launchBroker }: Setup): Promis
   try {
     const records = await Promise.all(inputs.map((topic) => readBack(broker, topic)));
     const emptied = topics.map((topic) => (inputs.includes(topic) ? { ...topic, records: [] } : topic));
-    return { init: { ...init, topics: emptied }, records: records.flat() };
+    const isLarge = records.flat().length >= BACKLOG_RECORDS;
+    return {
+      init: { ...init, topics: emptied },
+      records: records.flatMap((all) => (isLarge ? all.slice(0, FEW_RECORDS) : all)),
+      backlog: isLarge ? records.flat() : [],
+    };
   } finally {
     await broker.stop();
   }
@@ -63,7 +74,7 @@ export function inWaves<T>(operations: readonly T[]): T[][] {
  * only the headers that all records share, so that it neither deletes nor duplicates a good one.
  */
 export function badRecords(records: readonly InputRecord[], value: Json): Map<InputRecord, InputRecord> {
-  const entries = Array.from(groupBy(records, ({ topic }) => topic).values(), (all) => {
+  const entries = byTopic(records).map((all) => {
     const [largest = []] = [...groupBy(all, partitionName).values()].sort((a, b) => b.length - a.length);
     const next = largest[1] ?? largest[0]!;
     const shared = Object.entries(next.headers).filter(([name, each]) =>
@@ -82,6 +93,19 @@ function unusedKey({ key }: InputRecord, records: readonly InputRecord[]): Input
     const base64 = Buffer.from(text.replace(/[^"}]?(?=["}]*$)/, String(number)), 'latin1').toString('base64');
     if (records.every((other) => other.key?.base64 !== base64)) return { base64 };
   }
+}
+
+/** A copy of the first record of each topic, by the record that it goes in front of. */
+export function copiesOfFirst(records: readonly InputRecord[]): Map<InputRecord, InputRecord> {
+  return new Map(byTopic(records).map(([first]) => [first!, first!]));
+}
+
+export function byTopic(records: readonly InputRecord[]): InputRecord[][] {
+  return [...groupBy(records, ({ topic }) => topic).values()];
+}
+
+export function isJsonObject({ value }: InputRecord): boolean {
+  return textOf(value).startsWith('{');
 }
 
 export function describeRecord({ key, value }: InputRecord): string {

@@ -1,7 +1,7 @@
 /** Compares one output of a run with the same output of the reference. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type Expected, flawsOf, identifier } from './expected.ts';
-import { type Field, fieldsOf, type Item, identityOf, isWithin, keyOf } from './item.ts';
+import { type Field, fieldsOf, type Item, identityOf, isRecord, isWithin, keyOf } from './item.ts';
 
 export interface Difference {
   readonly missing: readonly Item[];
@@ -104,7 +104,7 @@ function similarity(original: Item, other: Item, expected: Expected): number {
     const present = new Set(b.map(by));
     return a.filter((field) => present.has(by(field))).length;
   };
-  const isKeyed = original.key !== null && !expected.ignored.includes('key');
+  const isKeyed = isRecord(original) && original.key !== null && !expected.ignored.includes('key');
   const hasSameKey = isKeyed && keyOf(original) === keyOf(other);
   if (2 * agreeing(([path]) => path) < a.length || (isKeyed && !hasSameKey && agreeing(String) < a.length)) return 0;
   return Number(hasSameKey) + agreeing(String) + agreeing(withoutNumbers);

@@ -1,11 +1,11 @@
-/** The one shape that all outputs share: a record of a topic, or a row that `--state` printed. */
+/** The one shape that all outputs share: a record of a topic, a row that `--state` printed, or a call to an API. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../../protocol/json.ts';
 import { count } from '../../common/collections/wording.ts';
 
-/** Binary data is `{base64}`. A row has only a value. */
+/** Binary data is `{base64}`. A row has only a value. The key of a call is its method and path. */
 export interface Item {
-  /** Other outputs than topics have names in parentheses, such as `(state)` or `(state.orders)`. */
+  /** Other outputs than topics have names in parentheses, such as `(state.orders)` or `(api)`. */
   readonly topic: string;
   readonly key: Json;
   readonly value: Json;
@@ -31,6 +31,10 @@ const parsedFields = new WeakMap<Item, readonly Field[]>();
 
 export function isRow({ topic }: Pick<Item, 'topic'>): boolean {
   return topic.startsWith('(state');
+}
+
+export function isCall({ topic }: Pick<Item, 'topic'>): boolean {
+  return topic.startsWith('(api');
 }
 
 export function isRecord({ topic }: Pick<Item, 'topic'>): boolean {
@@ -66,6 +70,13 @@ export function rowsOf(text: string, topic = '(state)'): Item[] {
   }));
 }
 
+/** Batch sizes differ between correct runs, so each element of an array, or each line, counts as a call of its own. */
+export function callsOf(topic: string, key: string, body: string): Item[] {
+  const document = parse(body);
+  const parts = document === undefined ? body.trim().split(/\r?\n/) : [document].flat().map(stringify);
+  return parts.map((value) => ({ topic, key, value, headers: {} }));
+}
+
 function hasList(value: unknown): boolean {
   return Array.isArray(value) || (typeof value === 'object' && value !== null && Object.values(value).some(hasList));
 }
@@ -85,6 +96,7 @@ function parseFields(item: Item): Field[] {
     for (const [name, inner] of entries) add(Array.isArray(value) ? path : `${path}.${name}`, inner);
   };
   if (isRow(item)) add(nameOf(item), parse(item.value) ?? columnsOf(String(item.value)));
+  else if (isCall(item)) add('api', { path: item.key, body: item.value });
   else for (const part of ['key', 'value'] as const) add(part, item[part]);
   for (const [name, value] of Object.entries(item.headers)) add(`headers.${name}`, value);
   return fields.sort(([a], [b]) => Number(a > b) - Number(a < b));
@@ -126,8 +138,9 @@ export function keyOf({ key }: Item): string {
 
 /** For example `2 records and 1 row`. */
 export function countItems(items: readonly Item[]): string {
-  const rows = items.filter(isRow).length;
-  const counts = Object.entries({ record: items.length - rows, row: rows });
+  const counts = Object.entries({ record: isRecord, row: isRow, call: isCall }).map(
+    ([noun, isOfKind]) => [noun, items.filter(isOfKind).length] as const,
+  );
   return counts.flatMap(([noun, number]) => (number > 0 ? count(number, noun) : [])).join(' and ');
 }
 

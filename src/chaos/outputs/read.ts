@@ -1,4 +1,4 @@
-/** Reads the outputs of a run: its committed records, and the rows of `--state`. */
+/** Reads the outputs of a run: its committed records, the rows of `--state`, and its calls to APIs. */
 import type { Json } from '../../../protocol/json.ts';
 import { stateCommands } from '../options.ts';
 import type { ProcessTree } from '../run/process-tree.ts';
@@ -24,11 +24,18 @@ export async function readOutputs(run: Run): Promise<Reading> {
   }
   const rows = [...states.values()].flat();
   if (stateFailure === undefined) run.observeState(JSON.stringify(rows.map(({ value }) => value).sort()));
-  return { outputs: new Map([...(await readTopics(run)), ...states]), stateFailure };
+  return { outputs: new Map([...(await readWrites(run)), ...states]), stateFailure };
+}
+
+/** The outputs that can still be read after the application has shut down. */
+export async function readWrites(run: Run): Promise<Outputs> {
+  const outputs = await readTopics(run);
+  for (const { api } of run.network.dependencies) if (api !== undefined) outputs.set(api.name, [...api.items]);
+  return outputs;
 }
 
 /** Keys and values in a format of the schema registry are returned as JSON text, so that their fields can be compared. */
-export async function readTopics(run: Run): Promise<Map<string, readonly Item[]>> {
+async function readTopics(run: Run): Promise<Map<string, readonly Item[]>> {
   const { broker, history } = run;
   const found = new Map<string, readonly Item[]>();
   for (const topic of new Set([...history.writtenTopics, ...history.readTopics])) {

@@ -122,7 +122,11 @@ export function noOutput(run: Run, isRepeated: boolean): UntestableError {
   const { listening, connected } = ports(run);
   const [ofDatabase] = connected.flatMap((port) => STATE_COMMANDS[port] ?? []);
   const state = ofDatabase ?? (listening.length > 0 ? `curl -fsS localhost:${Math.min(...listening)}/PATH` : 'COMMAND');
-  const lines = linesToAdd(`state: ${state}   # prints what it has stored`, 'before: COMMAND   # deletes that');
+  const lines = linesToAdd(
+    `state: ${state}   # prints what it has stored`,
+    'before: COMMAND   # deletes that',
+    'api: 18080   # instead, if it calls an HTTP API; point it at this port',
+  );
   const advice = isRepeated
     ? RESET_ADVICE
     : `${CRASH_ADVICE} ${run.setup.flags.state ? '--state printed no rows.' : lines}`;

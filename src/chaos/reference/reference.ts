@@ -1,10 +1,10 @@
 /** The reference is the specification: what the application does and writes in runs without faults. */
 import type { Profile } from '../faults/plan.ts';
-import { laterRequests, type Wave, wavesOf } from '../input/input.ts';
-import { loadWorkload } from '../input/records.ts';
+import { evenWaves, laterRequests, type Wave, wavesOf } from '../input/input.ts';
+import { FEW_RECORDS, type InputRecord, isJsonObject, loadWorkload } from '../input/records.ts';
 import { linesToAdd, type Setup, UntestableError } from '../options.ts';
 import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
-import { type Expected, exactly } from '../outputs/expected.ts';
+import { type Expected, exactly, maskableIn } from '../outputs/expected.ts';
 import { isRecord, isRow, nameOf, type Outputs } from '../outputs/item.ts';
 import type { Trait } from '../run/history.ts';
 import { HAS_SIGNALS } from '../run/process-tree.ts';
@@ -16,6 +16,8 @@ import { suspectedSequences, withProvenSequences } from './sequences.ts';
 
 /** The first run leaves this request out. That reveals the fields that shift when a request fails, such as an ID. */
 const OMITTED_REQUEST = 2;
+/** Limits the time that it takes to feed a very large input. */
+const MAX_PACED_WAVES = 100;
 const NOTHING_KNOWN = {
   subscriptions: [],
   partitions: undefined,
@@ -25,19 +27,31 @@ const NOTHING_KNOWN = {
   longestSilenceMs: 0,
 };
 /** The traits that belong to the application rather than to one run. */
-const HABITS: readonly Trait[] = ['no-acks', 'streams', 'state-store', 'transactions', 'plain-commits', 'long-retries'];
+const HABITS: readonly Trait[] = [
+  'no-acks',
+  'acks-1',
+  'streams',
+  'state-store',
+  'transactions',
+  'plain-commits',
+  'long-retries',
+];
 
 export interface Reference extends Expectation, Pick<Sample, 'exits' | 'workMs'> {
   readonly profile: Profile;
   readonly traits: ReadonlySet<Trait>;
   readonly waves: readonly Wave[];
+  /** The whole input if it is large, and otherwise empty. */
+  readonly backlog: readonly InputRecord[];
+  /** Whether this is the reference for that whole input. */
+  readonly isPaced: boolean;
   readonly outputs: readonly Expected[];
   /** The run whose output is expected. */
   readonly sample: Sample;
 }
 
 export async function establishReference(setup: Setup): Promise<Reference> {
-  const { init, records } = await loadWorkload(setup);
+  const { init, records, backlog } = await loadWorkload(setup);
   const requests = laterRequests(setup.flags);
   const isDriven = requests.length > 0;
   const waves = wavesOf(records, requests);
@@ -76,10 +90,15 @@ export async function establishReference(setup: Setup): Promise<Reference> {
       ...profileOf(first, second),
       records: records.length > 0,
       requests: isDriven,
-      proxy: setup.flags.proxy !== undefined,
+      json: records.some(isJsonObject),
+      backlog: backlog.length > 0,
+      cluster: setup.flags.brokers !== undefined,
+      dependencies: second.dependencies,
     },
     traits,
     waves,
+    backlog,
+    isPaced: false,
     outputs,
     sample: second,
   };
@@ -97,10 +116,29 @@ export async function establishReference(setup: Setup): Promise<Reference> {
  * gets all input at once, as after a restart, so it also reveals values that depend on how partitions interleave.
  */
 export async function confirmReference(setup: Setup, reference: Reference): Promise<Reference> {
-  const { sample, waves, outputs, traits } = reference;
+  const { sample, waves, outputs, traits, isPaced } = reference;
   const all = { records: waves.flatMap(({ records }) => records), requests: waves.flatMap(({ requests }) => requests) };
-  const other = await takeSample(setup, { expectation: sample.expectation, earlier: sample, waves: [all] });
+  const other = await takeSample(setup, {
+    expectation: sample.expectation,
+    earlier: sample,
+    waves: isPaced ? waves : [all],
+    isPaced,
+  });
   return { ...reference, outputs: outputs.map((each) => agree(each, other.outputs.get(each.topic) ?? [], traits)) };
+}
+
+/** The reference for a large input. It is fed in small waves, so that a bug behind a backlog does not become part of it. */
+export async function establishBacklogReference(setup: Setup, ordinary: Reference): Promise<Reference> {
+  const { backlog, sample: earlier, outputs: known, profile } = await confirmReference(setup, ordinary);
+  const waves = evenWaves(backlog, Math.min(Math.ceil(backlog.length / FEW_RECORDS), MAX_PACED_WAVES));
+  const sample = await takeSample(setup, { expectation: earlier.expectation, earlier, waves, isPaced: true });
+  const inputTopics = [...new Set(backlog.map(({ topic }) => topic))];
+  const constants = maskableIn(inputTopics.flatMap((topic) => sample.topics.get(topic) ?? []));
+  const outputs = Array.from(sample.outputs.keys(), (topic) => {
+    const { items, superseded, ...strict } = expectedOf(setup, sample, topic, undefined);
+    return { ...strict, ...known.find((each) => each.topic === topic), items, superseded, constants };
+  });
+  return { ...ordinary, profile: { ...profile, requests: false }, waves, isPaced: true, outputs, sample };
 }
 
 /** Makes a run with only the last key's records, in which the IDs from a sequence shift. */
@@ -136,7 +174,7 @@ function expectedOf(
   const stages = causes?.map((request, index) => ({ request, items: (snapshots[index] ?? outputs).get(topic) ?? [] }));
   const items = stages === undefined ? (outputs.get(topic) ?? []) : attribute(stages, isTable);
   const superseded = snapshots.flatMap((each) => differenceOf(items, each.get(topic) ?? []).unexpected);
-  return { ...exactly(topic, items), superseded, ignored: flags.ignore ?? [], isTable };
+  return { ...exactly(topic, items), superseded, ignored: flags.ignore ?? [], isTable, isOrdered: isRecord({ topic }) };
 }
 
 /** Expects each request to add an equal share of the first run's output. One that adds less costs a longer wait. */

@@ -1,11 +1,13 @@
 /** Runs the application once without faults, and records what it does. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { InitTopic } from '../../services/init/init-state.ts';
+import type { DependencyProfile } from '../faults/plan.ts';
 import type { Wave } from '../input/input.ts';
 import { type Setup, UntestableError } from '../options.ts';
 import { isRecord, type Outputs } from '../outputs/item.ts';
-import { type Reading, readOutputs, readTopics } from '../outputs/read.ts';
+import { type Reading, readOutputs, readWrites } from '../outputs/read.ts';
 import type { History, StepCount } from '../run/history.ts';
 import { type Expectation, failureOf, Run } from '../run/run.ts';
 import { route } from '../run/test-broker.ts';
@@ -35,12 +37,18 @@ export interface Sample {
   /** The outputs before each wave. */
   readonly snapshots: readonly Outputs[];
   readonly compactedTopics: readonly string[];
+  readonly dependencies: readonly DependencyProfile[];
+  /** To all dependencies. */
+  readonly roundTrips: number;
+  readonly findings: readonly ApplicationFinding[];
 }
 
 export interface Sampling {
   readonly expectation: Expectation;
   readonly waves: readonly Wave[];
   readonly earlier?: Sample;
+  /** Whether each wave waits until the outputs have stopped changing. */
+  readonly isPaced?: boolean;
   /** Whether the outputs have all that the input so far should cause. If given, each wave waits for that. */
   readonly isComplete?: (outputs: Outputs, snapshots: readonly Outputs[]) => boolean;
 }
@@ -80,12 +88,14 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
 }
 
 /** Releases all input, and waits until the application has finished. */
-async function feed(run: Run, { earlier, isComplete }: Sampling, snapshots: Outputs[]): Promise<Ending> {
+async function feed(run: Run, { earlier, isComplete, isPaced }: Sampling, snapshots: Outputs[]): Promise<Ending> {
   const { input, history, setup } = run;
   const awaiting = (isEnough: (outputs: Outputs) => boolean) => async (): Promise<Outstanding | undefined> =>
     isEnough((await readOutputs(run)).outputs) ? undefined : { what: 'any further output', due: 'soon' };
   const releaseInput = async (): Promise<void> => {
-    snapshots.push((await readOutputs(run)).outputs);
+    const { outputs } = await readOutputs(run);
+    if (isPaced && !run.timing.hasPaused) return;
+    snapshots.push(outputs);
     await input.release();
   };
   while (isComplete !== undefined && input.hasMore) {
@@ -100,6 +110,7 @@ async function feed(run: Run, { earlier, isComplete }: Sampling, snapshots: Outp
   }
   // Only a long silence shows that the first run has finished. Later ones know how much output to expect.
   const isAsEarlier = (outputs: Outputs): boolean =>
+    !isPaced &&
     earlier?.exits === false &&
     (isComplete?.(outputs, snapshots) ?? true) &&
     (setup.flags.check === undefined || earlier.outputs.size > 0) &&
@@ -118,6 +129,7 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   const { longestSilenceMs } = run;
   const reading = await readOutputs(run);
   await checkUserCommands(run, reading, isRepeated);
+  const { findings } = await run.broker.call<Pick<Sample, 'findings'>>('GET', '/findings');
   const nothingToCompare = noOutput(run, isRepeated);
   await run.stop();
   const backlog = groups.length > 0 ? await run.backlog() : undefined;
@@ -136,7 +148,7 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   if (written.some((topic) => isOfStreams(topic, history) && topic.includes('changelog')))
     history.traits.add('state-store');
   // Some applications flush only when they shut down.
-  const all = [...reading.outputs, ...(await readTopics(run))];
+  const all = [...reading.outputs, ...(await readWrites(run))];
   return {
     expectation: await learn(run, expected, longestSilenceMs),
     steps,
@@ -144,11 +156,19 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
     outputs: new Map(all.filter(([topic]) => !isRecord({ topic }) || topics.includes(topic))),
     topics: new Map(all),
     compactedTopics: await compactedTopics(run, topics),
+    dependencies: run.network.dependencies.map(({ proxy: { port }, api }) => ({
+      port,
+      isApi: api !== undefined,
+      hasWrites: api === undefined ? setup.flags.state !== undefined : api.writes > 0,
+      writesPerInput: Math.ceil((api?.writes ?? 0) / Math.max(1, run.input.recordCount + run.requests.outcomes.size)),
+    })),
+    roundTrips: run.network.dependencies.reduce((sum, { proxy }) => sum + proxy.requests, 0),
+    findings,
   };
 }
 
 async function checkUserCommands(run: Run, { stateFailure }: Reading, isRepeated: boolean): Promise<void> {
-  const { check, liveness, proxy = [] } = run.setup.flags;
+  const { check, liveness } = run.setup.flags;
   const passes = async (command: string): Promise<boolean> => (await run.shell(command)).exit === 0;
   if (check !== undefined && isRepeated)
     await run.timing.wait('--check to pass', () => passes(check), run.timing.idleMs);
@@ -162,9 +182,11 @@ async function checkUserCommands(run: Run, { stateFailure }: Reading, isRepeated
     const advice = isRepeated ? RESET_ADVICE : 'Correct it, or raise --settle if the application had not finished.';
     throw new UntestableError(`${failureOf(flag, result, ' after a run without faults.')}\n${advice}`, run.log);
   }
-  const unused = proxy.find((_, index) => run.network.dependencies[index]!.accepted === 0);
+  const unused = run.network.dependencies.find(({ proxy }) => proxy.accepted === 0);
   if (unused !== undefined) {
-    throw new UntestableError(`nothing connected to --proxy ${unused}. Point the application at its first port.`);
+    throw new UntestableError(
+      `nothing connected to --${unused.api ? 'api' : 'proxy'} ${unused.proxy.port}. Point the application at that port.`,
+    );
   }
 }
 

@@ -9,14 +9,41 @@ export interface Warning {
   readonly advice: string;
 }
 
+/** With fewer writes, each may have its own connection because it goes to another broker. */
+const MIN_WRITES = 4;
+
 const STARTS_AT_LATEST: Warning = {
   problem: 'starts-at-latest',
   text: 'A new group starts at the latest offset, so a crash before its first commit loses records.',
   advice: 'Set auto.offset.reset=earliest, or fromBeginning: true in kafkajs.',
 };
 
+const ACKS_1: Warning = {
+  problem: 'acks-1',
+  text: 'The producer uses acks=1, so a leader election can lose records that were acknowledged.',
+  advice: 'Set acks=all.',
+};
+
 export async function warningsAbout(setup: Setup, reference: Reference): Promise<Warning[]> {
-  return (await skipsInputAsNewGroup(setup, reference)) ? [STARTS_AT_LATEST] : [];
+  return [
+    ...((await skipsInputAsNewGroup(setup, reference)) ? [STARTS_AT_LATEST] : []),
+    ...(reference.traits.has('acks-1') ? [ACKS_1] : []),
+    ...findingsIn(reference),
+  ];
+}
+
+/** The broker's warnings. A reference run is too short to reach its threshold for a producer per request. */
+export function findingsIn({ sample: { findings, history } }: Reference): Warning[] {
+  const reconnecting = [...history.producers]
+    .filter(([, { length }]) => length >= MIN_WRITES)
+    .filter(([, connections]) => new Set(connections).size === connections.length);
+  return [
+    ...findings.filter(({ status, code }) => status === 'warning' && code !== 'producer-per-record'),
+    ...reconnecting.map(([topic]) => ({
+      text: `The application opens a new connection for each write to ${topic}.`,
+      advice: 'Create one producer at startup, and share it.',
+    })),
+  ].map(({ text, advice }) => ({ problem: 'finding', text, advice }));
 }
 
 /** All other runs begin with committed offsets. This one does not, and input arrives while the application is down. */

@@ -14,6 +14,8 @@ import { type Judgement, judge } from '../verdict/checkers.ts';
 /** How many requests are shown before the fault, and after each action that follows. */
 const REQUESTS_BEFORE = 5;
 const REQUESTS_AFTER = 3;
+/** These faults raise the same questions. */
+const BAD_RECORDS = ['malformed', 'tombstone', 'empty-object'];
 const DURATION_FLAGS = ['outage', 'settle', 'timeout'];
 /** These flags do not affect a single run. */
 const NOT_REPLAYED = ['replay', 'runs', 'shard', 'logs', 'keepGoing', 'json', 'junit', 'verbose'];
@@ -63,6 +65,7 @@ export function resultOf(
   const deadLettered = accounts.flatMap((account) => account.deadLettered);
   const open = properties.find(({ question }) => question !== undefined);
   const { question } = open ?? {};
+  const faults = BAD_RECORDS.includes(trial.fault) ? BAD_RECORDS : [trial.fault];
   const hasOnlyTotals =
     accounts.some(({ uncertain }) => uncertain.length > 0) &&
     accounts.every(({ uncertain, expected }) => uncertain.length === expected.items.length);
@@ -94,7 +97,7 @@ export function resultOf(
     deadLettered,
     excuses: [...new Set(accounts.flatMap(({ excuses }) => excuses))],
     question: question
-      ? `${question.text} ${linesToAdd(...(question.lines ?? [`accept: [${question.problem}:${trial.fault}]`]))}`
+      ? `${question.text} ${linesToAdd(...(question.lines ?? [`accept: [${faults.map((fault) => `${question.problem}:${fault}`).join(', ')}]`]))}`
       : null,
     notes: [
       ...outcome.notes,

@@ -2,6 +2,7 @@
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
+import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';
 import { identifier } from '../outputs/expected.ts';
 import { nameOf } from '../outputs/item.ts';
@@ -90,7 +91,7 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     runs.filter((run) => !tested.has(faultName(run))),
     faultName,
   );
-  const isUnproxied = (flags.state ?? flags.check) !== undefined && !profile.proxy;
+  const isUnproxied = (flags.state ?? flags.check) !== undefined && flags.proxy === undefined;
   const commitsRarely = profile.steps.some(
     ({ step, count }) =>
       step === 'commit' && count < waves.filter(({ records, requests }) => records.length + requests.length > 0).length,
@@ -104,6 +105,10 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
   return [
     ...Array.from(skipped, ([fault, [run]]) => `${fault} (${run!.notes.join('; ')})`),
     !profile.signals && 'terminate and pause (Windows has no such signals)',
+    flags.skip !== undefined && `${flags.skip.join(', ')} (--skip)`,
+    profile.records &&
+      !profile.backlog &&
+      `a backlog, and rebalances under load (declare ${BACKLOG_RECORDS} records or more, as with recordsFile)`,
     isUnproxied && 'a database outage (add --proxy)',
     isUnproxied && commitsRarely && 'whether a background commit can precede the database write (add --proxy)',
     profile.records &&

@@ -1,7 +1,9 @@
 /** What an application has done in one run, according to the broker's trace. */
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Journal } from './journal.ts';
 
 /** The kinds of requests that decide whether records are lost or repeated. */
@@ -25,6 +27,7 @@ export interface OpenTransaction {
 export type Trait =
   /** It produces with acks=0. */
   | 'no-acks'
+  | 'acks-1'
   /** It sends offsets to a transaction without its group's generation, so the group cannot fence it (KIP-447). */
   | 'no-generation'
   | 'streams'
@@ -51,6 +54,13 @@ export type Trait =
   | 'two-instances'
   | 'broker-down'
   | 'dependency-down'
+  | 'call-failed'
+  | 'call-unconfirmed'
+  | 'call-timed-out'
+  | 'call-never-timed-out'
+  | 'backlog'
+  | 'rebalances'
+  | 'duplicate-input'
   | 'bad-record';
 
 /** How far an instance had got when it ended, by partition name. */
@@ -88,7 +98,7 @@ const TRANSACTIONAL_WRITES = ['Produce', 'AddPartitionsToTxn', 'AddOffsetsToTxn'
 const MAX_ENTRIES = 10_000;
 
 export class History {
-  readonly timeline: Entry[] = [];
+  readonly timeline: (Entry & { timeMs: number })[] = [];
   readonly steps = new Map<string, StepCount>();
   readonly apis = new Set<string>();
   readonly joinedGroups = new Set<string>();
@@ -116,6 +126,12 @@ export class History {
   commits = 0;
   /** Whether the latest instance has fetched or produced. */
   hasStarted = false;
+  /** How often it has lost its place in its group since a commit last advanced. */
+  evictions = 0;
+  /** For each topic, the connection of each Produce request. */
+  readonly producers = new Map<string, string[]>();
+  #isMember = false;
+  readonly #clock: Clock;
   readonly #journal: Journal;
   readonly #outputs: readonly string[] | undefined;
   readonly #connections = new Set<string>();
@@ -125,7 +141,8 @@ export class History {
   readonly #fetchOffsets = new Map<string, number | null>();
 
   /** @param outputs if given, writes to other topics are not progress, because they may never end */
-  constructor(outputs: readonly string[] | undefined, journal: Journal) {
+  constructor(outputs: readonly string[] | undefined, journal: Journal, clock: Clock) {
+    this.#clock = clock;
     this.#journal = journal;
     this.#outputs = outputs;
   }
@@ -155,9 +172,12 @@ export class History {
     this.crash ??= { fetched: new Map(this.#fetched), committed: new Map(this.#committed), resumed: new Map() };
   }
 
-  record(entry: Entry, source: string, timeMs?: number): void {
+  record(entry: Entry, source: string, timeMs = this.#clock.now()): void {
     this.#journal.add(source, entry.text, timeMs);
-    if (entry.isAction || this.timeline.length < MAX_ENTRIES) this.timeline.push(entry);
+    if (!entry.isAction && this.timeline.length >= MAX_ENTRIES) return;
+    // Requests to Kafka are polled, so they are recorded after API calls that they preceded.
+    const index = this.timeline.findLastIndex((each) => each.isAction || each.timeMs <= timeMs) + 1;
+    this.timeline.splice(index, 0, { ...entry, timeMs });
   }
 
   add(request: TracedRequest): void {
@@ -178,7 +198,10 @@ export class History {
     }
     if (step === 'fetch' || step === 'produce') this.hasStarted ||= isLatest;
     if (step === 'fetch') this.#addFetch(request, isLatest);
-    if (step === 'produce') for (const topic of topics) this.writtenTopics.add(topic);
+    for (const topic of step === 'produce' ? topics : []) {
+      this.writtenTopics.add(topic);
+      getOrInsert(this.producers, topic, () => []).push(client.connectionId);
+    }
     if (step === 'commit') this.commits++;
     // Empty fetches and commits that cover no new record are not counted, so no fault aims at them.
     if (!this.#isActivity(request, isApplied)) {
@@ -186,13 +209,19 @@ export class History {
       return;
     }
     if (step !== undefined) this.#count(step, request);
+    if (isApplied && COMMITS.includes(api)) this.evictions = 0;
     this.activity++;
     if (isApplied && step !== 'fetch' && api !== 'SyncGroup') this.progress++;
     this.record({ text: describe(request), isAction: false, hasFailed: !isApplied }, 'kafka', request.timestampMs);
   }
 
-  #addToGroup({ api, groupId: group, partitions }: TracedRequest, isApplied: boolean): void {
+  #addToGroup({ api, groupId: group, partitions, error, request }: TracedRequest, isApplied: boolean): void {
     if (group === null) return;
+    // A client that exceeds max.poll.interval.ms leaves its group, or is removed from it.
+    const isEvicted =
+      api === 'LeaveGroup' || error === 'UNKNOWN_MEMBER_ID' || (JOINS.includes(api) && Object(request).memberEpoch < 0);
+    if (isEvicted && this.#isMember) this.evictions++;
+    if (isEvicted || api === 'OffsetFetch') this.#isMember = !isEvicted;
     if (JOINS.includes(api)) this.joinedGroups.add(group);
     if (isApplied && [...COMMITS, 'ShareFetch'].includes(api)) this.committingGroups.add(group);
     for (const each of partitions) {
@@ -273,6 +302,7 @@ function* traitsOf({ api, client, request, memberId, committed, error, outcome }
   if (api !== 'Produce') return;
   if (/java|rdkafka|confluent/.test(client.softwareName)) yield 'long-retries';
   if (request !== null && Reflect.get(request, 'acks') === 0) yield 'no-acks';
+  if (request !== null && Reflect.get(request, 'acks') === 1) yield 'acks-1';
   if (error !== null) yield 'write-refused';
   if (outcome === 'closed') yield 'write-dropped';
 }

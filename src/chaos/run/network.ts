@@ -5,6 +5,7 @@ import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import { findFreePort, TcpProxy } from '../../common/platform/network/tcp-proxy.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { type Setup, UntestableError } from '../options.ts';
+import { HttpApi } from './http-api.ts';
 import type { TestBroker } from './test-broker.ts';
 
 const LOOPBACK = '127.0.0.1';
@@ -16,15 +17,21 @@ const ADDRESS_VARIABLES = [
   'SAMSA_BOOTSTRAP_SERVER',
 ];
 
+/** A database or an API. The application reaches it through the proxy. */
+export interface Dependency {
+  readonly proxy: TcpProxy;
+  readonly api?: HttpApi;
+}
+
 export class Network {
   /** Undefined for a cluster and for custom listeners, which the application reaches directly. */
   kafka: TcpProxy | undefined;
-  /** One for each `--proxy`. */
-  readonly dependencies: TcpProxy[] = [];
+  /** One for each `--proxy` and `--api`. */
+  readonly dependencies: Dependency[] = [];
   /** The addresses for the application. */
   readonly env: NodeJS.ProcessEnv = {};
   readonly #setup: Setup;
-  readonly #proxies: TcpProxy[] = [];
+  readonly #servers: (TcpProxy | HttpApi)[] = [];
   #broker: TestBroker | undefined;
 
   constructor(setup: Setup) {
@@ -33,10 +40,14 @@ export class Network {
 
   /** Starts the broker and the proxies. Call `close` even if this rejects. */
   async open(init: InitState): Promise<TestBroker> {
-    const { proxy = [], host } = this.#setup.flags;
-    for (const each of proxy) {
-      const [, port, targetHost = '', targetPort] = /^(\d+):\[?(.+?)\]?:(\d+)$/.exec(each) ?? [];
-      this.dependencies.push(await this.#forward(Number(port), targetHost, Number(targetPort)));
+    const { proxy = [], api: apis = [], host } = this.#setup.flags;
+    for (const { port, target } of proxy.map(parseForwarding)) {
+      this.dependencies.push({ proxy: await this.#forward(port, target!.host, target!.port) });
+    }
+    for (const { port, target } of apis.map(parseForwarding)) {
+      const api = new HttpApi(apis.length > 1 ? `(api ${port})` : '(api)', this.#setup.flags, target);
+      this.#servers.push(api);
+      this.dependencies.push({ api, proxy: await this.#forward(port, LOOPBACK, await api.listen()) });
     }
     this.#broker = await this.#startBroker(init);
     const { bootstrapServers, schemaRegistryUrl } = this.#broker.ready;
@@ -50,7 +61,7 @@ export class Network {
   }
 
   async close(): Promise<void> {
-    for (const proxy of this.#proxies) await proxy.close();
+    for (const server of this.#servers) await server.close();
     await this.#broker?.stop();
   }
 
@@ -85,7 +96,12 @@ export class Network {
     await proxy.open().catch((failure: unknown) => {
       throw new UntestableError(`cannot listen on port ${port} (${codeOf(failure)}). Free it, or choose another port.`);
     });
-    this.#proxies.push(proxy);
+    this.#servers.push(proxy);
     return proxy;
   }
+}
+
+function parseForwarding(text: string) {
+  const [, port, host, targetPort] = /^(\d+)(?::\[?(.+?)\]?:(\d+))?$/.exec(text) ?? [];
+  return { port: Number(port), target: host === undefined ? undefined : { host, port: Number(targetPort) } };
 }

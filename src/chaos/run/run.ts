@@ -100,7 +100,7 @@ export class Run {
     this.network = network;
     this.broker = broker;
     this.journal = new Journal(clock);
-    this.history = new History(flags.output, this.journal);
+    this.history = new History(flags.output, this.journal, clock);
     this.timing = new Timing({
       clock,
       flags,
@@ -126,6 +126,12 @@ export class Run {
       this.commitsAtRelease = this.history.commits;
       this.timing.noteProgress();
     };
+    for (const api of network.dependencies.flatMap(({ api }) => api ?? [])) {
+      api.onCall = (text, isApplied) => {
+        this.history.record({ text, isAction: false }, 'api');
+        if (isApplied) this.#noteProgress();
+      };
+    }
     const { requests, journal } = this;
     this.input = new Input(waves, expected.isBatch, { broker, clock, requests, journal, onRelease });
   }
@@ -272,7 +278,10 @@ export class Run {
 
   /** Runs a shell command to its end, or kills it after `limitMs`. */
   shell(command: string, limitMs = this.timing.timeoutMs): Promise<ProcessTree> {
-    return this.#execute(command, limitMs, { CHAOS_ACKNOWLEDGED: this.requests.acknowledged.join(' ') });
+    return this.#execute(command, limitMs, {
+      CHAOS_ACKNOWLEDGED: this.requests.acknowledged.join(' '),
+      CHAOS_RECORDS: String(this.input.recordCount),
+    });
   }
 
   async #execute(command: string, limitMs: number, env: NodeJS.ProcessEnv): Promise<ProcessTree> {

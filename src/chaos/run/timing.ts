@@ -72,6 +72,8 @@ export class Timing {
   readonly settleMs: number;
   /** Describes the current wait, for the progress display. */
   status = '';
+  /** How much longer than the timeout the application may be busy, because it has a backlog. */
+  backlogMs = 0;
   readonly #host: TimingHost;
   #activityMs = 0;
   #progressMs = 0;
@@ -194,7 +196,7 @@ export class Timing {
       const phase = await step();
       if (typeof phase === 'string') return phase;
       if (stalledMs >= phase.limitMs && progressMs === this.#progressMs) return phase.atLimit;
-      if (this.#busyMs > this.timeoutMs) return 'busy';
+      if (this.#busyMs > this.timeoutMs + this.backlogMs) return 'busy';
       this.status = `${phase.waitsFor} (no progress for ${seconds(this.stalledMs)} of ${seconds(phase.limitMs)})`;
     }
   }

@@ -160,7 +160,7 @@ function explainChanges(account: Account, evidence: Evidence, isDiverted: boolea
   const formatOf = (item: Item): string => comparedFields(item, expected).map(withoutNumbers).join();
   const guessFor = (item: Item, found: Item): string | undefined => {
     if ((isDiverted || traits.has('bad-record')) && formatOf(item) === formatOf(found)) {
-      return 'Is that a total, which a bad or dead-lettered record may affect?';
+      return 'Is that a total or an offset, which a bad or dead-lettered record may affect?';
     }
     const mayBeOverwritten = traits.has('two-instances') && isMutable && !outdated.includes(item);
     return mayBeOverwritten ? 'Is that an old value, which the paused instance may write?' : undefined;

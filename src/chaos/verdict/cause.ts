@@ -1,7 +1,8 @@
 /** Derives the likely mistake from the history of a run. It names none that the requests contradict. */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Problem } from '../options.ts';
-import { type Item, isRow } from '../outputs/item.ts';
+import { type Item, isCall, isRow } from '../outputs/item.ts';
+import type { Trait } from '../run/history.ts';
 import type { Account } from './account.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf } from './origins.ts';
@@ -21,6 +22,21 @@ const CAUSES = {
     'A failed send is ignored or only logged, and the application moves on. Check the result or delivery report of every send, and retry or exit before committing or responding.',
   swallowedDependencyError:
     'The application gives up on input while its dependency is unreachable, and moves on. Keep retrying, exit without committing, or use a dead-letter topic.',
+  ignoredStatus:
+    'An HTTP error is taken for a success, or only logged. Check the status of every call, and retry or exit before committing.',
+  noIdempotencyKey:
+    'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. If the header has another name, set idempotency-header.',
+  blindRetry: 'A write is retried although it was applied. Make it idempotent, for example with a unique key.',
+  noTimeout:
+    'A call has no timeout, or a longer one than --timeout, so one dead connection stops the work. Set a timeout in the HTTP client, and retry.',
+  duplicateInput:
+    'A producer that retries can write an event twice, at different offsets. Deduplicate by an ID in the event, not by its offset.',
+  overflow:
+    'Records are dropped when they arrive faster than they are processed, as by a bounded queue. Block or pause the consumer instead.',
+  slowBatch:
+    'A full batch probably takes longer than max.poll.interval.ms, so it is never committed. Lower max.poll.records, or raise that interval. In kafkajs, call heartbeat() between records.',
+  commitOnRevoke:
+    'Buffered records are committed without being processed when their partition is revoked. Process them first, or discard them without committing.',
   skippedAbort:
     'After a failed transaction, the application moves on to the next record. An abort does not rewind the consumer, so seek back to the committed offsets, or exit.',
   droppedBatch: 'Good records are dropped together with a bad one. Handle errors per record, not per batch.',
@@ -57,13 +73,22 @@ const CAUSES = {
   lateRetry:
     'A failed write is retried after later records of its key. Retry it in place, or hold back that key until it succeeds.',
   badRecord:
-    'The application does not handle a record that it cannot parse. Skip such records, or send them to a dead-letter topic.',
+    'The application does not handle a record that it cannot parse, or that lacks its fields. Skip such records, or send them to a dead-letter topic.',
   deadWorker:
     'The process keeps running although its consumer or producer has failed or hangs, so no supervisor would restart it. Make it exit, or pass its probe with --liveness.',
   unknown: 'The requests do not show the cause.',
 };
 
 type Cause = keyof typeof CAUSES;
+
+const LOSS_WITHOUT_CRASH: readonly (readonly [Trait, Cause])[] = [
+  ['dependency-down', 'swallowedDependencyError'],
+  ['call-timed-out', 'swallowedDependencyError'],
+  ['call-never-timed-out', 'swallowedDependencyError'],
+  ['call-failed', 'ignoredStatus'],
+  ['backlog', 'overflow'],
+  ['rebalances', 'commitOnRevoke'],
+];
 
 export function causeOf(problem: Problem, accounts: readonly Account[], evidence: Evidence): string {
   return CAUSES[nameCause(problem, accounts, evidence)];
@@ -78,7 +103,12 @@ function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evi
       return 'dualWrite';
     case 'bad-record':
       return 'badRecord';
+    case 'no-timeout':
+      return 'noTimeout';
+    case 'duplicate-input':
+      return 'duplicateInput';
     case 'stuck':
+      if (traits.has('backlog') && isUnfinished) return 'slowBatch';
       return isUnfinished ? 'unknown' : 'deadWorker';
     case 'stale':
     case 'reordered':
@@ -117,7 +147,8 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   if (uncommitted.some(isRedelivered)) return 'skippedAsDone';
   if (isOfRequest && hasOnlyRows) return 'dualWrite';
   if (crash === undefined) {
-    if (traits.has('dependency-down')) return 'swallowedDependencyError';
+    const [, cause] = LOSS_WITHOUT_CRASH.find(([trait]) => traits.has(trait)) ?? [];
+    if (cause !== undefined) return cause;
     if (!hasFailedWrite(evidence) || missing.every(isRow)) return 'unknown';
     return traits.has('aborts') ? 'skippedAbort' : 'swallowedError';
   }
@@ -130,6 +161,9 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
   const { traits, crash } = evidence;
   const isTransactional = traits.has('transactions');
   if (crash !== undefined && traits.has('random-group')) return 'randomGroup';
+  if (problem === 'repeated' && accounts.some(({ duplicates }) => duplicates.some(isCall))) return 'noIdempotencyKey';
+  if (problem !== 'duplicated' && traits.has('call-unconfirmed')) return 'blindRetry';
+  if (traits.has('call-failed') && problem === 'changed') return 'ignoredStatus';
   if (traits.has('state-store') && !isTransactional && crash !== undefined) {
     return traits.has('streams') ? 'streams' : 'stateStore';
   }

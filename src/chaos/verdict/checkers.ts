@@ -3,7 +3,7 @@ import { count } from '../../common/collections/wording.ts';
 import type { ChaosFlags, Problem } from '../options.ts';
 import { latestByKey, varyingParts } from '../outputs/compare.ts';
 import { flawsOf } from '../outputs/expected.ts';
-import { countItems, type Item, isRecord, isRow } from '../outputs/item.ts';
+import { countItems, type Item, isCall, isRecord, isRow } from '../outputs/item.ts';
 import { type Account, halfApplied, type Question } from './account.ts';
 import type { Evidence } from './evidence.ts';
 
@@ -47,7 +47,7 @@ function lostUpdates({ expected, changes, outdated }: Account, { traits, crash }
 }
 
 const nothingLost: Checker = (accounts, evidence) => {
-  if (accounts.length === 0) return notTested('there is no topic or --state to compare');
+  if (accounts.length === 0) return notTested('there is no topic, --state or --api to compare');
   if (evidence.isUnfinished) return UNFINISHED;
   const absent = accounts.flatMap(({ missing, changes }) => missing.filter((item) => !changes.has(item)));
   const updates = accounts.flatMap((account) => lostUpdates(account, evidence)).length;
@@ -132,6 +132,11 @@ const survivesBadRecords: Checker = (_, { stall, traits }) => {
   return stall === undefined ? HELD : violated('bad-record', stall);
 };
 
+const callsTimeOut: Checker = (_, { traits }) => {
+  if (traits.has('call-never-timed-out')) return violated('no-timeout', 'a call did not time out');
+  return traits.has('call-timed-out') ? HELD : undefined;
+};
+
 const checkPasses: Checker = (_, { isCheckPassed, isUnfinished, traits }) => {
   if (isCheckPassed === undefined) return undefined;
   if (isCheckPassed) return HELD;
@@ -145,15 +150,27 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
   'no value changes': nothingChanged,
   'no record is duplicated': noCopies(isRecord, 'duplicated'),
   'no row is repeated': noCopies(isRow, 'repeated'),
+  'no call is repeated': noCopies(isCall, 'repeated'),
   'order per key is kept': orderPerKey,
   'requests are all or nothing': allOrNothing,
   'it recovers without help': recovers,
   'it gets past a bad record': survivesBadRecords,
+  'calls time out': callsTimeOut,
   'your check passes': checkPasses,
 };
 
 /** These can be a deliberate policy. */
-const WARNINGS: readonly Problem[] = ['repeated', 'reordered', 'partial', 'bad-record', 'starts-at-latest'];
+const WARNINGS: readonly Problem[] = [
+  'repeated',
+  'reordered',
+  'partial',
+  'bad-record',
+  'duplicate-input',
+  'no-timeout',
+  'starts-at-latest',
+  'acks-1',
+  'finding',
+];
 
 /** What a checker found, after the team's policy has been applied. */
 export interface Judgement {
@@ -181,7 +198,15 @@ export function judge(accounts: readonly Account[], evidence: Evidence, flags: C
   return Object.entries(CHECKERS).flatMap(([property, checker]): Judgement | [] => {
     const result = checker(accounts, evidence);
     if (result === undefined) return [];
-    if (result.status === 'violated') return { property, ...result, status: severityOf(result.problem, flags, fault) };
+    if (result.status === 'violated') {
+      // Not every application promises to deduplicate its input, so any effect of that but a loss is a problem of its own.
+      const isOfInput =
+        evidence.traits.has('duplicate-input') &&
+        result.problem !== 'lost' &&
+        severityOf(result.problem, flags, fault) !== 'accepted';
+      const problem = isOfInput ? 'duplicate-input' : result.problem;
+      return { property, ...result, problem, status: severityOf(problem, flags, fault) };
+    }
     if (result.status === 'undecided' && result.question && isAccepted(result.question.problem, flags, fault)) {
       return { property, status: 'accepted', problem: result.question.problem, summary: result.summary };
     }

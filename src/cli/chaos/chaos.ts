@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { Campaign, NO_RESULTS } from '../../chaos/campaign.ts';
-import { checkAccepted, checkTrialId } from '../../chaos/faults/plan.ts';
+import { checkFaultNames, checkTrialId } from '../../chaos/faults/plan.ts';
 import { type ChaosFlags, type Config, LOGS_DIRECTORY, type Setup, UntestableError } from '../../chaos/options.ts';
 import { checkCommands } from '../../chaos/reference/advice.ts';
 import { conclusion, failureLines, junitXml, type Report, section } from '../../chaos/report/format.ts';
@@ -95,7 +95,7 @@ function isFailed({ status }: { readonly status: string }): boolean {
 function setupOf(config: Config, { env, stderr }: ChaosHost, progress: Output, signal: AbortSignal): Setup {
   const { flags } = config;
   if (flags.replay !== undefined) checkTrialId(flags.replay);
-  flags.accept?.forEach(checkAccepted);
+  checkFaultNames(flags);
   checkCommands(config);
   return {
     ...config,

@@ -12,6 +12,9 @@ export function addChaosOptions(command: Command): Command {
     .option('--liveness <command>', 'its liveness probe; it is restarted if this keeps failing')
     .option('--signal <command>', 'sends it $CHAOS_SIGNAL, if it runs in a container or under a daemon')
     .option('--proxy <port:host:port>', 'forward a port to its database, and interrupt that connection', forwarding)
+    .option('--api <port[:host:port]>', 'serve a stub of an HTTP API that it calls, or forward to your mock', api)
+    .option('--api-response <text>', "the stub's status and body (default: 200 {})")
+    .option('--idempotency-header <name>', 'calls that share this header count once (default: Idempotency-Key)')
     .optionsGroup('Input:')
     .option('--init <file>', 'the topics and input records, as for samsa start')
     .option('--drive <command>', 'sends request number $CHAOS_REQUEST, and exits with 0 if it is acknowledged')
@@ -31,17 +34,18 @@ export function addChaosOptions(command: Command): Command {
     .option('--output <topic>', 'compare only this topic (default: all that the application writes)', collect)
     .option('--dead-letters <topic>', 'a topic in which a record is not lost (default: names such as *.dlq)', collect)
     .option('--ignore <field>', 'do not compare key, value, headers, or a part such as value.at or state.3', field)
-    .option('--exactly-once', 'fail on duplicate records and repeated rows too')
+    .option('--exactly-once', 'fail on duplicate records and repeated rows or calls too')
     .option('--strict', 'fail on warnings too')
     .option('--accept <problem>', 'do not fail on a problem, such as repeated or lost:broker-down', problem)
     .optionsGroup('Runs:')
     .option('--runs <n>', 'the number of runs with a fault (default: enough to try each kind)', atLeast(1))
+    .option('--skip <fault>', 'leave out a fault, such as broker-down', collect)
     .option('--shard <i/n>', 'make only a share of the runs, such as 1/3 in the first of three CI jobs', shard)
     .option('--replay <fault>', 'inject only this fault, as printed by a failure, in up to 8 runs or --runs')
     .option('--keep-going', 'continue after a failure')
-    .option('--outage <time>', 'how long the broker is down; other outages last half as long (default: 30s)', duration)
+    .option('--outage <time>', 'how long the broker is down; other outages scale with it (default: 30s)', duration)
     .option('--settle <time>', 'how long the application must be silent to count as finished (default: 1s)', duration)
-    .option('--timeout <time>', 'how long it may take to process the input, or to recover (default: 60s)', duration)
+    .option('--timeout <time>', 'how long it may go without progress (default: 60s)', duration)
     .optionsGroup('Reporting:')
     .option('--json', 'print the result as JSON')
     .option('--junit <file>', 'write the result as JUnit XML')
@@ -50,10 +54,11 @@ export function addChaosOptions(command: Command): Command {
 }
 
 const field = listOf(
-  /^(key|value|headers)(\..+)?$|^state\..+$/,
-  'key, value or headers, or a part such as value.createdAt or state.3',
+  /^(key|value|headers)(\..+)?$|^(state|api)\..+$/,
+  'key, value or headers, or a part such as value.createdAt, state.3 or api.body.at',
 );
 const forwarding = listOf(/^\d{1,5}:.+:\d{1,5}$/, 'a free port and an address, such as 15432:localhost:5432');
+const api = listOf(/^\d{1,5}(:.+:\d{1,5})?$/, 'a free port, such as 18080, or 18080:localhost:9000 for your own mock');
 const problem = listOf(new RegExp(`^(${PROBLEMS.join('|')})(:[a-z-]+)?$`), `one of ${PROBLEMS.join(', ')}`);
 
 function listOf(pattern: RegExp, expected: string): (text: string, earlier: string[] | undefined) => string[] {

@@ -1,6 +1,7 @@
 /** A TCP proxy that can imitate an outage of the server behind it. */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+import { Transform } from 'node:stream';
 
 interface Endpoint {
   /** Undefined listens on all interfaces. */
@@ -11,12 +12,15 @@ interface Endpoint {
 export class TcpProxy {
   /** The number of connections that it has accepted. */
   accepted = 0;
+  /** The number of chunks that clients have sent, which approximates their round trips. */
+  requests = 0;
+  /** Each chunk, and those behind it on its connection, waits for this. If it resolves to false, the connection closes. */
+  filter: ((direction: 'request' | 'response') => Promise<boolean>) | undefined;
   readonly #server = createServer({ noDelay: true }, (client) => this.#forward(client));
   /** Maps each client's socket to the server's. */
   readonly #upstreams = new Map<Socket, Socket>();
   readonly #target: Endpoint;
   #address: Endpoint;
-  #isDiscarding = false;
 
   constructor(address: Endpoint, target: Endpoint) {
     this.#address = address;
@@ -37,15 +41,9 @@ export class TcpProxy {
     this.#address = { ...this.#address, port: Object(this.#server.address()).port };
   }
 
-  /** Discards whatever clients send, until `close`. */
-  blackHole(): void {
-    this.#isDiscarding = true;
-    for (const [client, upstream] of this.#upstreams) client.unpipe(upstream).resume();
-  }
-
   /** Closes all connections, and refuses new ones. Idempotent. */
   async close(): Promise<void> {
-    this.#isDiscarding = false;
+    this.filter = undefined;
     for (const socket of [...this.#upstreams].flat()) socket.destroy();
     await new Promise((resolve) => this.#server.close(resolve));
   }
@@ -54,16 +52,26 @@ export class TcpProxy {
     this.accepted++;
     const upstream = connect({ ...this.#target, noDelay: true });
     this.#upstreams.set(client, upstream);
-    upstream.on('error', () => client.destroy()).pipe(client);
+    const [requests, responses] = [this.#gate('request', client), this.#gate('response', client)];
+    client.pipe(requests).pipe(upstream).pipe(responses).pipe(client);
+    upstream.on('error', () => client.destroy());
     // Nothing reads from the client any more, so its own close would go unnoticed behind unread data.
-    upstream.on('close', () => client.destroySoon());
-    if (!this.#isDiscarding) client.pipe(upstream);
-    else client.resume();
+    responses.on('end', () => client.destroySoon());
     client.on('error', () => {});
     client.on('close', () => {
       this.#upstreams.delete(client);
       // Deliver what the client sent last, such as a Produce request with acks=0.
-      upstream.resume().destroySoon();
+      upstream.unpipe().resume().destroySoon();
+    });
+  }
+
+  #gate(direction: 'request' | 'response', client: Socket): Transform {
+    return new Transform({
+      transform: (chunk, _encoding, done) => {
+        if (direction === 'request') this.requests++;
+        if (this.filter === undefined) return done(null, chunk);
+        void this.filter(direction).then((passes) => (passes ? done(null, chunk) : client.destroy()));
+      },
     });
   }
 }

@@ -1,0 +1,157 @@
+/** The faults of a database or an API. Each run affects one dependency, so that waiting for one cannot hide another. */
+import { stateCommands } from '../options.ts';
+import type { Reference } from '../reference/reference.ts';
+import type { Call, CallFault } from '../run/http-api.ts';
+import type { Dependency } from '../run/network.ts';
+import type { Run } from '../run/run.ts';
+import type { Trial } from './plan.ts';
+import { endure, feedUntil, holdMs, type Inject, NOT_REACHED, restart } from './steps.ts';
+
+/** Pools and HTTP clients often give up after exactly 30 or 60 s, so a fault lasts this much longer. */
+const MARGIN_MS = 5000;
+/** A `--state` command that takes longer is probably waiting for a lock of the application. */
+const PEEK_MS = 2000;
+
+type Strike = (run: Run, dependency: Dependency, reference: Reference) => Promise<void>;
+/** Prepares a fault for a coming call. Resolves to a function that returns whether it has fired. */
+type Arm = (run: Run, dependency: Dependency, trial: Trial) => Promise<() => boolean>;
+
+const hang = (): Promise<boolean> => new Promise(() => {});
+
+function dependencyOf({ network }: Run, { dependency }: Trial): Dependency {
+  return network.dependencies.find(({ proxy }) => proxy.port === dependency?.port)!;
+}
+
+/** Starts the application, and calls `strike` once it has processed some of its input. */
+function amidInput(strike: Strike): Inject {
+  return async (run, trial, reference) => {
+    const { input, history } = run;
+    if (!(await run.warmUp())) return NOT_REACHED;
+    if (input.wavesLeft > 1) await input.release();
+    const isDue = () => (input.isUpfront ? history.hasRecords : run.hasTakenInput());
+    if ((await run.timing.wait('the moment of the fault', isDue)) !== 'done') return NOT_REACHED;
+    await strike(run, dependencyOf(run, trial), reference);
+    return undefined;
+  };
+}
+
+/** Starts the application, and calls `strike` once the fault has hit one of its calls. */
+function atCall(arm: Arm, strike: Strike): Inject {
+  return async (run, trial, reference) => {
+    const dependency = dependencyOf(run, trial);
+    if (!run.input.isUpfront && !(await run.warmUp())) return NOT_REACHED;
+    const hasFired = await arm(run, dependency, trial);
+    if (run.input.isUpfront) await run.start();
+    if (!(await feedUntil(run, run.timing.idleMs, async () => hasFired()))) return NOT_REACHED;
+    await strike(run, dependency, reference);
+    return undefined;
+  };
+}
+
+/** Aims at the nth write to an API or, if the application only reads from it, at the nth read. */
+function nthCall(fault: CallFault, hitsRetries = false): Arm {
+  return async (_run, { api }, { nth, dependency }) => {
+    let [seen, victim]: [number, Call | undefined] = [0, undefined];
+    api!.inject = (call) => {
+      if ((call.isWrite || !dependency?.hasWrites) && ++seen === nth) victim = call;
+      const isRetry = call.line === victim?.line && call.body.equals(victim.body);
+      return call === victim || (hitsRetries && isRetry) ? fault : undefined;
+    };
+    return () => victim !== undefined;
+  };
+}
+
+const hangOneConnection: Arm = async (_run, { proxy }) => {
+  proxy.filter = async (direction) => {
+    if (direction === 'response') return true;
+    proxy.filter = undefined;
+    return hang();
+  };
+  return () => proxy.filter === undefined;
+};
+
+/** The response to a commit is the first one at which `--state` has changed, whatever the database's protocol. */
+const loseCommitResponse: Arm = async (run, { proxy }) => {
+  const peek = async (limitMs?: number): Promise<string | undefined> => {
+    const results = await Promise.all(
+      Array.from(stateCommands(run.setup.flags).values(), (each) => run.shell(each, limitMs)),
+    );
+    return results.every(({ exit }) => exit === 0) ? results.map(({ stdout }) => stdout).join() : undefined;
+  };
+  const initial = await peek();
+  let isPeeking = false;
+  proxy.filter = async (direction) => {
+    // The command may itself connect through the proxy.
+    if (direction === 'request' || isPeeking) return true;
+    isPeeking = true;
+    // It rejects only if the run has been interrupted.
+    const state = await peek(PEEK_MS).catch(() => undefined);
+    isPeeking = false;
+    if ((state ?? initial) === initial) return true;
+    proxy.filter = undefined;
+    return false;
+  };
+  return () => proxy.filter === undefined;
+};
+
+function byKind(forApi: Arm, forDatabase: Arm): Arm {
+  return (run, dependency, trial) => (dependency.api === undefined ? forDatabase : forApi)(run, dependency, trial);
+}
+
+/** Ends the fault, and closes the connections that it has left hanging. */
+async function heal({ api, proxy }: Dependency): Promise<void> {
+  if (api !== undefined) api.inject = undefined;
+  await proxy.close();
+  await proxy.open();
+}
+
+const killWhileHanging: Strike = async (run, dependency, reference) => {
+  await endure(run, holdMs(run, reference), reference);
+  await run.app.kill();
+  await run.act('SIGKILL');
+  await heal(dependency);
+  await restart(run);
+};
+
+export const DEPENDENCY_FAULTS = {
+  'dependency-down': amidInput(async (run, { proxy }, reference) => {
+    await run.act(`port ${proxy.port} is down`, 'dependency-down');
+    await proxy.close();
+    await endure(run, run.setup.outageMs + MARGIN_MS, reference);
+    await run.act(`port ${proxy.port} is up`);
+    await proxy.open();
+  }),
+
+  'hold-dependency': amidInput(async (run, dependency, reference) => {
+    await run.act(`port ${dependency.proxy.port} stops responding`);
+    dependency.proxy.filter = hang;
+    await killWhileHanging(run, dependency, reference);
+  }),
+
+  'hold-call': atCall(byKind(nthCall('hangs', true), hangOneConnection), async (run, ...rest) => {
+    await run.act('one call hangs, while others succeed');
+    // Only a later record of the same partition can be committed past the unfinished one.
+    while (run.input.hasMore) await run.input.release();
+    await killWhileHanging(run, ...rest);
+  }),
+
+  'hang-call': atCall(nthCall('hangs'), async (run, dependency) => {
+    await run.act('one call hangs');
+    await run.input.releaseDuringFault();
+    const limitMs = run.setup.flags.timeout ?? run.timing.timeoutMs + MARGIN_MS;
+    const hasTimedOut = await run.timing.hold(limitMs, () => dependency.api!.hasAbandonedCall);
+    if (hasTimedOut || run.app.exit !== undefined) return run.act('the call has timed out', 'call-timed-out');
+    await run.act('its connection is closed', 'call-never-timed-out');
+    await heal(dependency);
+  }),
+
+  'fail-call': atCall(nthCall('HTTP 500'), async (run) => {
+    await run.act('one call has failed', 'call-failed');
+    await run.input.releaseDuringFault();
+  }),
+
+  'lose-call-response': atCall(byKind(nthCall('response lost'), loseCommitResponse), async (run) => {
+    await run.act('one call was applied, and its response was lost', 'call-unconfirmed');
+    await run.input.releaseDuringFault();
+  }),
+} satisfies Record<string, Inject>;

@@ -1,0 +1,108 @@
+/** An HTTP API that the application calls: a stub, or a proxy for the team's own mock. It records what the calls change. */
+import { isUtf8 } from 'node:buffer';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type OutgoingHttpHeaders, request, type ServerResponse } from 'node:http';
+import { parse } from 'node:querystring';
+import { buffer } from 'node:stream/consumers';
+import { gunzipSync } from 'node:zlib';
+import type { ChaosFlags } from '../options.ts';
+import { callsOf, type Item } from '../outputs/item.ts';
+
+const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
+/** By RFC 9110, repeating such a request has no further effect. */
+const IDEMPOTENT_METHODS = ['PUT', 'DELETE'];
+const JSON_TYPE = { 'content-type': 'application/json' };
+
+export interface Call {
+  /** For example `POST /charges`. */
+  readonly line: string;
+  readonly body: Buffer;
+  readonly isWrite: boolean;
+}
+
+export type CallFault = 'HTTP 500' | 'response lost' | 'hangs';
+
+export class HttpApi {
+  /** The name of its output. */
+  readonly name: string;
+  /** The writes that have succeeded. Those with the same idempotency key count once. */
+  readonly items: Item[] = [];
+  /** The number of writes, including repeated ones. */
+  writes = 0;
+  /** Whether the application has given up on a call that hung. */
+  hasAbandonedCall = false;
+  inject: ((call: Call) => CallFault | undefined) | undefined;
+  onCall: (text: string, isApplied: boolean) => void = () => {};
+  readonly #flags: ChaosFlags;
+  readonly #mock: { readonly host: string; readonly port: number } | undefined;
+  readonly #applied = new Set<string>();
+  // Closing an idle connection would race with the application's next call, which is a fault that nobody asked for.
+  readonly #server = createServer({ keepAliveTimeout: 0 }, (incoming, response) => {
+    this.#serve(incoming, response).catch((failure: unknown) => {
+      this.onCall(`${incoming.method} ${incoming.url} (${failure})`, false);
+      response.destroy();
+    });
+  });
+
+  constructor(name: string, flags: ChaosFlags, mock?: { host: string; port: number }) {
+    this.name = name;
+    this.#flags = flags;
+    this.#mock = mock;
+  }
+
+  /** Resolves to a free port on loopback. */
+  async listen(): Promise<number> {
+    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+    return Object(this.#server.address()).port;
+  }
+
+  close(): void {
+    this.#server.close().closeAllConnections();
+  }
+
+  async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { method = '', url } = incoming;
+    const call = { line: `${method} ${url}`, body: await buffer(incoming), isWrite: !SAFE_METHODS.includes(method) };
+    const fault = this.inject?.(call);
+    if (fault === 'hangs') response.on('close', () => (this.hasAbandonedCall = true));
+    if (fault === 'HTTP 500') response.writeHead(500, JSON_TYPE).end('{"error":"injected by samsa chaos"}');
+    if (fault === 'hangs' || fault === 'HTTP 500') return this.onCall(`${call.line} (${fault})`, false);
+    const [status, headers, body] = await this.#respond(incoming, call.body);
+    const isApplied = call.isWrite && status < 400;
+    if (isApplied) this.#record(call, incoming);
+    this.onCall(`${call.line} (${fault ?? status})`, isApplied);
+    if (fault === 'response lost') response.destroy();
+    else response.writeHead(status, headers).end(body);
+  }
+
+  async #respond(
+    { method, url: path, headers }: IncomingMessage,
+    body: Buffer,
+  ): Promise<[number, OutgoingHttpHeaders, Buffer | string]> {
+    if (this.#mock === undefined) {
+      const [, status = 200, text = ''] = /^(\d{3}\b)? ?(.*)/s.exec(this.#flags.apiResponse ?? '{}')!;
+      return [Number(status), JSON_TYPE, text];
+    }
+    const [response] = await once(
+      request({ ...this.#mock, method, path, headers, agent: false }).end(body),
+      'response',
+    );
+    return [response.statusCode, response.headers, await buffer(response)];
+  }
+
+  #record({ line, body }: Call, { method = '', headers }: IncomingMessage): void {
+    const { idempotencyHeader = 'Idempotency-Key' } = this.#flags;
+    const key =
+      headers[idempotencyHeader.toLowerCase()] ||
+      (IDEMPOTENT_METHODS.includes(method) ? body.toString('base64') : undefined);
+    this.writes++;
+    if (key !== undefined && this.#applied.has(`${line} ${key}`)) return;
+    if (key !== undefined) this.#applied.add(`${line} ${key}`);
+    const bytes = headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body;
+    let text = isUtf8(bytes) ? String(bytes) : JSON.stringify({ base64: bytes.toString('base64') });
+    // curl and Python's urllib label any body as a form.
+    if (headers['content-type']?.includes('urlencoded') && /^[\w%.[\]-]+=/.test(text))
+      text = JSON.stringify(parse(text));
+    this.items.push(...callsOf(this.name, line, text));
+  }
+}

@@ -1,0 +1,56 @@
+import { gzipSync } from 'node:zlib';
+import { expect, onTestFinished, test } from 'vitest';
+import type { ChaosFlags } from '../../src/chaos/options.ts';
+import { HttpApi } from '../../src/chaos/run/http-api.ts';
+
+async function start(flags: ChaosFlags = {}, mockPort?: number) {
+  const api = new HttpApi('(api)', flags, mockPort === undefined ? undefined : { host: '127.0.0.1', port: mockPort });
+  const port = await api.listen();
+  onTestFinished(() => api.close());
+  const call = async (init: RequestInit = {}) => {
+    const response = await fetch(`http://127.0.0.1:${port}/charges`, { method: 'POST', ...init });
+    return `${response.status} ${await response.text()}`;
+  };
+  return { api, port, call, values: () => api.items.map(({ value }) => value) };
+}
+
+test.each<[string, RequestInit, number]>([
+  ['a POST', {}, 2],
+  ['a POST with the configured idempotency header', { headers: { 'x-request-id': '1' } }, 1],
+  ['a POST with another header', { headers: { 'idempotency-key': '1' } }, 2],
+  ['a PUT', { method: 'PUT' }, 1],
+  ['a GET', { method: 'GET' }, 0],
+])('sending %s twice has the effects that HTTP defines', async (_, init, effects) => {
+  const { call, values } = await start({ idempotencyHeader: 'X-Request-Id' });
+  expect([await call(init), await call(init)]).toEqual(['200 {}', '200 {}']);
+  expect(values()).toHaveLength(effects);
+});
+
+test.each<[string, RequestInit, string[]]>([
+  ['an object', { body: '{\n"lines": [1, 2]\n}' }, ['{"lines":[1,2]}']],
+  ['an array', { body: '[{"id":1},{"id":2}]' }, ['{"id":1}', '{"id":2}']],
+  ['compressed lines', { body: gzipSync('a 1\nb 2\n'), headers: { 'content-encoding': 'gzip' } }, ['a 1', 'b 2']],
+  ['a form', { body: new URLSearchParams({ amount: '5' }) }, ['{"amount":"5"}']],
+])('a body with %s is decoded', async (_, init, expected) => {
+  const { call, values } = await start();
+  await call(init);
+  expect(values()).toEqual(expected);
+});
+
+test.each([
+  ['201 {"id":7}', ['tea']],
+  ['409 exists', []],
+])('a call to which the mock responds %s has the effects %j', async (apiResponse, effects) => {
+  const { call, values } = await start({}, (await start({ apiResponse })).port);
+  expect(await call({ body: 'tea' })).toBe(apiResponse);
+  expect(values()).toEqual(effects);
+});
+
+test('a failed call never reaches the mock, and one whose response is lost does', async () => {
+  const mock = await start();
+  const { api, call, values } = await start({}, mock.port);
+  api.inject = ({ body }) => (String(body) === 'tea' ? 'HTTP 500' : 'response lost');
+  expect(await call({ body: 'tea' })).toMatch(/^500 /);
+  await expect(call({ body: 'jam' })).rejects.toThrow('fetch failed');
+  expect([values(), mock.values()]).toEqual([['jam'], ['jam']]);
+});
