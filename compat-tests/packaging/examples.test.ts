@@ -10,6 +10,7 @@ import { assertPasses, Project } from '../diagnostics/chaos/support.ts';
 import { exec, outputOf, samsaScript } from '../harness/commands.ts';
 import { folder } from '../harness/install.ts';
 import { jarsOf } from '../harness/java/jvm.ts';
+import { freePort } from '../harness/ports.ts';
 import { fullTest, isShort } from '../harness/suite.ts';
 import { assertShows, blockOf } from './sample-output.ts';
 
@@ -33,6 +34,18 @@ describe('TypeScript', () => {
 
 test.concurrent('Python: chaos finds the bug, and passes the fix', () =>
   checkChaos(copyOf('Python'), 'Python', 'docs/quick-start-python.md'));
+
+test.concurrent('Payments: chaos finds the double charge, and passes the fix', async () => {
+  const [cd = '', findBug = '', checkFix = ''] = blockOf('examples/README.md', 'A double charge', 'sh').split('\n');
+  const port = await freePort();
+  const project = new Project({}, { PAYMENTS_URL: `http://127.0.0.1:${port}`, ROOT: folder('..') });
+  const replay = isShort ? '--replay kill:before-commit:1 --runs 1' : '';
+  const chaos = `logs=$PWD; cd "$ROOT"; ${cd}; samsa chaos --api ${port} --logs "$logs" ${replay}`;
+  const { code, out } = await project.shell(`${findBug.replace(/.* chaos/, chaos)} 2>&1`);
+  assert.equal(code, 1, out);
+  assertShows('examples/README.md', 'A double charge', out);
+  assertPasses(await project.report(checkFix.replace(/.* chaos/, chaos)));
+});
 
 const spring = copyOf('Spring Boot');
 
