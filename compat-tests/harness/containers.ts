@@ -159,6 +159,11 @@ export async function serveDockerApi(directory: string): Promise<void> {
     ...(/ghcr\.io\/\S+\/samsa$/m.exec(readFileSync(join(root, 'deploy', 'chart', 'values.yaml'), 'utf8')) ?? []),
   );
   await podman('tag', IMAGE, ...names.flatMap((name) => [`${name}:latest`, `${name}-testcontainers:8.0.0`]));
+  await serveDockerSocket(directory);
+}
+
+/** The same for a suite that does not use Samsa's image. */
+export async function serveDockerSocket(directory: string): Promise<void> {
   const socket = join(directory, 'docker.sock');
   process.env.DOCKER_HOST = `unix://${socket}`;
   spawn('podman', ['system', 'service', '--time=0', process.env.DOCKER_HOST], { stdio: 'ignore' }).unref();

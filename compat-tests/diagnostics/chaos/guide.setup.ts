@@ -2,10 +2,12 @@ import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { containerSetup } from '../../harness/containers.ts';
 import { aptInstall, folder, pythonWith, run } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
 import { HERE } from './support.ts';
 
 export default containerSetup(({ home }) => {
   pythonWith(HERE);
+  installProgram('docker-compose');
   if (!existsSync('/usr/bin/pg_createcluster')) aptInstall('postgresql');
 
   // The images hold the kafkajs billing service with this machine's Node, so that no registry is needed.

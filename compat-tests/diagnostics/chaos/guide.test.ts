@@ -10,8 +10,9 @@ import { join } from 'node:path';
 import { beforeAll, describe, test } from 'vitest';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { outputOf } from '../../harness/commands.ts';
-import { podman, useContainers } from '../../harness/containers.ts';
+import { podman, serveDockerSocket, useContainers } from '../../harness/containers.ts';
 import { folder } from '../../harness/install.ts';
+import { installProgram } from '../../harness/programs.ts';
 import { fullTest, isShort, suiteOptions } from '../../harness/suite.ts';
 import { blockOf } from '../../packaging/sample-output.ts';
 import type { Version } from './applications.ts';
@@ -20,7 +21,11 @@ import { assertFails, assertPasses, chaosWith, HERE, Project, type Result } from
 const { targeted } = suiteOptions({ targeted: { type: 'boolean', default: isShort } });
 const ENV = { PORT: '8080', PGHOST: 'localhost', PGUSER: 'postgres' };
 
-useContainers();
+const directories = useContainers();
+beforeAll(() => {
+  installProgram('docker-compose');
+  return serveDockerSocket(directories.home);
+});
 
 beforeAll(async () => {
   const home = temporaryDirectory('postgres');
@@ -36,6 +41,13 @@ beforeAll(async () => {
   return () => control('stop', '-m', 'immediate');
 });
 
+/** Docker's own Compose runs on Podman's engine. */
+const withPodman = (config: string): string =>
+  config
+    .replace('docker compose', 'docker-compose')
+    .replace('docker kill', 'podman kill')
+    .replace('.docker.', '.containers.');
+
 describe.each([
   ['An HTTP API', 'api', 'refuse-once:before-produce:1', 'lost', /acknowledged before|failed send is ignored/],
   ['A database', 'sink', 'kill:before-commit:1', 'repeated', /Make the write idempotent/],
@@ -44,14 +56,16 @@ describe.each([
   ['A database', 'auto-commit-sink', 'hold-dependency:mid-input:1', 'lost', /committed before the work/],
   ['An outbox', 'outbox', 'kill:before-produce:1', 'lost', /^A dual write/],
   ['A container, or Gradle', 'container', 'kill:after-commit:1', 'lost', /committed before the work/],
+  ['Compose', 'compose', 'kill:after-commit:1', 'lost', /committed before the work/],
 ])('%s: %s', (heading, design, fault, problem, cause) => {
   const config = blockOf('docs/chaos.md', heading, 'yaml');
 
   async function judge(version: Version): Promise<Result> {
-    const project = new Project(config, ENV);
+    const project = new Project(withPodman(config), ENV);
     const [script] = /\w+\.py/.exec(config) ?? [];
     if (script === undefined) {
       await podman('tag', `billing:${version}`, 'billing');
+      project.write('compose.yaml', 'name: shop\nservices: { billing: { image: localhost/billing } }');
       project.write('orders.yaml', readFileSync(folder(HERE, 'orders.yaml'), 'utf8'));
     } else {
       project.write(script, `import os; os.execlp("python", "python", os.environ["SHOP"], "${design}", "${version}")`);

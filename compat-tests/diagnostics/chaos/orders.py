@@ -12,10 +12,11 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 bug = "".join(sys.argv[1:])
 address = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 producer = Producer(address | {"acks": 1 if bug == "acks-1" else "all"})
-limits = {"session.timeout.ms": 10_000, "max.poll.interval.ms": 10_000}
+# An eviction during an outage would redeliver the record that a service has given up on.
+limits = {} if bug.startswith("gives-up") else {"session.timeout.ms": 10_000, "max.poll.interval.ms": 10_000}
 consumer = Consumer(address | limits | {"group.id": "orders", "auto.offset.reset": "earliest", "enable.auto.commit": False})
 pool = ThreadPoolExecutor(4)
-buffer = []
+buffer, finished, committed = [], [], None
 
 
 def retry(work, seconds=float("inf")):
@@ -76,7 +77,7 @@ def commit(record):
 def flush():
     if bug == "worker-pool":
         for record in buffer:
-            pool.submit(lambda each: [handle(each), commit(each)], record)
+            pool.submit(lambda each: [handle(each), finished.append(each)], record)
     else:
         for record in buffer[: 20 if bug == "bounded-queue" else None]:
             handle(record)
@@ -98,3 +99,5 @@ while True:
         buffer.append(record)
     if buffer and (len(buffer) >= (500 if bug == "large-batch" else 25) or time.monotonic() > flush_at):
         flush()
+    if (latest := max(finished, key=lambda each: each.offset(), default=None)) is not committed:
+        commit(committed := latest)
