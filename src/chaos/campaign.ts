@@ -98,7 +98,7 @@ export class Campaign {
     const run = { ...result, replay: this.#host.replayCommand(trial.id), logFile: null, durationMs };
     if (!preventsPass(run)) return run;
     const heading = [`${run.summary} (${run.description})`, run.question ?? [], failureLines(run)].flat();
-    return { ...run, logFile: await saveJournal(trial.id, [...heading, '', ...outcome.journal.lines]) };
+    return { ...run, logFile: await saveJournal(trial.id, [...heading, '', ...outcome.journal.finish()]) };
   }
 
   async #referenceFor({ moment }: Trial): Promise<Reference> {
@@ -138,9 +138,13 @@ export class Campaign {
   #adopt(reference: Reference): Reference {
     const known =
       this.#references.ordinary?.outputs.flatMap(({ ignored }) => ignored) ?? this.#setup.flags.ignore ?? [];
-    const added = new Set(reference.outputs.flatMap(({ ignored }) => ignored).filter((path) => !known.includes(path)));
-    if (added.size > 0)
-      this.#setup.onProgress(`Ignoring what differs between runs without faults: ${[...added].join(', ')}`);
+    const added = reference.outputs.flatMap(({ ignored, masked }) =>
+      ignored
+        .filter((path) => !known.includes(path))
+        .map((path) => (masked.includes(path) ? `UUIDs and timestamps in ${path}` : path)),
+    );
+    const paths = [...new Set(added)].join(', ');
+    if (paths !== '') this.#setup.onProgress(`Ignoring what differs between runs without faults: ${paths}`);
     this.#references[reference.isPaced ? 'whole' : 'ordinary'] = reference;
     return reference;
   }

@@ -182,11 +182,12 @@ class Recovery {
     const { readTopics, writtenTopics, traits, crash } = run.history;
     const checked = flags.check === undefined ? undefined : await run.shell(flags.check);
     const { outputs, stateFailure } = await readOutputs(run);
+    const lookups = this.#reference.init.topics?.filter(({ records }) => records?.length) ?? [];
     const evidence: Evidence = {
       outputs,
       baseline: this.#reference.sample.topics,
       deadLetterTopics: flags.deadLetters ?? [],
-      readTopics,
+      readTopics: new Set([...readTopics].filter((topic) => !lookups.some(({ name }) => name === topic))),
       writtenTopics,
       requests: run.requests.outcomes,
       mayStillSend: !run.input.isVisible && run.app.exit === undefined,

@@ -52,17 +52,20 @@ test('a column that shifts when a request is left out is ignored only after a fa
   expect(agreeWithout(2, expected, rowsOf('a|10\nc|30'), new Set())).toMatchObject({ ignored: [], dependent: [] });
 });
 
-test('generated UUIDs and timestamps in a text are masked, and the rest of it is compared', () => {
-  const uuid = (digit: number) => `${digit}23e4567-e89b-12d3-a456-426614174000`;
-  const invoice = (run: number, item = 'tea', order = 9) => [
-    record('a', `invoice ${uuid(run)} of 2027-01-02T10:00:0${run}.5Z for ${item}, order ${uuid(order)}`),
-  ];
-  const expected = agree(expecting(invoice(1)), invoice(2), new Set());
-  const missing = [invoice(3), invoice(3, 'jam'), invoice(3, 'tea', 8)].map(
-    (run) => compare(expected, run).missing.length,
-  );
-  expect(missing).toEqual([0, 1, 1]);
-});
+test.each(['-', ''])(
+  'generated UUIDs and timestamps in a text are masked, and the rest of it is compared (%j)',
+  (dash) => {
+    const uuid = (digit: number) => `${digit}23e4567-e89b-12d3-a456-426614174000`.replaceAll('-', dash);
+    const invoice = (run: number, item = 'tea', order = 9) => [
+      record('a', `invoice ${uuid(run)} of 2027-01-02T10:00:0${run}.5Z for ${item}, order ${uuid(order)}`),
+    ];
+    const expected = agree(expecting(invoice(1)), invoice(2), new Set());
+    const missing = [invoice(3), invoice(3, 'jam'), invoice(3, 'tea', 8)].map(
+      (run) => compare(expected, run).missing.length,
+    );
+    expect(missing).toEqual([0, 1, 1]);
+  },
+);
 
 test('a field that is sometimes null without faults may be null', () => {
   const sale = (coupon: string | null) => [record('a', { item: 'tea', coupon })];

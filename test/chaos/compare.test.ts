@@ -57,6 +57,7 @@ test('IDs may shift only if they do so with less input, and something else tells
   const against = (reference: string, withLessInput: string, actual: string) =>
     compare(withProvenSequences(expecting(rowsOf(reference)), rowsOf(withLessInput)), rowsOf(actual));
   expect(against('1|tea\n2|jam', '1|jam', '1|tea\n3|jam')).toEqual(NONE);
+  expect(against('27-1|tea\n27-2|jam', '27-1|jam', '27-1|tea\n27-3|jam')).toEqual(NONE);
   expect(against('1|tea\n2|jam', '2|jam', '1|tea\n3|jam').missing).toEqual(rowsOf('2|jam'));
   expect(against('1|tea\n2|jam', '1|jam', '1|tea\n2|tea\n3|jam').duplicates).toEqual(rowsOf('1|tea'));
   expect(against('1|tea\n2|tea', '1|tea', '1|tea\n1|tea').missing).toEqual(rowsOf('2|tea'));

@@ -43,6 +43,11 @@ describe('a missing record', () => {
     expect(verdict(billing, [...withoutAda, ...copies], { baseline })).toMatchObject(failed('lost'));
   });
 
+  test('is undecided if a dead letter holds an edited record, and lost if it holds another one', () => {
+    const withLetter = (item: string) => verdict(billing, [...withoutAda, ...inTopic('dlq', record(null, { item }))]);
+    expect([withLetter('TEA').status, withLetter('jam').status]).toEqual(['undecided', 'failed']);
+  });
+
   test('is not excused by the dead letter of an equal record', () => {
     const twice = [expecting([...invoices, { ...invoices[0]! }])];
     expect(verdict(twice, [...withoutAda, ...inTopic('orders.dlq', orders[0]!)]).status).toBe('undecided');
@@ -177,6 +182,17 @@ describe('a request', () => {
     expect(leaving('bob|jam\nsold|1').excuses.join()).toContain('sold|2');
     expect(leaving('ada|tea\nbob|jam\nsold|2')).toMatchObject(warned('partial'));
     expect(leaving('sold|1')).toMatchObject(failed('lost'));
+  });
+
+  test('that failed may shift a counter, but not reset it', () => {
+    const counted = (...numbers: number[]) =>
+      numbers.map((n, index) => record(`${index}`, { invoice: `INV-2027-${n}` }));
+    const requests = new Map(
+      [1, 2, 3].map((number) => [number, { isAcknowledged: true, attempts: number === 2 ? 2 : 1 }]),
+    );
+    const reference = [numbered(counted(1, 2, 3), { dependent: ['value.invoice'] })];
+    expect(verdict(reference, counted(1, 3, 4), { requests })).toMatchObject(PASSED);
+    expect(verdict(reference, counted(1, 2, 1), { requests }).status).toBe('undecided');
   });
 
   test('that failed leaves a total undecided', () => {

@@ -2,7 +2,7 @@
 import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
 import { type Field, fieldsOf, type Item, isWithin } from './item.ts';
 
-const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
+const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<![\da-f])[\da-f]{32}(?![\da-f])/gi;
 /** An ISO 8601 date or time, or the time since the epoch in any unit from seconds to nanoseconds. */
 const TIMESTAMP =
   /(?:\d{4}-\d\d-\d\d[T ])?\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?|\d{4}-\d\d-\d\d|(?<![\d.])1\d{9}(?:\d{3}){0,3}(?:\.\d+)?(?!\d)/g;
@@ -91,6 +91,16 @@ export function flawsOf(expected: Expected, actual: readonly Item[]): Map<Item, 
 
 export function valueAt(item: Item, path: string): string {
   return fieldsOf(item).find(([each]) => each === path)?.[1] ?? 'null';
+}
+
+/** The value of a number, or the last one in a text such as INV-2027-0002. NaN if there is none. */
+export function lastNumberIn(json: string): number {
+  return Number(
+    json
+      .replaceAll('"', '')
+      .match(/^-?[\d.]+$|\d+/g)
+      ?.at(-1),
+  );
 }
 
 /** Database clients print NULL as a word or as nothing. Binary data is a string, because it may happen to be UTF-8. */

@@ -4,13 +4,13 @@
  */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { valuesByPath } from '../outputs/compare.ts';
-import { type Expected, ID_PATH, identifier, ignoring, valueAt } from '../outputs/expected.ts';
+import { type Expected, ID_PATH, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
 import { type Item, isWithin } from '../outputs/item.ts';
 
 /** The fields with consecutive numbers, as far as the other fields distinguish the items without them. */
 export function suspectedSequences(expected: Expected): string[] {
   const paths = [...valuesByPath(expected.items)].flatMap(([path, values]) => {
-    const numbers = [...new Set(values)].map((json) => Number(/\d+/.exec(json)?.[0])).sort((a, b) => a - b);
+    const numbers = [...new Set(values)].map((json) => lastNumberIn(json)).sort((a, b) => a - b);
     const isConsecutive = numbers.length > 1 && numbers.every((number, index) => number === numbers[0]! + index);
     return isConsecutive && ID_PATH.test(path) && !isWithin(path, expected.ignored) ? [path] : [];
   });

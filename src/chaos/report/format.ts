@@ -56,7 +56,7 @@ export function failureLines(run: RunResult): string[] {
     ...section('The check printed:', run.checkLog),
     ...section('The application printed:', run.status === 'failed' ? run.log : []),
     ...section('What happened:', run.status === 'failed' ? run.timeline : []),
-    ...section('Likely mistake:', (run.likelyMistake ?? '').split(/(?<=\.) (?=[A-Z])/)),
+    ...section('Likely mistake:', run.likelyMistake?.split(/(?<=\.) (?=[A-Z])/) ?? []),
     ...section('Replay:', [run.replay]),
     ...section('Input, requests and logs:', run.logFile === null ? [] : [run.logFile]),
   ];

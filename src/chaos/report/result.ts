@@ -16,6 +16,7 @@ const REQUESTS_BEFORE = 5;
 const REQUESTS_AFTER = 3;
 /** These faults raise the same questions. */
 const BAD_RECORDS = ['malformed', 'tombstone', 'empty-object'];
+export const ONLY_TOTALS = 'a request failed, and there are only totals to compare';
 const DURATION_FLAGS = ['outage', 'settle', 'timeout'];
 /** These flags do not affect a single run. */
 const NOT_REPLAYED = ['replay', 'runs', 'shard', 'logs', 'keepGoing', 'json', 'junit', 'verbose'];
@@ -67,6 +68,7 @@ export function resultOf(
   const { question } = open ?? {};
   const faults = BAD_RECORDS.includes(trial.fault) ? BAD_RECORDS : [trial.fault];
   const hasOnlyTotals =
+    evidence?.isCheckPassed === undefined &&
     accounts.some(({ uncertain }) => uncertain.length > 0) &&
     accounts.every(({ uncertain, expected }) => uncertain.length === expected.items.length);
   const waited = seconds(outcome.waitedMs);
@@ -101,7 +103,7 @@ export function resultOf(
       : null,
     notes: [
       ...outcome.notes,
-      ...(hasOnlyTotals ? ['a request failed, and there are only totals to compare'] : []),
+      ...(hasOnlyTotals ? [ONLY_TOTALS] : []),
       ...(deadLettered.length > 0 ? [`${countItems(deadLettered)} dead-lettered`] : []),
     ],
     timeline: problem === null ? [] : excerptOf(outcome.timeline),

@@ -8,7 +8,7 @@ import { identifier } from '../outputs/expected.ts';
 import { nameOf } from '../outputs/item.ts';
 import type { Reference } from '../reference/reference.ts';
 import { CHECKERS, type Judgement } from '../verdict/checkers.ts';
-import type { RunResult } from './result.ts';
+import { ONLY_TOTALS, type RunResult } from './result.ts';
 
 const BAD = ['failed', 'undecided', 'warning', 'accepted'] as const;
 /** The default delivery timeout of librdkafka. The Java client's is two minutes. */
@@ -74,13 +74,16 @@ export function favoursOf({ flags }: Setup, reference: Reference, runs: readonly
 
 /** Explains why runs without a failure are not a pass. */
 export function whyUndecided(
-  runs: readonly Pick<RunResult, 'status' | 'summary' | 'description' | 'question'>[],
+  runs: readonly Pick<RunResult, 'status' | 'summary' | 'description' | 'question' | 'notes'>[],
 ): string | undefined {
   const open = runs.find(({ status }) => status === 'undecided');
   if (open !== undefined) return `${open.summary} (${open.description}).\n${open.question}`;
   const skipped = runs.filter(({ status }) => status === 'skipped').length;
   if (2 * skipped < runs.length) return undefined;
-  return `${skipped} of ${count(runs.length, 'run')} had to be skipped, so the application was not tested. Check that --before resets all of its state, and raise --settle if it is slow.`;
+  const advice = runs.some(({ notes }) => notes.includes(ONLY_TOTALS))
+    ? 'Let state print a row per request, or add a check that compares the totals with $CHAOS_ACKNOWLEDGED.'
+    : 'Check that --before resets all of its state, and raise --settle if it is slow.';
+  return `${skipped} of ${count(runs.length, 'run')} had to be skipped, so the application was not tested. ${advice}`;
 }
 
 /** What even a pass says nothing about, and how to change that. */

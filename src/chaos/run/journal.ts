@@ -11,6 +11,8 @@ export class Journal {
   readonly #clock: Clock;
   readonly #entries: { timeMs: number; source: string; text: string }[] = [];
   readonly #counts = new Map<string, number>();
+  /** By source, a line whose end has not arrived yet. */
+  readonly #unfinished = new Map<string, string>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -26,7 +28,17 @@ export class Journal {
     }
   }
 
-  get lines(): string[] {
+  /** Adds a chunk of a program's output, which may end in the middle of a line. */
+  write(source: string, chunk: string): void {
+    const text = (this.#unfinished.get(source) ?? '') + chunk;
+    const end = text.lastIndexOf('\n') + 1;
+    this.add(source, text.slice(0, end));
+    this.#unfinished.set(source, text.slice(end, end + MAX_LINE_LENGTH));
+  }
+
+  /** Call this once the run has ended. */
+  finish(): string[] {
+    for (const [source, text] of this.#unfinished) this.add(source, text);
     return this.#entries
       .toSorted((a, b) => a.timeMs - b.timeMs)
       .map(({ timeMs, source, text }) => {

@@ -78,7 +78,7 @@ export class Run {
         .then(() => work(run))
         .finally(() => run.#close())
         .catch(async (failure: unknown) => {
-          const path = run.history.hasConnected && (await setup.saveJournal('unfinished', run.journal.lines));
+          const path = run.history.hasConnected && (await setup.saveJournal('unfinished', run.journal.finish()));
           if (path) setup.onProgress(`The unfinished run is recorded in ${path}`);
           throw failure;
         });
@@ -183,7 +183,7 @@ export class Run {
     const source = `instance ${++this.#starts}`;
     this.journal.add('chaos', `${source} starts`);
     const onOutput = (text: string): void => {
-      this.journal.add(source, text);
+      this.journal.write(source, text);
       this.#errors.add(text);
       this.setup.onOutput(text);
     };

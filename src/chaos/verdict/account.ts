@@ -2,13 +2,16 @@
  * Accounts for every difference from the reference. A declaration, a convention or an experiment can excuse it. What
  * only a guess explains becomes a question. The rest is left for the checkers.
  */
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Problem } from '../options.ts';
 import { compare, type Difference, pairUp, type Reordering, reorderings, withoutNumbers } from '../outputs/compare.ts';
-import { comparedFields, type Expected, identifier, ignoring } from '../outputs/expected.ts';
-import { countItems, describeItem, type Item, isRow, nameOf } from '../outputs/item.ts';
-import { findDeadLetters, isDeadLetterTopic } from './dead-letters.ts';
+import { comparedFields, type Expected, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
+import { countItems, describeItem, type Item, isRow, keyOf, nameOf } from '../outputs/item.ts';
+import { findDeadLetters, hasUnknownLetter, isDeadLetterTopic } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf } from './origins.ts';
+
+const STARTS_OVER = 'has gone back to an earlier value, like a counter that is kept in memory. Is that intended?';
 
 /** A difference that only the user can judge. */
 export interface Question {
@@ -98,7 +101,9 @@ function accountForRequests(reference: Expected, evidence: Evidence): Account {
     uncertain,
     deadLettered: [],
     reorderings: expected.isOrdered ? reorderings({ ...expected, items: ordered }, actual) : [],
-    questions: [],
+    questions: dependent
+      .filter((path) => hasStartedOver(path, { ...expected, items: ordered }, actual))
+      .map((path) => ({ problem: 'changed', text: `${path} in ${nameOf(expected)} ${STARTS_OVER}` })),
     excuses: [
       ...[...dependent, ...uncertain.map((item) => describeItem(item))].map(
         (what) => `${what}, a total that depends on a failed request`,
@@ -110,40 +115,49 @@ function accountForRequests(reference: Expected, evidence: Evidence): Account {
   };
 }
 
+/** A failed request can shift a counter or a total, but cannot reverse its direction, overall or for one key. */
+function hasStartedOver(path: string, expected: Expected, actual: readonly Item[]): boolean {
+  const identify = identifier(expected);
+  const written = groupBy(actual, identify);
+  const directionsOf = (items: readonly Item[]): Set<number> => {
+    const numbers = items.map((item) => lastNumberIn(valueAt(item, path)));
+    return new Set(numbers.slice(1).map((number, index) => Math.sign(number - numbers[index]!)));
+  };
+  const all = expected.items.filter((item) => written.get(identify(item))?.length === 1);
+  return [all, ...groupBy(all, keyOf).values()].some((items) => {
+    const [usual, ...others] = directionsOf(items);
+    const found = directionsOf(items.map((item) => written.get(identify(item))![0]!));
+    return Boolean(usual) && others.length === 0 && [...found].some((direction) => direction !== usual);
+  });
+}
+
 function excuseDeadLetters(account: Account, evidence: Evidence): Account {
   const { expected } = account;
   const written = [...evidence.writtenTopics];
   const declared = written.filter((topic) => isDeadLetterTopic(topic, evidence));
   // A retry topic does not keep a record, because the application takes it out again.
   const undeclared = written.filter((topic) => !declared.includes(topic) && !evidence.readTopics.has(topic));
-  const [missing, deadLettered, questions, excuses]: [Item[], Item[], Question[], string[]] = [
-    [],
-    [],
-    [],
-    [...account.excuses],
-  ];
+  const withUnknownLetter = declared.find((topic) => hasUnknownLetter(topic, expected, evidence));
+  const [missing, deadLettered]: [Item[], Item[]] = [[], []];
+  const [questions, excuses] = [[...account.questions], [...account.excuses]];
   for (const item of account.missing) {
     const search = (topics: readonly string[]) => findDeadLetters(item, account.missing, topics, expected, evidence);
-    const {
-      letters: [letter],
-      isCertain,
-    } = search(declared);
-    const topic = (letter ?? search(undeclared).letters[0])?.topic;
+    const { letters, isCertain } = search(declared);
+    const topic = letters[0]?.topic ?? withUnknownLetter;
+    const [copy] = search(undeclared).letters;
     const isMissing = `${describeItem(item)} is missing`;
-    if (topic === undefined) missing.push(item);
-    else if (isCertain) {
+    if (isCertain) {
       deadLettered.push(item);
       excuses.push(`good input that went to ${topic}, from which someone must replay it`);
-    } else if (letter === undefined) {
-      const text = `${isMissing}, but ${topic} has a copy of it or its input. It is lost, unless that is a dead-letter topic.`;
-      questions.push({ problem: 'lost', text, lines: [`dead-letters: [${topic}]`] });
-    } else {
-      const advice = 'Give each input a value of its own that appears in its output, or accept this.';
-      questions.push({
-        problem: 'lost',
-        text: `${isMissing}, and it is unclear whether its input is in ${topic}. ${advice}`,
-      });
-    }
+    } else if (topic !== undefined) {
+      const advice =
+        'Keep the input unchanged in its dead letter, and give it a unique value that appears in its output';
+      const text = `${isMissing}, and it is unclear whether ${topic} has its input. ${advice}, or accept this.`;
+      questions.push({ problem: 'lost', text });
+    } else if (copy !== undefined) {
+      const text = `${isMissing}, but ${copy.topic} has a copy of it or its input. It is lost, unless that is a dead-letter topic.`;
+      questions.push({ problem: 'lost', text, lines: [`dead-letters: [${copy.topic}]`] });
+    } else missing.push(item);
   }
   return { ...account, missing, deadLettered, questions, excuses };
 }

@@ -74,10 +74,14 @@ const nothingChanged: Checker = (accounts, evidence) => {
   const how = fields.length > 0 ? `changed in ${fields.join(', ')}` : 'unexpected';
   if (changed.length > 0) return violated('changed', `${countItems(changed)} ${how}`);
   const overwritten = evidence.traits.has('two-instances') ? accounts.flatMap(({ outdated }) => outdated) : [];
-  return (
-    asking('changed', accounts) ??
-    (overwritten.length > 0 ? violated('reordered', `${countItems(overwritten)} overwritten`) : HELD)
+  const question = asking('changed', accounts);
+  if (question !== undefined) return question;
+  if (overwritten.length > 0) return violated('reordered', `${countItems(overwritten)} overwritten`);
+  const hasUncertainTotal = accounts.some(
+    ({ uncertain, expected: { dependent, ignored } }) =>
+      uncertain.length > 0 || dependent.some((path) => ignored.includes(path)),
   );
+  return hasUncertainTotal ? undecided('a total was not compared') : HELD;
 };
 
 function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {

@@ -1,6 +1,6 @@
 /** Looks for missing output in dead-letter topics. */
 import { type Expected, identifier } from '../outputs/expected.ts';
-import { type Field, fieldsOf, type Item, isWithin, keyOf } from '../outputs/item.ts';
+import { type Field, fieldsOf, type Item, isWithin, keyOf, type Outputs } from '../outputs/item.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf } from './origins.ts';
 
@@ -38,6 +38,19 @@ export function findDeadLetters(
   const identify = identifier(expected);
   const isEnough = (): boolean => letters.length >= missing.filter((each) => identify(each) === identify(item)).length;
   return { letters, isCertain: isLinked && isEnough() };
+}
+
+/** Whether a topic has gained a letter that holds no known record in full, as when the application has edited it. */
+export function hasUnknownLetter(
+  topic: string,
+  { items, ignored }: Expected,
+  { outputs, baseline, readTopics }: Evidence,
+): boolean {
+  const inputs = [...readTopics].flatMap((each) => (each === topic ? [] : (outputs.get(each) ?? [])));
+  const holders = [...inputs, ...items].map((record) => holderOf(record, [], ignored));
+  const countIn = (all: Outputs) =>
+    all.get(topic)?.filter((letter) => !holders.some((holds) => holds(letter))).length ?? 0;
+  return countIn(outputs) > countIn(baseline);
 }
 
 /** Matches a letter with the whole value of a record, as it is or in an envelope. A mention is not enough. */
