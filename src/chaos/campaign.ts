@@ -96,7 +96,7 @@ export class Campaign {
     const result = await this.#judge(outcome, reference);
     const durationMs = Math.round(clock.now() - startedMs);
     const run = { ...result, replay: this.#host.replayCommand(trial.id), logFile: null, durationMs };
-    if (!preventsPass(run)) return run;
+    if (run.status === 'passed' || run.status === 'skipped') return run;
     const heading = [`${run.summary} (${run.description})`, run.question ?? [], failureLines(run)].flat();
     return { ...run, logFile: await saveJournal(trial.id, [...heading, '', ...outcome.journal.finish()]) };
   }

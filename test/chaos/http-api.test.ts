@@ -29,6 +29,11 @@ test.each<[string, RequestInit, number]>([
 test.each<[string, RequestInit, string[]]>([
   ['an object', { body: '{\n"lines": [1, 2]\n}' }, ['{"lines":[1,2]}']],
   ['an array', { body: '[{"id":1},{"id":2}]' }, ['{"id":1}', '{"id":2}']],
+  [
+    'a wrapped batch',
+    { body: '{"v":1,"all":[{"id":1},{"id":2}]}' },
+    ['{"v":1,"all":[{"id":1}]}', '{"v":1,"all":[{"id":2}]}'],
+  ],
   ['compressed lines', { body: gzipSync('a 1\nb 2\n'), headers: { 'content-encoding': 'gzip' } }, ['a 1', 'b 2']],
   ['a form', { body: new URLSearchParams({ amount: '5' }) }, ['{"amount":"5"}']],
 ])('a body with %s is decoded', async (_, init, expected) => {

@@ -70,11 +70,22 @@ export function rowsOf(text: string, topic = '(state)'): Item[] {
   }));
 }
 
-/** Batch sizes differ between correct runs, so each element of an array, or each line, counts as a call of its own. */
+/** Batch sizes differ between correct runs, so each element of a batch, or each line, counts as a call of its own. */
 export function callsOf(topic: string, key: string, body: string): Item[] {
   const document = parse(body);
-  const parts = document === undefined ? body.trim().split(/\r?\n/) : [document].flat().map(stringify);
+  const parts = document === undefined ? body.trim().split(/\r?\n/) : unbatch(document).map(stringify);
   return parts.map((value) => ({ topic, key, value, headers: {} }));
+}
+
+/** Splits an array, or an object around one list of objects. Each part keeps that envelope. */
+function unbatch(document: object): unknown[] {
+  if (Array.isArray(document)) return document;
+  const [list, ...others] = Object.entries(document).filter(
+    ([, each]) => Array.isArray(each) && typeof each[0] === 'object',
+  );
+  if (list === undefined || others.length > 0) return [document];
+  const [name, elements] = list;
+  return elements.map((element: unknown) => ({ ...document, [name]: [element] }));
 }
 
 function hasList(value: unknown): boolean {

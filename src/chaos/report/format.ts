@@ -37,7 +37,7 @@ export function section(heading: string, lines: readonly string[]): string[] {
 }
 
 export function remarksOn({ summary, notes }: RunResult): string {
-  return [summary, ...notes].filter((text) => text !== '').join('; ');
+  return [summary, ...notes.filter((note) => !summary.includes(note))].filter((text) => text !== '').join('; ');
 }
 
 /** The details of a run that has a problem. */
@@ -54,7 +54,7 @@ export function failureLines(run: RunResult): string[] {
     ...section('Expected order:', listed(reordering?.expected ?? [])),
     ...section('Actual order:', listed(reordering?.actual ?? [])),
     ...section('The check printed:', run.checkLog),
-    ...section('The application printed:', run.status === 'failed' ? run.log : []),
+    ...section('The application printed:', run.status === 'failed' || run.problem === 'bad-record' ? run.log : []),
     ...section('What happened:', run.status === 'failed' ? run.timeline : []),
     ...section('Likely mistake:', run.likelyMistake?.split(/(?<=\.) (?=[A-Z])/) ?? []),
     ...section('Replay:', [run.replay]),

@@ -46,7 +46,7 @@ export interface RunResult extends Difference {
   readonly checkLog: readonly string[];
   readonly likelyMistake: string | null;
   readonly replay: string;
-  /** The file that records a failed or undecided run. */
+  /** The file that records a run with a failure, a question or a warning. */
   readonly logFile: string | null;
   readonly durationMs: number;
 }

@@ -29,7 +29,11 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
       const { problem, summary } = alike[0]!;
       if (status === 'not-tested') return { property, status, problem, summary };
       if (status === 'held') return { property, status, problem, summary: count(alike.length, 'run') };
-      if (status !== 'undecided') return { property, status, problem, summary: `${problem} in ${describeRuns(alike)}` };
+      const byProblem = Array.from(
+        groupBy(alike, (each) => each.problem),
+        ([name, each]) => `${name} in ${describeRuns(each)}`,
+      );
+      if (status !== 'undecided') return { property, status, problem, summary: byProblem.join('; ') };
       const [ids, held] = [new Set(alike.map(({ fault }) => fault)), byStatus.get('held')?.length ?? 0];
       return {
         property,

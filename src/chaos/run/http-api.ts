@@ -11,6 +11,7 @@ import { callsOf, type Item } from '../outputs/item.ts';
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 /** By RFC 9110, repeating such a request has no further effect. */
 const IDEMPOTENT_METHODS = ['PUT', 'DELETE'];
+const SHOWN_BYTES = 80;
 const JSON_TYPE = { 'content-type': 'application/json' };
 
 export interface Call {
@@ -63,14 +64,15 @@ export class HttpApi {
   async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method = '', url } = incoming;
     const call = { line: `${method} ${url}`, body: await buffer(incoming), isWrite: !SAFE_METHODS.includes(method) };
+    const text = `${call.line} ${call.body.toString('utf8', 0, SHOWN_BYTES).replace(/\s+/g, ' ')}`.trim();
     const fault = this.inject?.(call);
     if (fault === 'hangs') response.on('close', () => (this.hasAbandonedCall = true));
     if (fault === 'HTTP 500') response.writeHead(500, JSON_TYPE).end('{"error":"injected by samsa chaos"}');
-    if (fault === 'hangs' || fault === 'HTTP 500') return this.onCall(`${call.line} (${fault})`, false);
+    if (fault === 'hangs' || fault === 'HTTP 500') return this.onCall(`${text} (${fault})`, false);
     const [status, headers, body] = await this.#respond(incoming, call.body);
     const isApplied = call.isWrite && status < 400;
     if (isApplied) this.#record(call, incoming);
-    this.onCall(`${call.line} (${fault ?? status})`, isApplied);
+    this.onCall(`${text} (${fault ?? status})`, isApplied);
     if (fault === 'response lost') response.destroy();
     else response.writeHead(status, headers).end(body);
   }

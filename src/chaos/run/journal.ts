@@ -43,7 +43,7 @@ export class Journal {
       .toSorted((a, b) => a.timeMs - b.timeMs)
       .map(({ timeMs, source, text }) => {
         const plain = printableLine(stripVTControlCharacters(text).replaceAll('\t', '    '));
-        return `${new Date(timeMs).toISOString().slice(11)} ${source.padEnd(10)} ${plain}`;
+        return `${new Date(timeMs).toISOString().slice(11)} ${source.padEnd(6)} ${plain}`;
       });
   }
 }

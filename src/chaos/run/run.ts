@@ -180,8 +180,8 @@ export class Run {
     while (this.input.isUpfront && this.input.hasMore) await this.input.release();
     await this.refresh();
     this.history.expectInstance();
-    const source = `instance ${++this.#starts}`;
-    this.journal.add('chaos', `${source} starts`);
+    const source = `app #${++this.#starts}`;
+    this.journal.add('chaos', `${source} starts, with CHAOS_INSTANCE=${instance}`);
     const onOutput = (text: string): void => {
       this.journal.write(source, text);
       this.#errors.add(text);

@@ -25,7 +25,7 @@ const CAUSES = {
   ignoredStatus:
     'An HTTP error is taken for a success, or only logged. Check the status of every call, and retry or exit before committing.',
   noIdempotencyKey:
-    'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. If the header has another name, set idempotency-header.',
+    'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. If the header has another name, set idempotency-header. If the API is idempotent anyway, add accept: [repeated].',
   blindRetry: 'A write is retried although it was applied. Make it idempotent, for example with a unique key.',
   noTimeout:
     'A call has no timeout, or a longer one than --timeout, so one dead connection stops the work. Set a timeout in the HTTP client, and retry.',

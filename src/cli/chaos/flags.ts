@@ -49,7 +49,7 @@ export function addChaosOptions(command: Command): Command {
     .optionsGroup('Reporting:')
     .option('--json', 'print the result as JSON')
     .option('--junit <file>', 'write the result as JUnit XML')
-    .option('--logs <directory>', `where failed and undecided runs are recorded (default: ${LOGS_DIRECTORY})`)
+    .option('--logs <directory>', `where runs with a problem are recorded (default: ${LOGS_DIRECTORY})`)
     .option('-v, --verbose', "show the application's output");
 }
 

@@ -59,7 +59,7 @@ test('a lost record fails with its cause and a replay command, as text and as JU
   expect(xml).not.toContain('<tea>');
   const journal = readFileSync(/logs:\n {2}(.*)/.exec(stdout)![1]!, 'utf8');
   expect(journal).toMatch(
-    /Z instance 1 starting\n.*input +orders-0 offset 0: first.*kafka +OffsetCommit.*chaos +restart.*instance 2 starting\n/s,
+    /Z app #1 starting\n.*input +orders-0 offset 0: first.*kafka +OffsetCommit.*chaos +restart.*app #2 starting\n/s,
   );
 });
 
