@@ -1,7 +1,7 @@
 /** Flushes a log and checkpoints its active segment, so that a crash leaves little to recover (ADR 0221). */
 import type { LogOptions } from './log-options.ts';
 import type { LogState } from './log-state.ts';
-import { encodeCheckpoint, writeCheckpoint } from './recovery/segment-checkpoint.ts';
+import { encodeCheckpoint, lastBatchOf, writeCheckpoint } from './recovery/segment-checkpoint.ts';
 import type { Segment } from './segments/segment.ts';
 
 /** Recovery validates a smaller segment with a single read. */
@@ -58,10 +58,10 @@ export class BackgroundFlush {
     if (captured === undefined) return;
     const { covered, endOffset, body } = captured;
     await log.withFlushLock('checkpoint', async () => {
-      const { segment, position, truncations } = covered;
+      const { segment, truncations } = covered;
       const isCurrent = log.life === 'open' && log.active === segment && log.truncations === truncations;
       if (!isCurrent || log.recoveryPoint < endOffset) return;
-      if (await writeCheckpoint(log.storage, segment, position, body)) this.#covered = covered;
+      if (await writeCheckpoint(log.storage, body)) this.#covered = covered;
     });
   }
 
@@ -69,9 +69,18 @@ export class BackgroundFlush {
     if (!this.needsCheckpoint) return undefined;
     const { active: segment, logEndOffset: endOffset, truncations, epochs, producers } = this.#log;
     await this.#log.activate();
+    const lastBatch = await lastBatchOf(segment, endOffset);
+    if (lastBatch === undefined) return undefined;
+    const identity = { topicId: this.#log.metadataFile.topicId, partition: this.#options.topicPartition.partition };
     const position = segment.sizeInBytes;
     const end = { position, offset: endOffset, leaderEpoch: epochs.epochFor(endOffset - 1) ?? -1 };
-    const body = encodeCheckpoint({ ...segment.state, end, producers: [...producers.entries()] });
+    const body = encodeCheckpoint({
+      ...identity,
+      ...segment.state,
+      end,
+      lastBatch,
+      producers: [...producers.entries()],
+    });
     return { covered: { segment, position, truncations }, endOffset, body };
   }
 }

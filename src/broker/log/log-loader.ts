@@ -631,7 +631,8 @@ class LogLoader {
   async #checkpointFor(segments: readonly Segment[]): Promise<SegmentCheckpoint | undefined> {
     if (!this.#names.includes(SEGMENT_CHECKPOINT)) return undefined;
     const isOrdinary = segments.length === 1 && !this.#options.wasCleanlyClosed && this.#areEpochsWhole;
-    const found = isOrdinary ? await readCheckpoint(this.#storage, segments[0]!) : undefined;
+    const identity = { topicId: this.#options.topicId, partition: this.#options.topicPartition.partition };
+    const found = isOrdinary ? await readCheckpoint(this.#storage, segments[0]!, identity) : undefined;
     if (found !== undefined && found.end.leaderEpoch === this.#epochBefore(found.end.offset)) return found;
     await removeCheckpoint(this.#storage);
     return undefined;

@@ -1,5 +1,6 @@
 /** Tests the background flush, and how much of a log it saves recovery (ADR 0221). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { crc32c } from '../../../protocol/records/crc32c.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { Segment } from '../../../src/broker/log/segments/segment.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
@@ -31,6 +32,19 @@ async function recovered(fs: MemoryFileSystem): Promise<{ log: Log; handled: num
   return { log, handled: Buffer.concat(buffers).length / log.sizeInBytes };
 }
 
+/** Prefixes the contents of a checkpoint with their checksum. */
+function withChecksum(contents: Buffer): Buffer {
+  const bytes = Buffer.concat([Buffer.alloc(4), contents]);
+  bytes.writeUInt32BE(crc32c(contents));
+  return bytes;
+}
+
+/** Replaces the last batch with a valid one that differs only at its start. */
+function replaceLastBatch(bytes: Buffer): Buffer {
+  const fromMagic = batch(BULK.slice(-1), { timestamp: NOW + 1 }).subarray(16);
+  return Buffer.concat([bytes.subarray(0, -fromMagic.length), fromMagic]);
+}
+
 describe('the background flush', () => {
   it('makes records durable within two minutes', async () => {
     const { fs, log, twoMinutes } = await running();
@@ -49,6 +63,44 @@ describe('the background flush', () => {
     await drain();
     expect([log.recoveryPoint, other.recoveryPoint]).toEqual([1, 0]);
     await logs.close();
+  });
+
+  it('writes version 0 of the checkpoint format', async () => {
+    const fs = new MemoryFileSystem();
+    const { log } = await start(fs, {}, { minCheckpointBytes: 1 });
+    const records = produced(7, 0, ['a', 'b']);
+    const latest = NOW + 1;
+    await append(log, records);
+    await log.backgroundFlush.run();
+    const int = (bits: number, ...values: number[]): string[] =>
+      values.map((value) =>
+        BigInt.asUintN(bits, BigInt(value))
+          .toString(16)
+          .padStart(bits / 4, '0'),
+      );
+    const fields = {
+      version: int(16, 0),
+      log: [Buffer.from(TOPIC_ID, 'base64url').toString('hex'), int(32, 0)],
+      range: [int(64, 0, 2, records.length), int(32, 0)],
+      lastBatch: int(32, records.length, records.readUInt32BE(17)),
+      timestamps: int(64, latest, latest, 1),
+      emptyIndexes: int(32, 0, 0, 0),
+      producers: [int(32, 1), int(64, 7), int(16, 0), int(32, -1), int(64, latest, -1)],
+      batches: [int(32, 1, 1), int(64, 1), int(32, 1), int(64, latest)],
+      previousLeaderBatches: int(32, 0),
+    };
+    expect(await fs.readFile(CHECKPOINT)).toEqual(
+      withChecksum(Buffer.from(Object.values(fields).flat(2).join(''), 'hex')),
+    );
+  });
+
+  it('flushes a log whose last batch is corrupt, without a checkpoint', async () => {
+    const { fs, log, twoMinutes } = await running();
+    await commit(log, BULK);
+    const file = await fs.open(SEGMENT);
+    await file.write([Buffer.alloc(12)], log.sizeInBytes - batch(BULK.slice(-1)).length);
+    await twoMinutes();
+    expect([log.isOffline, log.recoveryPoint, await fs.exists(CHECKPOINT)]).toEqual([false, 50, false]);
   });
 
   it('waits until a full disk has space again', async () => {
@@ -118,6 +170,13 @@ describe('recovery', () => {
   it.each([
     ['the checkpoint is torn', CHECKPOINT, (bytes: Buffer) => bytes.subarray(0, -1)],
     ['the segment has other records', SEGMENT, (bytes: Buffer) => bytes.fill('y', bytes.length - 9)],
+    [
+      'the checkpoint has an unknown version',
+      CHECKPOINT,
+      (bytes: Buffer) => withChecksum(bytes.subarray(4).fill(1, 1, 2)),
+    ],
+    ['the segment ends with another batch', SEGMENT, replaceLastBatch],
+    ['the topic has another ID', `${DIRECTORY}/partition.metadata`, () => `version: 0\ntopic_id: ${'Q'.repeat(22)}`],
     ['the leader epochs are lost', `${DIRECTORY}/leader-epoch-checkpoint`, () => '0\n0\n'],
     ['Apache Kafka has used the directory', '/data/replication-offset-checkpoint', () => '0\n1\norders 0 50\n'],
   ])('validates the whole segment if %s', async (_, path, change) => {

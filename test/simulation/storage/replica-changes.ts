@@ -2,6 +2,7 @@
 import { basename, dirname } from 'node:path/posix';
 import { batches } from '../../../protocol/records/batch.ts';
 import { decodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
+import { encodeCheckpoint } from '../../../src/broker/log/recovery/segment-checkpoint.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { World } from '../world.ts';
 import { batchEnds, offline, spoilTransactionIndex } from './damage.ts';
@@ -48,6 +49,7 @@ export async function changeStopped(replica: StoppedReplica, lostManifests: numb
     const hasManifest = !world.chance(lostManifests) || replica.model.needsManifest;
     if (!hasManifest) await loseManifest(stopped);
     else if (world.chance(0.5)) await spoilAborts(stopped);
+    if (world.chance(0.2)) await plantForeignCheckpoint(stopped);
     if (world.chance(0.4)) await tearDerived(stopped);
     if (world.chance(0.25)) damaged = await damageSegment(stopped, hasManifest);
     else if (world.chance(0.3)) await leaveCopy(stopped);
@@ -93,6 +95,31 @@ async function tearDerived(replica: StoppedReplica): Promise<void> {
     if (isRemoved) await disk.remove(path);
     else await disk.writeFile(path, (await disk.readFile(path)).subarray(0, length), { sync: true });
   }
+}
+
+/** Leaves the checkpoint of another log, which ends at the same place but has no producers or transactions. */
+async function plantForeignCheckpoint({ world, disk, directory, model }: StoppedReplica): Promise<void> {
+  const path = segmentPaths(disk, directory).at(-1);
+  if (path === undefined) return;
+  const bytes = await disk.readFile(path);
+  const position = batchEnds(bytes).at(-1) ?? 0;
+  const last = [...batches(bytes.subarray(0, position))].at(-1);
+  if (last === undefined) return;
+  const other = world.pick(['topic', 'partition', 'last batch'])!;
+  world.tell(`leave a checkpoint with another ${other} in ${directory}`);
+  const [baseOffset, empty] = [baseOffsetOf(path), Buffer.alloc(0)];
+  const checkpoint = encodeCheckpoint({
+    topicId: other === 'topic' ? world.random.bytes(16).toString('base64url') : model.topicId,
+    partition: other === 'partition' ? 1 : 0,
+    lastBatch: {
+      sizeInBytes: last.sizeInBytes,
+      checksum: other === 'last batch' ? ~last.checksum >>> 0 : last.checksum,
+    },
+    end: { position, offset: last.nextOffset, leaderEpoch: last.partitionLeaderEpoch },
+    ...{ baseOffset, firstTimestamp: -1, largest: { timestamp: -1, offset: baseOffset } },
+    ...{ offsets: empty, times: empty, transactions: empty, producers: [] },
+  });
+  await disk.writeFile(`${directory}/.samsa-checkpoint`, checkpoint, { sync: true });
 }
 
 async function spoilAborts(replica: StoppedReplica): Promise<void> {

@@ -2,8 +2,11 @@
  * The `.samsa-checkpoint` file stores what recovery would derive from the flushed part of the active segment, so that
  * it can skip that part (ADR 0221). The file is only a cache: without it, recovery reads the whole segment.
  */
-import { deserialize, serialize } from 'node:v8';
+import { decodeWhole, encodeWhole } from '../../../../protocol/codec.ts';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BatchView } from '../../../../protocol/records/batch.ts';
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
+import { segmentCheckpoint } from '../../../../protocol/samsa/segment-checkpoint.ts';
 import type { ProducerEntry } from '../appends/producer-entry.ts';
 import { isOutOfSpace } from '../directories/disk-space.ts';
 import { SEGMENT_CHECKPOINT } from '../directories/file-names.ts';
@@ -11,45 +14,44 @@ import type { Segment, SegmentState } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
 import type { DamageAt } from './damage.ts';
 
-export interface SegmentCheckpoint extends SegmentState {
+interface LogIdentity {
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+type LastBatch = Pick<BatchView, 'sizeInBytes' | 'checksum'>;
+
+export interface SegmentCheckpoint extends SegmentState, LogIdentity {
+  /** Ties the checkpoint to its segment's contents, in case an operator replaces only one of the two files. */
+  readonly lastBatch: LastBatch;
   /** Where the batches that the checkpoint covers end. */
   readonly end: DamageAt;
   /** Unlike a producer snapshot, these include every batch that a producer may still retry. */
   readonly producers: readonly ProducerEntry[];
 }
 
-/** The file starts with two checksums: of the serialized checkpoint that follows, and of the segment's last bytes. */
-const HEADER_BYTES = 8;
-const TAIL_BYTES = 4096;
+const VERSION_AT = 4;
+const HEADER_BYTES = 6;
 const VERSION = 0;
 
 /** Copies the checkpoint, so that appends can continue while the segment is flushed. */
 export function encodeCheckpoint(checkpoint: SegmentCheckpoint): Buffer {
-  return serialize({ version: VERSION, checkpoint });
+  const bytes = Buffer.concat([Buffer.alloc(HEADER_BYTES), encodeWhole(segmentCheckpoint, VERSION, checkpoint)]);
+  bytes.writeInt16BE(VERSION, VERSION_AT);
+  bytes.writeUInt32BE(crc32c(bytes, VERSION_AT));
+  return bytes;
 }
 
-function decodeCheckpoint(body: Buffer): SegmentCheckpoint | undefined {
-  try {
-    const { version, checkpoint } = deserialize(body);
-    return version === VERSION ? checkpoint : undefined;
-  } catch {
-    // A later version of Node has written the file.
-    return undefined;
-  }
+function decodeCheckpoint(bytes: Buffer): SegmentCheckpoint | undefined {
+  const isIntact = bytes.length > HEADER_BYTES && crc32c(bytes, VERSION_AT) === bytes.readUInt32BE();
+  if (!isIntact || bytes.readInt16BE(VERSION_AT) !== VERSION) return undefined;
+  return decodeWhole(segmentCheckpoint, VERSION, bytes.subarray(HEADER_BYTES));
 }
 
-/** The segment must be flushed up to `position`. The file itself needs no flush, because a torn one is ignored. */
-export async function writeCheckpoint(
-  storage: LogStorage,
-  segment: Segment,
-  position: number,
-  body: Buffer,
-): Promise<boolean> {
-  const header = Buffer.alloc(HEADER_BYTES);
-  header.writeUInt32BE(crc32c(body), 0);
-  header.writeUInt32BE(await tailChecksum(segment, position), 4);
+/** The covered batches must be flushed. The file itself needs no flush, because a torn one is ignored. */
+export async function writeCheckpoint(storage: LogStorage, bytes: Buffer): Promise<boolean> {
   try {
-    await storage.fs.writeFile(pathIn(storage), Buffer.concat([header, body]));
+    await storage.fs.writeFile(pathIn(storage), bytes);
     return true;
   } catch (error) {
     if (!isOutOfSpace(error)) throw error;
@@ -58,13 +60,21 @@ export async function writeCheckpoint(
 }
 
 /** Returns undefined unless the file is intact and describes this segment. Only startup may call this. */
-export async function readCheckpoint(storage: LogStorage, segment: Segment): Promise<SegmentCheckpoint | undefined> {
+export async function readCheckpoint(
+  storage: LogStorage,
+  segment: Segment,
+  log: LogIdentity,
+): Promise<SegmentCheckpoint | undefined> {
   const bytes = storage.fs.startup.readFile(pathIn(storage));
-  if (bytes === null || bytes.length <= HEADER_BYTES) return undefined;
-  const body = bytes.subarray(HEADER_BYTES);
-  const checkpoint = crc32c(body) === bytes.readUInt32BE(0) ? decodeCheckpoint(body) : undefined;
-  if (checkpoint?.baseOffset !== segment.baseOffset || checkpoint.end.position > segment.sizeInBytes) return undefined;
-  return (await tailChecksum(segment, checkpoint.end.position)) === bytes.readUInt32BE(4) ? checkpoint : undefined;
+  const checkpoint = bytes === null ? undefined : decodeCheckpoint(bytes);
+  if (checkpoint?.topicId !== log.topicId || checkpoint.partition !== log.partition) return undefined;
+  const { baseOffset, end, lastBatch } = checkpoint;
+  if (baseOffset !== segment.baseOffset || end.position > segment.sizeInBytes) return undefined;
+  const tail = Buffer.alloc(lastBatch.sizeInBytes);
+  await segment.readInto(tail, end.position - tail.length);
+  const batch = new BatchView(tail);
+  const isSame = batch.sizeInBytes === tail.length && batch.checksum === lastBatch.checksum;
+  return isSame && batch.isValid() && batch.nextOffset === end.offset ? checkpoint : undefined;
 }
 
 /** Call this before changing any batch that the checkpoint may cover. */
@@ -74,11 +84,19 @@ export async function removeCheckpoint(storage: LogStorage): Promise<void> {
   await storage.fs.syncDirectory(storage.directory);
 }
 
-/** Ties a checkpoint to its segment's contents, in case an operator replaces only one of the two files. */
-async function tailChecksum(segment: Segment, position: number): Promise<number> {
-  const tail = Buffer.alloc(Math.min(TAIL_BYTES, position));
-  await segment.readInto(tail, position - tail.length);
-  return crc32c(tail);
+/** Returns undefined if the end of the segment is corrupt, which readers and the scrub report. */
+export async function lastBatchOf(segment: Segment, endOffset: number): Promise<LastBatch | undefined> {
+  let last: LastBatch | undefined;
+  try {
+    for await (const located of segment.scanFrom(endOffset - 1)) {
+      const { sizeInBytes, checksum } = located.at(-1)!.batch;
+      last = { sizeInBytes, checksum };
+    }
+    return last;
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return undefined;
+  }
 }
 
 function pathIn({ directory }: LogStorage): string {
