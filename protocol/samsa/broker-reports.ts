@@ -15,6 +15,12 @@ export interface BrokerReports {
   readonly partitions: readonly Finding[];
   /** What `samsa cluster accept-loss` would give up. */
   readonly losses: readonly LossReport[];
+  /** The replicas whose oldest segments are missing, each with the first offset that it still has. */
+  readonly missingHeads: readonly {
+    readonly topic: string;
+    readonly partition: number;
+    readonly firstOffset: number;
+  }[];
   /** The status of tiered storage, or null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
   /** The mirrors for which this broker copies data or syncs metadata. */

@@ -7,6 +7,7 @@ import { throwIfFailed, unknownTopic } from '../client/errors.ts';
 import { describeLogDirs, type LogDir, sizesIn } from '../client/resources/log-dirs.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
+import { lastCopyCheck } from './last-copies.ts';
 import { readLayout } from './layout.ts';
 import { removeReassignmentThrottles } from './reassignment-throttles.ts';
 import { cancelReassignments, type Transfer } from './reassignments.ts';
@@ -40,6 +41,7 @@ export async function planManualReassignments(
 ): Promise<ManualReassignments> {
   const { brokers, partitions } = await readLayout(cluster);
   const present = new Map(partitions.map((each) => [partitionName(each), each]));
+  const isLive = (id: number): boolean => brokers.some((broker) => broker.id === id && broker.state === 'up');
   const seen = new Set<string>();
   const moves = assignments.flatMap(({ topic, partition, replicas: to }): Transfer[] => {
     const name = partitionName({ topic, partition });
@@ -54,13 +56,20 @@ export async function planManualReassignments(
     const from = now.replicas;
     if (to.join() === from.join()) return [];
     const added = to.filter((id) => !from.includes(id));
-    const absent = added.find((id) => !brokers.some((broker) => broker.id === id && broker.state === 'up'));
+    const absent = added.find((id) => !isLive(id));
     if (absent !== undefined) throw invalid(`the cluster has no live broker ${absent}`);
     if (now.leader < 0) throw invalid('it has no leader');
     if (added.length === 0 && !to.some((id) => now.isr.includes(id)))
       throw invalid('none of these replicas is in sync');
     return [{ topic, partition, from, to, bytes: now.bytes * added.length }];
   });
+  const lossBy = await lastCopyCheck(cluster, moves, isLive);
+  for (const move of moves) {
+    const name = partitionName(move);
+    const { leader, isr } = present.get(name)!;
+    const why = lossBy(move, leader, isr);
+    if (why !== undefined) throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} cannot move: ${why}`);
+  }
   return { moves, logDirs: await planLogDirReassignments(cluster, assignments) };
 }
 

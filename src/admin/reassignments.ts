@@ -6,6 +6,7 @@ import { isNearlyFull, sizesIn } from '../client/resources/log-dirs.ts';
 import { sleep } from '../common/async/sleep.ts';
 import type { Move } from './balancer/layout.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
+import { lastCopyCheck } from './last-copies.ts';
 import { electLeaders } from './partitions.ts';
 import { removeReassignmentThrottles, throttleReassignments } from './reassignment-throttles.ts';
 import { alterReassignments, listReassignments } from './replicas.ts';
@@ -65,10 +66,10 @@ type PartitionNow = TopicMetadata['partitions'][number];
 
 /**
  * Executes the moves, and resolves when the partitions have their new replicas and leaders. Reassignments that are
- * already in progress are resumed. A move is dropped if its partition has changed since planning, or if a broker
- * involved is down, has a full disk or cannot reach remote storage. In that case, the function rejects with a
- * `DroppedReassignmentsError` once the other moves have completed. If it is aborted or fails for any other reason, it
- * cancels its reassignments and rejects. It always removes the throttles.
+ * already in progress are resumed. A move is dropped if its partition has changed since planning, if it would delete
+ * the last copy of some records, or if a broker involved is down, has a full disk or cannot reach remote storage. In
+ * that case, the function rejects with a `DroppedReassignmentsError` once the other moves have completed. If it is
+ * aborted or fails for any other reason, it cancels its reassignments and rejects. It always removes the throttles.
  */
 export async function executeReassignments(
   cluster: Cluster,
@@ -197,6 +198,7 @@ export function cancelOwnReassignments(cluster: Cluster, moves: readonly Transfe
 async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise<Dropped[]> {
   const targets = new Map((await listReassignments(cluster)).map((each) => [partitionName(each), each.target.join()]));
   const { partitionOf, isLive } = await stateOf(cluster, moves);
+  const lossBy = await lastCopyCheck(cluster, moves, isLive);
   const objection = (move: Transfer): string | undefined => {
     const [now, target] = [partitionOf(move), targets.get(partitionName(move))];
     // A move of a deleted partition needs no special handling, because the controller skips it.
@@ -206,7 +208,7 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
       return 'its replicas have changed since planning';
     const down = addedBy(move).find((id) => !isLive(id));
     if (down !== undefined) return `broker ${down} is down`;
-    return now.leaderId < 0 ? 'it has no leader' : undefined;
+    return now.leaderId < 0 ? 'it has no leader' : lossBy(move, now.leaderId, now.isrNodes);
   };
   return moves.flatMap((move) => {
     const why = objection(move);

@@ -96,6 +96,7 @@ export const DESCRIBE_BROKER_STATUS = samsaApi({
     corruption: array('0+', finding, NULLABLE),
     partitions: array('0+', finding, NULLABLE),
     losses: array('0+', { topic: string('0+'), partition: int32('0+'), effect: string('0+') }, NULLABLE),
+    missingHeads: array('0+', { topic: string('0+'), partition: int32('0+'), firstOffset: int64('0+') }, NULLABLE),
     tier: struct('0+', tier, NULLABLE),
     mirrors: array('0+', mirror, NULLABLE),
     history: struct('0+', history, NULLABLE),
@@ -119,7 +120,7 @@ export function statusToWire({ tier, mirrors, history, ...others }: Partial<Brok
 }
 
 export function statusFromWire(response: Decoded<Response>): BrokerStatus {
-  const { version, autoBalance, losses, tier, mirrors, history, throttled } = response;
+  const { version, autoBalance, losses, missingHeads, tier, mirrors, history, throttled } = response;
   return {
     version,
     autoBalance: autoBalance && findingFromWire(autoBalance),
@@ -129,6 +130,7 @@ export function statusFromWire(response: Decoded<Response>): BrokerStatus {
     corruption: response.corruption?.map(findingFromWire) ?? null,
     partitions: response.partitions?.map(findingFromWire) ?? null,
     losses,
+    missingHeads,
     tier: tier && { ...tier, remoteBytes: tier.remoteBytes.map(({ topic, bytes }) => [topic, bytes]) },
     mirrors: mirrors?.map(mirrorFromWire) ?? null,
     history: history && {

@@ -56,6 +56,11 @@ export async function openStorage(
     ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
     ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
   ]);
+  reports.provide('missingHeads', () =>
+    [...logs.all()].flatMap(({ topicPartition, missingHead }) =>
+      missingHead === undefined ? [] : { ...topicPartition, firstOffset: missingHead.to },
+    ),
+  );
   life.recovered({
     haveLostRecords: logs.haveLostRecords || lacksEligibleLog(metadata.image(), config.nodeId, logs),
     epochBeforeKill: logs.epochBeforeKill,

@@ -1,6 +1,8 @@
 /** An operator frees disk space by deleting the oldest segments by hand (docs/storage.md). */
 import { describe, expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { planManualReassignments } from '../../../src/admin/manual-reassignments.ts';
+import { executeReassignments } from '../../../src/admin/reassignments.ts';
 import { missingHeadFindings } from '../../../src/broker/health/data-safety.ts';
 import { Fetcher } from '../../../src/client/consume/fetch.ts';
 import { listOffsets } from '../../../src/client/consume/offsets.ts';
@@ -28,12 +30,12 @@ class Drill extends BrokerCluster {
   };
   ids: number[] = [];
 
-  static async start(ids: number[], more: Record<string, string> = {}): Promise<Drill> {
+  static async start(ids: number[], more: Record<string, string> = {}, replicas = ids.length): Promise<Drill> {
     const world = new Drill(1);
     world.ids = ids;
     await world.boot(ids, ids, { ...SETTINGS, 'log.roll.ms': '3600000', 'samsa.log.max.open.files': '2', ...more });
     const configs = { 'internal.segment.bytes': String(1.5 * RECORD_BYTES), 'min.insync.replicas': '2' };
-    await world.finish(world.createTopic(world.nodes[0]!, PLACE.topic, ids.length, configs, 1));
+    await world.finish(world.createTopic(world.nodes[0]!, PLACE.topic, replicas, configs, 1));
     for (let left = RECORDS; left > 0; left--) await world.produce();
     await world.run(1000);
     return world;
@@ -60,6 +62,15 @@ class Drill extends BrokerCluster {
 
   deleteWhileRunning(id: number, segments: number): Promise<void> {
     return this.finish(deleteBelow(this.node(id).machine.disk, DIRECTORY, segments));
+  }
+
+  /** Reassigns the partition in the way that all commands and the balancer do. */
+  async moveTo(to: number[]): Promise<void> {
+    const options = { bytesPerSecond: 1e8, mayResize: true, signal: new AbortController().signal, onProgress() {} };
+    await this.finish(
+      executeReassignments(this.newClient(), [{ ...PLACE, from: this.replicas, to, bytes: 0 }], options),
+    );
+    await this.run(1000);
   }
 
   async untilInSync(): Promise<void> {
@@ -218,5 +229,45 @@ describe('a replica that has the oldest records keeps them', () => {
     await world.untilInSync();
     await world.run(SETTLE_MS);
     expect([await world.readable(), world.problems]).toEqual([from(0), []]);
+  });
+});
+
+describe('a reassignment of two replicas', () => {
+  async function twoReplicas() {
+    const world = await Drill.start([1, 2, 3], {}, 2);
+    const spare = world.ids.find((id) => !world.replicas.includes(id))!;
+    return { world, leader: world.replicas[0]!, follower: world.replicas[1]!, spare };
+  }
+
+  it('does not remove the only one that has the oldest records', async () => {
+    const { world, leader, follower } = await twoReplicas();
+    await world.deleteWhileRunning(follower, 1);
+    await world.run(SETTLE_MS);
+    const refusal = `broker ${follower} lacks the records below offset 1, and broker ${leader} may have the only copy`;
+    await expect(world.moveTo([follower])).rejects.toThrow(refusal);
+    const plan = planManualReassignments(world.newClient(), [{ ...PLACE, replicas: [follower] }]);
+    await expect(world.finish(plan)).rejects.toThrow(refusal);
+    expect([world.replicas, await world.readable()]).toEqual([[leader, follower], from(0)]);
+  });
+
+  it('does not replace that one while it is down', async () => {
+    const { world, leader, follower, spare } = await twoReplicas();
+    await world.deleteWhileRunning(follower, 1);
+    await world.stopAndDelete(leader, 0);
+    await world.run(SETTLE_MS);
+    await expect(world.moveTo([follower, spare])).rejects.toThrow(`broker ${leader} may have the only copy`);
+  });
+
+  it.each([
+    ['removes the leader if both are complete', 0, ['follower']],
+    ['removes the one that lacks the oldest records', 1, ['leader']],
+    ['replaces the complete one with a copy of it', 1, ['spare', 'follower']],
+  ] as const)('%s', async (_, deleted, roles) => {
+    const { world, ...ids } = await twoReplicas();
+    await world.deleteWhileRunning(ids.follower, deleted);
+    await world.run(SETTLE_MS);
+    const to = roles.map((role) => ids[role]);
+    await world.moveTo(to);
+    expect([world.replicas, await world.readable()]).toEqual([to, from(0)]);
   });
 });
