@@ -9,7 +9,9 @@ export default {
     rate: 10_000,
     recordBytes: 1024,
     lingerMs: 1,
-    seconds: 10,
+    // Each round must include a background flush, which Samsa runs once a minute (ADR 0221).
+    seconds: 62,
   }),
+  maxRounds: 3,
   start: startOnDisk,
 } satisfies Scenario;
