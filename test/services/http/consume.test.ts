@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { filterOf } from '../../../src/services/http/search/filter.ts';
 import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
-import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
+import { LONG_WAITS, sharedHttp, startHttp as startOwnHttp, type TestHttp } from './support.ts';
 
 // Freeze the clock, because searches would otherwise time out after half a second (see `search.test.ts`).
 const startHttp = sharedHttp({ clock: Object.assign(new SystemClock(), { monotonic: () => 0 }) });
@@ -273,3 +273,26 @@ test.each(['oldest', 'newest'])(
     expect(body).toMatchObject({ more: false, searched: 49_000 });
   },
 );
+
+test.each(['oldest', 'newest'])('a search that runs out of time, %s first, still skips batches', async (order) => {
+  let [nowMs, decodedBytes] = [0, 0];
+  const clock = Object.assign(new SystemClock(), { monotonic: () => nowMs });
+  const onFetched = (bytes: number): void => {
+    nowMs += 600;
+    decodedBytes += bytes;
+  };
+  const http = await startOwnHttp({}, { clock, onFetched });
+  await http.call('POST', '/topics', { name: 't', partitions: 2 });
+  const batchBytes = 700_000;
+  for (let at = 0; at < 8; at++) {
+    const common = { partition: at % 2, timestamp: Date.now() + at };
+    const others = numbers(700).map(() => ({ ...common, value: 'x'.repeat(batchBytes / 700) }));
+    await produce(http, [...others, { ...common, value: `wanted ${at}` }]);
+  }
+  const empty = await pages(http, `search=absent&order=${order}`);
+  expect(empty.length).toBeGreaterThan(1);
+  expect(empty.flat()).toEqual([]);
+  expect(decodedBytes).toBeLessThan(batchBytes);
+  const found = (await pages(http, `search=wanted&order=${order}`)).flat();
+  expect(order === 'newest' ? found.toReversed() : found.toSorted()).toEqual(numbers(8).map((at) => `wanted ${at}`));
+});

@@ -78,3 +78,12 @@ test('JSON that is nested deeply enough to overflow the call stack can be search
 test('a regular expression finds a match of any length', () => {
   expect(filterOf('/^xa+y$/')([null, `x${'a'.repeat(100_000)}y`])).toBe(true);
 });
+
+test('the batch prefilter finds terms that are far apart, or that cross the boundary of a chunk', () => {
+  const mayBeIn = batchFilterOf('first order-0123456789');
+  const padded = (length: number, end: string) => Buffer.from('first'.padEnd(length) + end);
+  for (let length = 65_536 - 20; length <= 65_536; length++) {
+    expect(mayBeIn(padded(length, 'ORDER-0123456789'))).toBe(true);
+    expect(mayBeIn(padded(length, 'ORDER-012345678'))).toBe(false);
+  }
+});

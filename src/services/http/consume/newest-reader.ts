@@ -103,9 +103,9 @@ export class NewestReader implements MessageReader {
     const startOffsets = this.offsets;
     // Ignore the deadline until the read has advanced in at least one partition. Otherwise the client's next request
     // would repeat the same fetches.
-    const hasTime = (): boolean =>
-      clock.monotonic() < endMs ||
-      [...this.offsets].every(([partition, offset]) => offset === startOffsets.get(partition));
+    const hasAdvanced = (): boolean =>
+      [...this.offsets].some(([partition, offset]) => offset !== startOffsets.get(partition));
+    const hasTime = (): boolean => clock.monotonic() < endMs || !hasAdvanced();
     const taken: ConsumedMessage[] = [];
     let bytes = 0;
     /** Whether the next message of each partition is known. */
@@ -116,6 +116,7 @@ export class NewestReader implements MessageReader {
       if (!isComplete) {
         const unknown = [...this.#tails.values()].filter(isUnknown);
         isComplete = unknown.length === 0;
+        if (!isComplete && limits.isOver?.() && hasAdvanced()) break;
         if (!isComplete && hasMemory && hasTime()) {
           await this.#fetch(unknown, limits);
           hasMemory = this.#hold(this.#waitingBytes());

@@ -34,6 +34,8 @@ export interface ReadLimits {
   readonly signal?: AbortSignal | undefined;
   /** A filter that lets the reader skip batches that are not of interest. See `FetchOptions.wants`. */
   readonly wants?: FetchOptions['wants'];
+  /** Once this returns true, a read that has advanced stops fetching, even if `wants` has skipped every message. */
+  readonly isOver?: () => boolean;
 }
 
 export interface MessageReader {
@@ -150,7 +152,8 @@ export class TopicReader implements MessageReader {
         this.offsets.set(partition, nextOffset);
         hasMoved = true;
       }
-      if (messages.length > 0 || (!hasMoved && clock.monotonic() >= deadlineMs)) return messages;
+      const mustStop = hasMoved ? limits.isOver?.() : clock.monotonic() >= deadlineMs;
+      if (messages.length > 0 || mustStop) return messages;
     }
   }
 

@@ -9,6 +9,8 @@ const MAX_PATTERNS = 4;
 /** These limits bound the work per byte of the prefilters, which run on the event loop. */
 const MAX_CLUES = 3;
 const MAX_CLUE_LENGTH = 16;
+/** Batches are scanned in chunks of this size, because V8 allocates and frees larger strings much more slowly. */
+const CHUNK_BYTES = 32 * 1024;
 /** The dotted capital I and the Kelvin sign become `i` and `k` in lowercase. This finds them as text, bytes or escapes. */
 const ASCII_IN_LOWERCASE = /\u0130|\u212a|\xc4\xb0|\xe2\x84\xaa|\\u0130|\\u212a/;
 const WORD_CHARACTER = /[\p{L}\p{N}]/u;
@@ -34,9 +36,13 @@ export function filterOf(search: string): (content: Content) => boolean {
 export function batchFilterOf(search: string): (batches: Buffer) => boolean {
   const clues = cluesOf(search);
   return (batches) => {
-    if (clues.length === 0) return true;
-    const text = batches.toString('latin1');
-    return clues.every((clue) => clue.test(text));
+    let missing = clues;
+    for (let at = 0; at < batches.length && missing.length > 0; at += CHUNK_BYTES) {
+      // The chunks overlap, so that a clue on a boundary is found.
+      const text = batches.toString('latin1', at, at + CHUNK_BYTES + MAX_CLUE_LENGTH);
+      missing = missing.filter((clue) => !clue.test(text));
+    }
+    return missing.length === 0;
   };
 }
 

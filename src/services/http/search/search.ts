@@ -77,9 +77,7 @@ export async function search(
   const wants = async (batches: Buffer): Promise<boolean> => {
     if (slices.isOver) await slices.pause();
     readBytes += batches.length;
-    // Once the budget is exhausted, let every batch through the filter. The reader keeps fetching until it has a
-    // message to return, so the read would otherwise not end.
-    return isOver() || mayBeIn(batches);
+    return mayBeIn(batches);
   };
   let heldBytes = 0;
   const finish = (): Found => {
@@ -88,7 +86,7 @@ export async function search(
   };
   do {
     const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
-    const piece: DecodedMessage[] = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
+    const piece: DecodedMessage[] = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants, isOver });
     if (piece.length === 0) break;
     memory.shrink(heldBytes);
     heldBytes = piece.reduce((sum, each) => sum + keptBytes(each), foundKeptBytes);
