@@ -128,6 +128,9 @@ export async function schemaCompatibility(
   const compatibility = String(configIn(await registry.store.read(cluster), subject).compatibilityLevel);
   output.json({ subject, compatibility });
   output.line(`${subject}: ${compatibility}`);
+  if (state.versions(subject).length === 0) {
+    output.line(`${subject} has no versions yet. Check its name with: samsa schema list`);
+  }
 }
 
 async function open({ cluster }: Session, { schemasTopic }: RegistryFlags) {

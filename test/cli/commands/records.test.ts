@@ -83,3 +83,8 @@ test('an incompatible schema gets readable reasons, and the command that changes
   expect((await samsa('schema compatibility visits-value none')).stdout).toBe('visits-value: NONE\n');
   expect((await samsa('schema register visits-value -', next)).code).toBe(0);
 });
+
+test('schema compatibility points out a subject without versions, which may be misspelled', async () => {
+  const { samsa } = await start();
+  expect((await samsa('schema compatibility visits none')).stdout).toContain('visits has no versions yet');
+});
