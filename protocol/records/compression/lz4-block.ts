@@ -8,11 +8,15 @@ const LONG_COPY_BYTES = 256;
  * sequence overwrites.
  */
 const STEP_BYTES = 8;
+/** In an LZ4 block, no match may start within the last 12 bytes or cover the last 5. */
+export const NO_MATCH_START_BYTES = 12;
+export const LAST_LITERAL_BYTES = 5;
 
 /**
- * Decompresses the LZ4 block `source[start, end)` into `target`, starting at position `written`. Matches may refer to
- * earlier output from position `window` onward. Returns the end position in `target`, or −1 if the block is malformed
- * or its output would extend past position `limit`. Bytes between the end position and `limit` may be overwritten.
+ * Decompresses the LZ4 block `source[start, end)` into `target`, starting at position `written`. Returns the end
+ * position in `target`, or −1 if the block is malformed or its output would extend past position `limit`. Bytes between
+ * the end position and `limit` may be overwritten.
+ * @param blockEnd where a block of the maximum size would end. Java rejects a match that is too close to it.
  */
 export function decompressLz4Block(
   source: Buffer,
@@ -20,8 +24,8 @@ export function decompressLz4Block(
   end: number,
   target: Buffer,
   written: number,
-  window: number,
   limit: number,
+  blockEnd = limit,
 ): number {
   const sourceWords = new DataView(source.buffer, source.byteOffset, source.length);
   const targetWords = new DataView(target.buffer, target.byteOffset, target.length);
@@ -50,20 +54,22 @@ export function decompressLz4Block(
     // The last sequence of a block contains only literals and no match.
     if (at === end) return to;
 
-    if (end - at < 2) return -1;
+    // The match's distance, another token and the last literals must follow.
+    if (end - at < 3 + LAST_LITERAL_BYTES || to > blockEnd - NO_MATCH_START_BYTES) return -1;
     const distance = source[at]! | (source[at + 1]! << 8);
     at += 2;
     let length = token & 0x0f;
     if (length === 15) {
       let byte = 255;
       while (byte === 255) {
-        if (at >= end) return -1;
+        if (end - at < LAST_LITERAL_BYTES) return -1;
         byte = source[at++]!;
         length += byte;
       }
     }
     length += 4;
-    if (distance === 0 || distance > to - window || length > limit - to) return -1;
+    if (distance === 0 || distance > to - written || length > limit - to) return -1;
+    if (to + length > blockEnd - LAST_LITERAL_BYTES) return -1;
     const from = to - distance;
     if (distance >= length && length >= LONG_COPY_BYTES) {
       target.copyWithin(to, from, from + length);

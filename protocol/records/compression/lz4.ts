@@ -27,6 +27,7 @@ const VERSION = 0x40;
 const INDEPENDENT_FLAG = 0x20;
 const BLOCK_CHECKSUM_FLAG = 0x10;
 const CONTENT_SIZE_FLAG = 0x08;
+const CONTENT_CHECKSUM_FLAG = 0x04;
 /** The flags that Kafka does not use: a reserved bit and the dictionary ID flag. */
 const UNSUPPORTED_FLAGS = 0x03;
 
@@ -94,9 +95,13 @@ export function decompressLz4(
   for (;;) {
     if (data.length - at < 4) throw corrupt('lz4', 'is truncated before its end mark');
     const word = data.readUInt32LE(at);
-    if (word === 0) return output.subarray(0, written);
     at += 4;
     const size = word & ~STORED_FLAG;
+    if (size === 0) {
+      // Kafka requires a declared content checksum, but does not verify it.
+      if (header.hasContentChecksum && data.length - at < 4) throw corrupt('lz4', 'lacks its content checksum');
+      return output.subarray(0, written);
+    }
     const end = at + size;
     if (end > data.length || size > header.blockBytes)
       throw corrupt('lz4', `has a truncated or oversized block of ${size} bytes at byte ${at}`);
@@ -110,13 +115,15 @@ export function decompressLz4(
       data.copy(output, written, at, end);
       written += size;
     } else {
-      const limit = Math.min(written + header.blockBytes, maxBytes);
-      const window = header.isIndependent ? written : 0;
-      const reached = decompressLz4Block(data, at, end, output, written, window, Math.min(limit, output.length));
+      const blockEnd = written + header.blockBytes;
+      const limit = Math.min(blockEnd, maxBytes);
+      const reached = decompressLz4Block(data, at, end, output, written, Math.min(limit, output.length), blockEnd);
       if (reached < 0) {
         if (limit === maxBytes) throw tooLarge('lz4', maxBytes);
         throw corrupt('lz4', `has a block at byte ${at} that cannot be read`);
       }
+      // Java consumers take an empty block for the end of the data.
+      if (reached === written) return output.subarray(0, written);
       written = reached;
     }
     at = header.blockChecksums ? end + 4 : end;
@@ -127,7 +134,7 @@ interface Header {
   readonly size: number;
   /** The maximum size of a block after decompression. */
   readonly blockBytes: number;
-  readonly isIndependent: boolean;
+  readonly hasContentChecksum: boolean;
   readonly blockChecksums: boolean;
 }
 
@@ -138,6 +145,9 @@ function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
   const descriptor = data[MAGIC_BYTES + 1]!;
   if ((flags & VERSION_MASK) !== VERSION || (flags & UNSUPPORTED_FLAGS) !== 0) {
     throw corrupt('lz4', `has unsupported flags 0x${flags.toString(16)}`);
+  }
+  if ((flags & INDEPENDENT_FLAG) === 0) {
+    throw corrupt('lz4', 'has linked blocks, which Java consumers cannot read; compress it with independent blocks');
   }
   const blockSizeId = descriptor >> 4;
   if ((descriptor & 0x0f) !== 0 || blockSizeId < 4 || blockSizeId > 7) {
@@ -151,7 +161,7 @@ function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
   return {
     size,
     blockBytes: 1 << (8 + 2 * blockSizeId),
-    isIndependent: (flags & INDEPENDENT_FLAG) !== 0,
+    hasContentChecksum: (flags & CONTENT_CHECKSUM_FLAG) !== 0,
     blockChecksums: (flags & BLOCK_CHECKSUM_FLAG) !== 0,
   };
 }

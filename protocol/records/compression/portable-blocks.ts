@@ -2,13 +2,11 @@
  * Snappy and LZ4 blocks in JavaScript, for machines on which the native libraries do not load. The formats are those of
  * snappy's `format_description.txt` and LZ4's `lz4_Block_format.md`.
  */
+import { LAST_LITERAL_BYTES, NO_MATCH_START_BYTES } from './lz4-block.ts';
 
 const MIN_MATCH_BYTES = 4;
 const MAX_DISTANCE = 0xffff;
 const HASH_BITS = 12;
-/** In an LZ4 block, no match may start within the last 12 bytes or cover the last 5. */
-const NO_MATCH_START_BYTES = 12;
-const LAST_LITERAL_BYTES = 5;
 /** The longest snappy literal whose length fits in its tag, and the longest snappy copy. */
 const MAX_SHORT_LITERAL_BYTES = 60;
 const MAX_COPY_BYTES = 64;

@@ -74,6 +74,8 @@ function splitBlocks(data: Buffer): Buffer[] {
   let total = 0;
   while (at < data.length) {
     if (isHeader(data, at)) {
+      // snappy-java checks the version of every stream but the first.
+      if (data.readInt32BE(at + MAGIC_BYTES) < 1) throw corrupt('snappy', `has an invalid version at byte ${at}`);
       at += HEADER.length; // Several snappy streams may be concatenated, so skip the header of the next one.
       continue;
     }

@@ -14,6 +14,8 @@ const DICTIONARY_ID_BYTES = [0, 1, 2, 4] as const;
 const CONTENT_SIZE_BYTES = [0, 2, 4, 8] as const;
 
 const MAX_BLOCK_BYTES = 128 * 1024;
+/** The limit of zstd's streaming decoder, which Java consumers use. Compression level 22 reaches it. */
+const MAX_WINDOW_BYTES = 2 ** 27;
 const RLE_BLOCK = 1;
 const COMPRESSED_BLOCK = 2;
 
@@ -57,14 +59,20 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
   const contentSizeCode = descriptor >> 6;
   const contentSizeBytes = contentSizeCode === 0 && isSingleSegment ? 1 : CONTENT_SIZE_BYTES[contentSizeCode]!;
   let at = start + 5 + (isSingleSegment ? 0 : 1) + DICTIONARY_ID_BYTES[descriptor & 3]! + contentSizeBytes;
+  const window = data[start + 5] ?? 0;
+  const windowBytes = isSingleSegment ? MAX_BLOCK_BYTES : 2 ** (10 + (window >> 3)) * (1 + (window & 7) / 8);
+  if (windowBytes > MAX_WINDOW_BYTES) {
+    throw corrupt('zstd', 'has a window that is too large for Java consumers; use a windowLog of at most 27');
+  }
   let bound = 0;
   for (let isLast = false; !isLast; ) {
     if (at + 3 > data.length) throw corrupt('zstd', `is truncated in the frame at byte ${start}`);
     const header = data.readUIntLE(at, 3);
     const type = (header >> 1) & 3;
     const size = header >> 3;
+    if (size > Math.min(windowBytes, MAX_BLOCK_BYTES)) throw corrupt('zstd', `has an oversized block at byte ${at}`);
     isLast = (header & 1) !== 0;
-    bound += type === COMPRESSED_BLOCK ? MAX_BLOCK_BYTES : Math.min(size, MAX_BLOCK_BYTES);
+    bound += type === COMPRESSED_BLOCK ? MAX_BLOCK_BYTES : size;
     at += 3 + (type === RLE_BLOCK ? 1 : size);
   }
   if ((descriptor & CHECKSUM_FLAG) !== 0) at += 4;

@@ -175,8 +175,8 @@ describe('lz4 at a non-default level', () => {
 });
 
 describe('lz4', () => {
-  it('decompresses frames with linked blocks, which refer to data in earlier blocks', () => {
-    expectSame(decompress('lz4', lz4Linked), text);
+  it('rejects frames with linked blocks, which Java consumers cannot read', () => {
+    expect(() => decompress('lz4', lz4Linked)).toThrowError(/linked blocks.*independent blocks/);
   });
 
   it('verifies block checksums', () => {
@@ -200,7 +200,7 @@ describe('lz4', () => {
       fc.property(data, (bytes) => {
         const block = lz4.compressSync(bytes).subarray(4);
         const target = Buffer.alloc(bytes.length);
-        expect(decompressLz4Block(block, 0, block.length, target, 0, 0, bytes.length)).toBe(bytes.length);
+        expect(decompressLz4Block(block, 0, block.length, target, 0, bytes.length)).toBe(bytes.length);
         expect(target.equals(bytes)).toBe(true);
       }),
       { numRuns: 60 },
@@ -231,7 +231,7 @@ describe('lz4', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat({ max: 100 }), (bytes, limit) => {
         const target = Buffer.alloc(200, 0xaa);
-        const reached = decompressLz4Block(Buffer.from(bytes), 0, bytes.length, target, 10, 10, 10 + limit);
+        const reached = decompressLz4Block(Buffer.from(bytes), 0, bytes.length, target, 10, 10 + limit);
         expect(reached).toBeLessThanOrEqual(10 + limit);
         expect(target.subarray(0, 10).every((byte) => byte === 0xaa)).toBe(true);
         expect(target.subarray(10 + limit).every((byte) => byte === 0xaa)).toBe(true);
