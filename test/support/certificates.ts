@@ -22,6 +22,8 @@ export interface Strength {
   readonly rsaBits?: number;
   /** The validity period. By default, the certificate is valid from yesterday until tomorrow. */
   readonly validity?: { readonly notBefore: Date; readonly notAfter: Date };
+  /** The only extended key usage. By default, the certificate has no such restriction. */
+  readonly usage?: 'serverAuth' | 'clientAuth';
 }
 
 const DAY_MS = 86_400_000;
@@ -37,12 +39,15 @@ export function authority(commonName = 'test authority'): Authority {
   return {
     cert: forge.pki.certificateToPem(certificate),
     key: keys.privateKey,
-    issue(wanted, names = ['localhost'], { digest = 'sha256', rsaBits, validity } = {}) {
+    issue(wanted, names = ['localhost'], { digest = 'sha256', rsaBits, validity, usage } = {}) {
       const own = sharedKeys('issued', rsaBits);
       const fields = Object.entries(wanted).map(([shortName, value]) => ({ shortName, value }));
       const issued = unsigned(own.publicKey, fields, subject);
       Object.assign(issued.validity, validity);
-      issued.setExtensions([{ name: 'subjectAltName', altNames: names.map((value) => ({ type: 2, value })) }]);
+      issued.setExtensions([
+        { name: 'subjectAltName', altNames: names.map((value) => ({ type: 2, value })) },
+        ...(usage === undefined ? [] : [{ name: 'extKeyUsage', [usage]: true }]),
+      ]);
       issued.sign(signer, forge.md[digest].create());
       return { cert: forge.pki.certificateToPem(issued), key: own.privateKey };
     },

@@ -213,8 +213,13 @@ export async function openNode(
   const configFollowers = new ConfigFollowers();
   const settings = () => view.current().settings;
   const reload = (): void => configFollowers.altered(settings());
-  running.add('TLS file checks', await watchTlsFiles(settings, reload, clock, loggers.named('samsa.network')));
+  const isRefused = () => certificates.refusals.size > 0;
+  running.add(
+    'TLS file checks',
+    await watchTlsFiles(settings, reload, isRefused, clock, loggers.named('samsa.network')),
+  );
   const tls = await listenersTls(config, clock, loggers.named('samsa.network'), certificates);
+  await nodeConnections.preload();
   const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
   const sockets = new SocketServer({
     buffers,

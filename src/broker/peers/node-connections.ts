@@ -15,6 +15,7 @@ import {
   type SaslCredentials,
   saslCredentials,
 } from '../../client/connection/client-config.ts';
+import { Mutex } from '../../common/async/mutex.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { listenerPrefix } from '../../common/config/listener-values.ts';
@@ -40,16 +41,13 @@ export interface Purpose {
 }
 
 export interface NodeConnectionsOptions {
-  readonly config: Pick<
-    BrokerConfig,
-    'nodeId' | 'settings' | 'securityProtocols' | 'controllerListenerNames' | 'socketConnectionSetupTimeoutMs'
-  >;
+  readonly config: BrokerConfig;
   /** The current settings. Only the TLS settings can change at runtime. */
   readonly settings: () => Settings;
   readonly ports: ClientPorts;
   /**
    * Monitors the expiry of client certificates. This is needed on broker-only nodes, which use a certificate to connect
-   * to the controllers but have no controller listener that would monitor it.
+   * to the controllers but have no controller listener that would monitor it. Without it, `reload` does nothing.
    */
   readonly certificates?: CertificateExpiry;
   readonly logger: Logger;
@@ -58,10 +56,11 @@ export interface NodeConnectionsOptions {
 export class NodeConnections {
   readonly #options: NodeConnectionsOptions;
   readonly #warnings: RepeatedWarnings;
-  /** TLS settings by listener. Loaded on the first connection, and reloaded when they change. */
+  /** TLS settings by listener. Loaded by `preload` or the first connection, and reloaded when they change. */
   readonly #tls = new Map<string, Promise<ClientTls>>();
   /** SASL credentials by listener, cached so that connections share a token. */
   readonly #saslCredentials = new Map<string, SaslCredentials>();
+  readonly #reloads = new Mutex();
 
   constructor(options: NodeConnectionsOptions) {
     this.#options = options;
@@ -107,20 +106,25 @@ export class NodeConnections {
     };
   }
 
-  /** Reloads the keystores and truststores. If one cannot be read, new connections keep using the previous version. */
-  async reload(): Promise<void> {
-    for (const [listener, current] of this.#tls) {
-      try {
-        const tls = await this.#loadTls(listener, await current);
-        this.#tls.set(listener, Promise.resolve(tls));
-      } catch (err) {
-        const { logger } = this.#options;
-        logger.warn(
-          { listener, err },
-          'the new certificates for connections to other nodes are invalid; keeping the previous ones',
-        );
-      }
+  /** Loads the TLS settings now, so that a renewal is checked even if it precedes the first connection. */
+  async preload(): Promise<void> {
+    const { listeners, interBrokerListenerName, controllerListenerNames } = this.#options.config;
+    const ofBrokers = listeners.flatMap(({ name }) => (name === interBrokerListenerName ? name : []));
+    for (const listener of [...ofBrokers, ...controllerListenerNames.slice(0, 1)]) {
+      // The first connection tries again, and reports the failure.
+      if (this.#protocolOf(listener).endsWith('SSL')) await this.#tlsOf(listener).catch(() => {});
     }
+  }
+
+  /** Reloads the keystores and truststores. If one is unusable, new connections keep using the previous version. */
+  reload(): Promise<void> {
+    return this.#reloads.run(async () => {
+      for (const [listener, current] of this.#tls) {
+        await this.#options.certificates?.attempt(listener, 'outbound', async () => {
+          this.#tls.set(listener, Promise.resolve(await this.#loadTls(listener, await current)));
+        });
+      }
+    });
   }
 
   #protocolOf(listener: string): SecurityProtocol {
@@ -138,8 +142,10 @@ export class NodeConnections {
 
   async #loadTls(listener: string, replaced?: ClientTls): Promise<ClientTls> {
     const { nodeTls } = await import('../../common/security/client-tls.ts');
-    const { settings, ports } = this.#options;
+    const { checkPeersAccept } = await import('../security/peer-trust.ts');
+    const { config, settings, ports } = this.#options;
     const tls = await nodeTls(settings(), listener, { cert: replaced?.cert, nowMs: ports.clock.now() });
+    if (replaced !== undefined) await checkPeersAccept(config, settings(), listener, replaced, tls);
     if (tls.cert !== undefined) this.#options.certificates?.track(listener, tls.cert);
     return tls;
   }

@@ -1,6 +1,6 @@
 /**
- * Tracks the expiry dates of the certificates in a node's keystores, and reports them in the log, as a metric, in
- * health checks and to `samsa doctor`.
+ * Tracks the expiry dates of the certificates in a node's keystores, and the renewals that it has refused. Reports them
+ * in the log, as a metric, in health checks and to `samsa doctor`.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
@@ -16,6 +16,7 @@ const WARNING_PERIOD_MS = 30 * DAY_MS;
  */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const ADVICE = 'Renew it. The node reloads a changed keystore file within a minute.';
+const REFUSAL_ADVICE = 'Correct the files before you restart the node. It loads them as soon as they are usable.';
 
 export interface TrackedCertificate {
   readonly listener: string;
@@ -34,6 +35,8 @@ export class CertificateExpiry {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #byListener = new Map<string, { readonly pem: string; readonly chain: readonly Tracked[] }>();
+  /** Why the new TLS files are not in use, by listener. */
+  readonly #refusals = { inbound: new Map<string, string>(), outbound: new Map<string, string>() };
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -58,18 +61,47 @@ export class CertificateExpiry {
     this.#check();
   }
 
+  /** Why each listener keeps its previous TLS files, for connections in either direction. */
+  get refusals(): ReadonlyMap<string, string> {
+    return new Map([...this.#refusals.outbound, ...this.#refusals.inbound]);
+  }
+
+  /** Runs `reload` and records its outcome. A failed reload is retried, so each reason is logged only once. */
+  async attempt(listener: string, direction: 'inbound' | 'outbound', reload: () => Promise<void>): Promise<void> {
+    const refusals = this.#refusals[direction];
+    try {
+      await reload();
+      refusals.delete(listener);
+    } catch (err) {
+      const reason = err instanceof Error ? err.message : String(err);
+      if (refusals.get(listener) === reason) return;
+      refusals.set(listener, reason);
+      const what = direction === 'inbound' ? 'listener certificates' : 'certificates for connections to other nodes';
+      this.#logger.warn({ listener, err }, `the new ${what} are invalid; keeping the previous ones`);
+    }
+  }
+
   findings(): Finding[] {
     const nowMs = this.#clock.now();
-    return this.#tracked().flatMap((each) => (nowMs < each.warnFromMs ? [] : [this.#finding(each, nowMs)]));
+    const expiring = this.#tracked().flatMap((each) => (nowMs < each.warnFromMs ? [] : [this.#finding(each, nowMs)]));
+    const refused = [...this.refusals].map(([listener, reason]): Finding => {
+      const text = `node ${this.#nodeId} has refused the new TLS files of listener ${listener}: ${reason}`;
+      return { status: 'warning', text, advice: REFUSAL_ADVICE };
+    });
+    return [...refused, ...expiring];
   }
 
   /** The messages omit the subjects, because `/health` is unauthenticated. */
   problems(): string[] {
     const expired = this.#tracked().filter(({ expiresMs }) => this.#clock.now() > expiresMs);
-    return expired.map(
+    const problems = expired.map(
       ({ listener, expiresMs }) =>
         `a certificate of listener ${listener} expired at ${new Date(expiresMs).toISOString()}. ${ADVICE}`,
     );
+    for (const listener of this.refusals.keys()) {
+      problems.push(`the new TLS files of listener ${listener} were refused; see the log. ${REFUSAL_ADVICE}`);
+    }
+    return problems;
   }
 
   close(): void {

@@ -11,14 +11,16 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ListenerTls } from '../../common/platform/network/tls-front.ts';
 import { subjectName } from '../../common/security/distinguished-name.ts';
-import { checkNotExpired, checkSameNames } from '../../common/security/renewal.ts';
+import { checkSameNames, checkValidity } from '../../common/security/renewal.ts';
 import { listenerTls, principalMapper, warnOfOldCertificates } from '../../common/security/server-tls.ts';
 import { sslConfig } from '../../common/security/ssl-config.ts';
 import type { SslPrincipalMapper } from '../../common/security/ssl-principal-mapper.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { CertificateExpiry } from './certificate-expiry.ts';
+import { checkPeersAccept } from './peer-trust.ts';
 
 interface Listener {
+  readonly config: BrokerConfig;
   readonly name: string;
   readonly isSasl: boolean;
   readonly mapper: SslPrincipalMapper;
@@ -42,20 +44,20 @@ export class ListenersTls {
 
   /** Loads the TLS configuration of all TLS listeners. Rejects with `ConfigError` if one is invalid. */
   static async load(
-    { listeners, settings }: BrokerConfig,
+    config: BrokerConfig,
     clock: Clock,
     logger: Logger,
     expiry: CertificateExpiry,
   ): Promise<ListenersTls> {
     const loaded: Listener[] = [];
-    for (const { name, securityProtocol } of listeners) {
+    for (const { name, securityProtocol } of config.listeners) {
       if (!securityProtocol.endsWith('SSL')) continue;
       const isSasl = securityProtocol === 'SASL_SSL';
-      const ssl = sslConfig(settings, name, isSasl);
+      const ssl = sslConfig(config.settings, name, isSasl);
       const current = await listenerTls(name, ssl);
       warnOfOldCertificates(logger, name, current);
       expiry.track(name, current.cert);
-      loaded.push({ name, isSasl, mapper: principalMapper(ssl), current });
+      loaded.push({ config, name, isSasl, mapper: principalMapper(ssl), current });
     }
     return new ListenersTls(loaded, clock, logger, expiry);
   }
@@ -79,7 +81,8 @@ export class ListenersTls {
   async validate(settings: Settings): Promise<void> {
     for (const listener of this.#listeners) {
       try {
-        await changed(listener, settings, this.#clock.now());
+        // A proposed change gets all the checks that apply to static configs.
+        await changed({ ...listener, config: { ...listener.config, settings } }, settings, this.#clock.now());
       } catch (cause) {
         if (!(cause instanceof ConfigError)) throw cause;
         const message = `Validation of dynamic config update of SSLFactory failed: ${cause.message}`;
@@ -96,33 +99,30 @@ export class ListenersTls {
     return this.#reloads.run(async () => {
       for (const listener of this.#listeners) {
         const { name } = listener;
-        try {
+        await this.#expiry.attempt(name, 'inbound', async () => {
           const tls = await changed(listener, settings, this.#clock.now());
-          if (JSON.stringify(tls) === JSON.stringify(listener.current)) continue;
+          if (JSON.stringify(tls) === JSON.stringify(listener.current)) return;
           listener.current = tls;
           warnOfOldCertificates(this.#logger, name, tls);
           this.#expiry.track(name, tls.cert);
           onChange(name, tls);
           this.#logger.info({ listener: name }, 'reloaded the listener certificates');
-        } catch (err) {
-          this.#logger.warn(
-            { listener: name, err },
-            'the new listener certificates are invalid; keeping the previous ones',
-          );
-        }
+        });
       }
     });
   }
 }
 
 /** Loads a listener's new TLS configuration. Throws `ConfigError` if it is invalid or cannot be applied at runtime. */
-async function changed({ name, isSasl, current }: Listener, settings: Settings, nowMs: number): Promise<ListenerTls> {
+async function changed(listener: Listener, settings: Settings, nowMs: number): Promise<ListenerTls> {
+  const { config, name, isSasl, current } = listener;
   const ssl = sslConfig(settings, name, isSasl);
   const tls = await listenerTls(name, ssl);
   if (current.ca === undefined && tls.ca !== undefined) {
     throw new ConfigError('Cannot add SSL truststore to an existing listener for which no truststore was configured.');
   }
   checkSameNames(current.cert, tls.cert, ssl);
-  checkNotExpired(current.cert, tls.cert, nowMs);
+  checkValidity(current.cert, tls.cert, nowMs);
+  await checkPeersAccept(config, settings, name, current, tls);
   return tls;
 }

@@ -9,24 +9,29 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { storeFingerprint } from '../../common/security/keystore.ts';
 
 const CHECK_INTERVAL_MS = 5000;
+const CHECKS_PER_RETRY = 6;
 
 /**
  * Call this before the files are first loaded, so that no change is missed. Returns a function that stops watching.
  * @param onChange called once two checks in a row have found the same new contents, because a tool may write the key
  * and the certificate one after the other
+ * @param isRefused whether to call `onChange` again for the same contents, which may have become valid since
  */
 export async function watchTlsFiles(
   settings: () => Settings,
   onChange: () => void,
+  isRefused: () => boolean,
   clock: Clock,
   logger: Logger,
 ): Promise<() => Promise<void>> {
   const tasks = new BackgroundTasks(clock, logger);
   let loaded = await storeFingerprint(settings());
   let previous = loaded;
+  let checks = 0;
   tasks.every(CHECK_INTERVAL_MS, 'the check of the TLS files', async () => {
     const current = await storeFingerprint(settings());
-    if (current === previous && current !== loaded) {
+    const isRetryDue = ++checks % CHECKS_PER_RETRY === 0 && isRefused();
+    if (current === previous && (current !== loaded || isRetryDue)) {
       loaded = current;
       onChange();
     }

@@ -5,7 +5,7 @@ import { Settings } from '../config/settings.ts';
 import type { ClientTls, TlsVersion } from '../platform/network/network.ts';
 import { availableCiphers, checkTls, type ListenerTls } from '../platform/network/tls-front.ts';
 import { tlsIdentity, trustedCertificates } from './keystore.ts';
-import { checkNotExpired, checkSameNames } from './renewal.ts';
+import { checkSameNames, checkValidity } from './renewal.ts';
 import { type SslConfig, sslConfig } from './ssl-config.ts';
 
 /** The supported TLS versions, oldest first. Earlier versions are disabled, as they are in Java. */
@@ -26,7 +26,7 @@ export async function nodeTls(
   const tls = await clientTls(ssl);
   if (renewal?.cert !== undefined && tls.cert !== undefined) {
     checkSameNames(renewal.cert, tls.cert, ssl);
-    checkNotExpired(renewal.cert, tls.cert, renewal.nowMs);
+    checkValidity(renewal.cert, tls.cert, renewal.nowMs);
   }
   return tls;
 }

@@ -4,12 +4,12 @@ import { ConfigError } from '../config/config-error.ts';
 import { subjectName } from './distinguished-name.ts';
 import type { SslConfig } from './ssl-config.ts';
 
-/** Throws `ConfigError` if an expired certificate would replace a valid one. */
-export function checkNotExpired(current: string, next: string, nowMs: number): void {
-  const { validTo } = new X509Certificate(next);
-  if (Date.parse(validTo) < nowMs && nowMs <= Date.parse(new X509Certificate(current).validTo)) {
-    throw new ConfigError(`The new certificate expired on ${validTo}.`);
-  }
+/** Throws `ConfigError` if a certificate that is expired or not valid yet would replace a valid one. */
+export function checkValidity(current: string, next: string, nowMs: number): void {
+  const [before, { validFrom, validTo }] = [new X509Certificate(current), new X509Certificate(next)];
+  if (nowMs < Date.parse(before.validFrom) || Date.parse(before.validTo) < nowMs) return;
+  if (Date.parse(validTo) < nowMs) throw new ConfigError(`The new certificate expired on ${validTo}.`);
+  if (nowMs < Date.parse(validFrom)) throw new ConfigError(`The new certificate is valid only from ${validFrom}.`);
 }
 
 /** Throws `ConfigError` if the node's principal would change or one of its host names would be dropped, as Kafka does. */

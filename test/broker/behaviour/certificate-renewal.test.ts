@@ -105,3 +105,29 @@ test('an expired certificate degrades health until it is renewed, but fails no p
   await write('node.pem', renewed.key + renewed.cert);
   await inTime(() => call('GET', '/health')).toMatchObject({ body: { status: 'ok' } });
 });
+
+test('a certificate that is not valid yet is loaded once it is', async () => {
+  const { write, settings } = await tlsFiles();
+  // OpenSSL uses the real time, so the broker starts in the past.
+  const clock = new StoppedClock(Date.now() - 3_600_000);
+  const node = await startHttp({ ...settings, 'http.listeners': 'https://127.0.0.1:0' }, { brokerClock: clock, clock });
+  const validity = { notBefore: new Date(clock.now() + 600_000), notAfter: new Date(Date.now() + 3_600_000) };
+  const early = ca.issue({ CN: 'broker' }, undefined, { validity });
+  await write('node.pem', early.key + early.cert);
+  const presented = async () => {
+    await clock.advance(20_000);
+    const serials = [await presentedBy(node), await presentedOn(node.httpPort)];
+    if (clock.now() < validity.notBefore.getTime() - 1000) expect(serials).not.toContain(serialOf(early.cert));
+    return serials;
+  };
+  while ((await presented()).includes(serialOf(old.cert)));
+});
+
+test("a client listener loads a public certificate, which has no clientAuth usage and is not from the clients' CA", async () => {
+  const { write, settings, clock, inTime } = await tlsFiles();
+  const lines: string[] = [];
+  await startTestBroker({ ...settings, 'ssl.client.auth': 'required' }, undefined, lines, { clock });
+  const { key, cert } = authority('public').issue({ CN: 'broker' }, undefined, { usage: 'serverAuth' });
+  await write('node.pem', key + cert);
+  await inTime(() => lines.join('\n')).toContain('reloaded the listener certificates');
+});

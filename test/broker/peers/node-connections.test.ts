@@ -4,6 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { NodeConnections } from '../../../src/broker/peers/node-connections.ts';
+import { CertificateExpiry } from '../../../src/broker/security/certificate-expiry.ts';
 import type { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -29,7 +30,10 @@ function connectionsWith(settings: Record<string, string>, lines: string[] = [])
   const set = { listeners: 'PLAINTEXT://localhost:0,NODES://localhost:0', 'log.dirs': '/none', ...settings };
   const { config } = loadBrokerConfig({ set: Object.entries(set).map(([key, value]) => `${key}=${value}`) });
   const current = { settings: config.settings };
+  const certificates = new CertificateExpiry(config.nodeId, new SystemClock(), linesLogger(lines));
+  onTestFinished(() => certificates.close());
   const connections = new NodeConnections({
+    certificates,
     config,
     settings: () => current.settings,
     ports: { clock: new SystemClock(), random: systemRandom },
@@ -193,4 +197,27 @@ test('the error for an unresponsive node includes no advice about certificates',
   const { port } = silent.address() as AddressInfo;
   await expect(connections.to('NODES', CLIENT)({ host: '127.0.0.1', port })).rejects.toThrow('within 20 ms');
   expect(lines).toEqual([]);
+});
+
+const serverOnly = ca.issue({ CN: 'one' }, undefined, { usage: 'serverAuth' });
+const clientOnly = ca.issue({ CN: 'one' }, undefined, { usage: 'clientAuth' });
+const expired = ca.issue({ CN: 'one' }, undefined, { validity: { notBefore: new Date(0), notAfter: new Date(1000) } });
+const nextCa = authority('another authority');
+const ofNextCa = nextCa.issue({ CN: 'one' });
+const MUTUAL = { 'ssl.client.auth': 'required' };
+
+test.each([
+  ['without clientAuth is refused with mTLS', ssl(one, ca.cert, MUTUAL), serverOnly, ca, false],
+  ['without clientAuth is loaded without mTLS', ssl(one, ca.cert), serverOnly, ca, true],
+  ['without serverAuth is refused', ssl(one, ca.cert), clientOnly, ca, false],
+  ['replaces an expired one', ssl(expired, ca.cert, MUTUAL), one, ca, true],
+  ['is loaded if the truststore is only for other nodes', ssl(serverOnly, nextCa.cert), one, nextCa, true],
+  ['is loaded with its CA from dynamic configs, as after a restart', ssl(one, ca.cert, MUTUAL), ofNextCa, nextCa, true],
+])('a renewed certificate %s', async (_, before, renewed, trusted, isLoaded) => {
+  const { connections, current } = connectionsWith({ ...before, 'inter.broker.listener.name': 'NODES' });
+  const shown = async () => (await connections.configOf('NODES', CLIENT)).tls!.cert;
+  const old = await shown();
+  current.settings = current.settings.with(new Map(Object.entries(ssl(renewed, trusted.cert))));
+  await connections.reload();
+  expect((await shown()) !== old).toBe(isLoaded);
 });

@@ -7,6 +7,7 @@ import type { ServerOptions } from 'node:https';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
+import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { listenerPrefix } from '../../../common/config/listener-values.ts';
@@ -16,12 +17,14 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { distrustOf, type ListenerTls, serverOptions } from '../../../common/platform/network/tls-front.ts';
 import { subjectName } from '../../../common/security/distinguished-name.ts';
 import { ANONYMOUS, type Principal } from '../../../common/security/principal.ts';
-import { checkNotExpired } from '../../../common/security/renewal.ts';
+import { checkValidity } from '../../../common/security/renewal.ts';
 import { listenerTls, principalMapper, warnOfOldCertificates } from '../../../common/security/server-tls.ts';
 import { type SslConfig, sslConfig } from '../../../common/security/ssl-config.ts';
 import type { SslPrincipalMapper } from '../../../common/security/ssl-principal-mapper.ts';
 
 const NAME = 'https';
+/** How often refused files are loaded again, since their certificate may have become valid. */
+const RETRY_MS = 30_000;
 
 export interface HttpsOptions {
   readonly config: ServiceConfig;
@@ -39,6 +42,8 @@ export class Https {
   readonly #mapper: SslPrincipalMapper;
   readonly #principals = new WeakMap<FastifyRequest['socket'], Principal>();
   #current: ListenerTls;
+  /** Why the last reload failed, if it did. */
+  #refusal: string | undefined;
   readonly #reloads = new Mutex();
 
   private constructor(options: HttpsOptions, mapper: SslPrincipalMapper, tls: ListenerTls) {
@@ -91,7 +96,12 @@ export class Https {
    * certificate stays in use.
    */
   follow(servers: readonly FastifyInstance['server'][]): () => void {
-    return this.#options.broker.onConfigs({
+    const { broker, clock, logger } = this.#options;
+    const retries = new BackgroundTasks(clock, logger);
+    retries.every(RETRY_MS, 'the reload of the HTTPS certificate', async () => {
+      if (this.#refusal !== undefined) await this.#reloads.run(() => this.#reload(broker.settings(), servers));
+    });
+    const unsubscribe = broker.onConfigs({
       check: async (settings) => {
         try {
           await this.#changed(settings);
@@ -107,13 +117,17 @@ export class Https {
         void this.#reloads.run(() => this.#reload(settings, servers));
       },
     });
+    return () => {
+      retries.stop();
+      unsubscribe();
+    };
   }
 
   /** Loads the new TLS settings but keeps the current `ssl.client.auth`, which a running server cannot change. */
   async #changed(settings: Settings): Promise<ListenerTls> {
     const { config, clock } = this.#options;
     const tls = await listenerTls(NAME, { ...httpsConfig(settings, config), clientAuth: this.#current.clientAuth });
-    checkNotExpired(this.#current.cert, tls.cert, clock.now());
+    checkValidity(this.#current.cert, tls.cert, clock.now());
     return tls;
   }
 
@@ -121,6 +135,7 @@ export class Https {
     const { logger } = this.#options;
     try {
       const tls = await this.#changed(settings);
+      this.#refusal = undefined;
       if (JSON.stringify(tls) === JSON.stringify(this.#current)) return;
       this.#current = tls;
       this.#options.broker.trackCertificate(NAME, tls.cert);
@@ -131,6 +146,8 @@ export class Https {
       }
       logger.info({}, 'reloaded the HTTPS certificate');
     } catch (err) {
+      if (this.#refusal === String(err)) return;
+      this.#refusal = String(err);
       logger.warn({ err }, 'the new HTTPS certificate is invalid; keeping the previous one');
     }
   }
