@@ -314,3 +314,33 @@ describe('REST Proxy v3: producing', () => {
     expect(found).toEqual([object]);
   });
 });
+
+test('data without a type is refused, rather than decoded as base64', async () => {
+  const http = await startHttp();
+  const topics = `${await clusterOf(http)}/topics`;
+  await http.call('POST', topics, { topic_name: 'untyped' });
+  const produce = (record: object) => http.call('POST', `${topics}/untyped/records`, record);
+  for (const part of ['key', 'value']) {
+    const body = { message: expect.stringContaining(`${part}.type is missing`) };
+    expect(await produce({ [part]: { data: 'order123' } })).toMatchObject({ status: 422, body });
+  }
+  const tombstone = { key: { type: 'STRING', data: 'order123' }, value: { data: null } };
+  expect(await produce(tombstone)).toMatchObject({ status: 200, body: { offset: 0, key: { size: 8 } } });
+});
+
+test('the links of both versions lead through a reverse proxy', async () => {
+  const { url } = await startHttp();
+  const headers = {
+    'x-forwarded-proto': 'https',
+    'x-forwarded-host': 'a.test, inner',
+    'x-forwarded-prefix': '/kafka/',
+  };
+  const clusters = await fetch(`${url}/v3/clusters`, { headers });
+  expect(await clusters.json()).toMatchObject({ metadata: { self: 'https://a.test/kafka/v3/clusters' } });
+  const created = await fetch(`${url}/consumers/g`, {
+    method: 'POST',
+    headers: { 'x-forwarded-prefix': '/kafka', 'content-type': 'application/vnd.kafka.v2+json' },
+    body: '{"name":"c"}',
+  });
+  expect(await created.json()).toMatchObject({ base_uri: `${url}/kafka/consumers/g/instances/c` });
+});

@@ -14,6 +14,7 @@ import { converted } from '../../messages/message-texts.ts';
 import { holdingShare } from '../../messages/schema-messages.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
 import { abortSignalOf } from '../../server/lifecycle.ts';
+import { baseUrl } from '../base-url.ts';
 import { RestError } from '../rest-error.ts';
 import type { TopicPartitionOffset } from './consumer-instance.ts';
 import type { ConsumerInstances, InstanceKey } from './consumer-instances.ts';
@@ -60,7 +61,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
       const login = context.loginOf(request);
       const owner = { login, holder: context.poolClientOf(request), memory: context.newMemoryOf(request) };
       const { settings } = instances.create(client, owner, { groupId: group, ...settingsIn(request.body) });
-      const base = `${request.protocol}://${request.host}/consumers/${encodeURIComponent(group)}`;
+      const base = `${baseUrl(request)}/consumers/${encodeURIComponent(group)}`;
       const { instanceId } = settings;
       return { instance_id: instanceId, base_uri: `${base}/instances/${encodeURIComponent(instanceId)}` };
     } catch (failure) {

@@ -36,7 +36,7 @@ const BATCH_ERROR = 42_208;
 
 const data = {
   type: ['object', 'null'],
-  properties: { type: { type: 'string', default: 'BINARY' }, data: {} },
+  properties: { type: { type: 'string' }, data: {} },
   // Reject fields such as `schema_id`. If they were ignored, the data would be stored without the requested schema
   // encoding.
   additionalProperties: { type: 'null' },
@@ -219,7 +219,7 @@ function parsed(given: unknown) {
       timestamp: timeIn(timestamp),
     });
     const sizeOf = (of: Data, bytes: Buffer | null) =>
-      of === undefined || of === null ? undefined : { type: of.type, size: bytes?.length ?? 0 };
+      of === undefined || of === null ? undefined : { type: of.type ?? 'BINARY', size: bytes?.length ?? 0 };
     return { message, sizes: { key: sizeOf(key, message.key), value: sizeOf(value, message.value) } };
   } catch (failure) {
     if (failure instanceof RestError) return failure;
@@ -239,6 +239,10 @@ type Data = FromSchema<typeof data> | undefined;
 function toJsonValue(given: Data, what: string): JsonValue {
   if (given === undefined || given === null || given.data === undefined || given.data === null) return null;
   const { type, data: content } = given;
+  // Without a type, Confluent's REST Proxy encodes the data with the topic's schema.
+  if (type === undefined) {
+    throw new RestError(42_206, `${what}.type is missing: use BINARY, JSON or STRING, or /produce to apply a schema`);
+  }
   if (type === 'JSON') return { json: content };
   if (type !== 'BINARY' && type !== 'STRING') {
     throw new RestError(42_206, `${what}.type ${type} needs a schema registry: use BINARY, JSON or STRING`);

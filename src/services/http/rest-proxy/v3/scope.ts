@@ -3,6 +3,7 @@ import { sameClusterId } from '../../../../../protocol/cluster-id.ts';
 import type { ClusterMetadata } from '../../../../client/cluster.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
 import type { HttpContext } from '../../context.ts';
+import { baseUrl } from '../base-url.ts';
 import { RestError } from '../rest-error.ts';
 import type { Json, Resource } from './resource.ts';
 
@@ -20,11 +21,11 @@ export class Scope {
   readonly clusterId: string;
   readonly #base: string;
 
-  private constructor(client: LocalClient, metadata: ClusterMetadata, { protocol, host }: FastifyRequest) {
+  private constructor(client: LocalClient, metadata: ClusterMetadata, request: FastifyRequest) {
     this.client = client;
     this.metadata = metadata;
     this.clusterId = metadata.clusterId ?? '';
-    this.#base = `${protocol}://${host}/v3/clusters`;
+    this.#base = `${baseUrl(request)}/v3/clusters`;
   }
 
   /**
