@@ -103,3 +103,7 @@ test.runIf(process.platform === 'linux' && existsSync(SCRIPT))(
     expect(wasClean()).toBe(true);
   },
 );
+
+test('the systemd unit restarts a node that a signal has shut down with exit code 0', () => {
+  expect(readFileSync(new URL('../../deploy/samsa.service', import.meta.url), 'utf8')).toMatch(/^Restart=always$/m);
+});

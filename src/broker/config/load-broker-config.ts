@@ -81,6 +81,11 @@ export function givenProperties(
   if (port !== undefined) setClientPort(given, port);
   if (httpPort !== undefined) setHttpPort(given, httpPort);
   if (authenticates) for (const [key, value] of readJaasFile(env.KAFKA_OPTS ?? '', given)) given.set(key, value);
+  if (/-javaagent:\S*(?:jmx|prometheus|jolokia)/i.test(`${env.KAFKA_OPTS} ${env.KAFKA_JMX_OPTS} ${env.EXTRA_ARGS}`)) {
+    warnings.push(
+      'The JMX exporter (-javaagent) is ignored, because Samsa has no JVM. Scrape /metrics on the HTTP port.',
+    );
+  }
   return { given, warnings };
 }
 

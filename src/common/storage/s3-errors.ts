@@ -1,5 +1,5 @@
 /** Converts AWS SDK errors to a `StoreError` that includes troubleshooting advice. */
-import { HttpFailure } from '../platform/network/http-client.ts';
+import { HttpFailure, ProxyRefusal } from '../platform/network/http-client.ts';
 import { StoreError, type StoreErrorKind } from './store.ts';
 
 /** The fields that the AWS SDK adds to an error when the server responded to the request. */
@@ -44,6 +44,7 @@ export function responseOf(error: unknown): {
  * @param what the failed action, such as `cannot read KEY in STORE`
  */
 export function requestFailure(what: string, error: unknown): StoreError {
+  if (error instanceof ProxyRefusal) return new StoreError('unreachable', `${what}: ${error.message}`);
   if (error instanceof HttpFailure) {
     const advice = 'and verify samsa.remote.storage.s3.endpoint';
     return new StoreError('unreachable', `${what}: ${error.message}, ${advice}`, { cause: error });

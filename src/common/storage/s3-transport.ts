@@ -4,7 +4,7 @@
  */
 import { Readable } from 'node:stream';
 import { PIECE_BYTES } from '../platform/files/file-system.ts';
-import { type HttpClient, HttpFailure } from '../platform/network/http-client.ts';
+import { type HttpClient, HttpFailure, ProxyRefusal, proxyFor } from '../platform/network/http-client.ts';
 
 /** The parts of the SDK's `HttpRequest` that S3 and STS use. */
 interface SdkRequest {
@@ -46,9 +46,14 @@ export function requestHandler(http: HttpClient, timeoutMs: number) {
           // Name the error `TimeoutError`, so that the SDK retries the request.
           throw Object.assign(error, {
             name: 'TimeoutError',
-            message: `${error.message}. Check that ${url.origin} is up`,
+            message: error instanceof ProxyRefusal ? error.message : `${error.message}. Check that ${url.origin} is up`,
           });
         });
+      // Without a tunnel, the proxy's own responses are recognized by their lack of S3's request ID and error code.
+      if ([403, 407].includes(response.status) && url.protocol === 'http:' && proxyFor(url) !== undefined) {
+        const isFromS3 = 'x-amz-request-id' in response.headers || response.body.includes('<Code>');
+        if (!isFromS3) throw new ProxyRefusal(url, response.status);
+      }
       const stream = Readable.from([response.body]);
       return { response: { statusCode: response.status, headers: response.headers, body: stream } };
     },

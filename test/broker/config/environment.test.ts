@@ -231,3 +231,10 @@ describe('the JAAS file named in KAFKA_OPTS', () => {
     );
   });
 });
+
+test('a JMX exporter in KAFKA_OPTS causes a warning that points to /metrics', () => {
+  const warnings = (KAFKA_OPTS: string) => loadBrokerConfig({ env: { KAFKA_OPTS } }).warnings;
+  const exporter = '-javaagent:/opt/jmx_prometheus_javaagent.jar=7071:/opt/kafka.yml';
+  expect(warnings(`-Xmx1g ${exporter}`)).toEqual([expect.stringContaining('/metrics')]);
+  expect(warnings('-Xmx1g')).toEqual([]);
+});

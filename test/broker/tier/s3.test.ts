@@ -213,6 +213,29 @@ describe('uploads', () => {
 });
 
 describe('proxies', () => {
+  test.each(['http', 'https'])("a proxy's 403 for an %s endpoint is not blamed on S3", async (scheme) => {
+    const proxy = createServer((_, response) => response.writeHead(403).end('<html>Denied</html>')).listen(
+      0,
+      '127.0.0.1',
+    );
+    proxy.on('connect', (_, socket) => socket.end('HTTP/1.1 403 Forbidden\r\n\r\n'));
+    onTestFinished(() => void proxy.close());
+    await once(proxy, 'listening');
+    const address = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    setEnvironment({ [`${scheme.toUpperCase()}_PROXY`]: `http://me:secret@${address}` });
+    const store = await open({ samsaRemoteStorageS3Endpoint: `${scheme}://s3.invalid` });
+    onTestFinished(() => store.close());
+    await expect(store.read('a')).rejects.toThrow(new RegExp(`the proxy ${address} .*403.*NO_PROXY$`));
+  });
+
+  test("S3's own 403 is not blamed on the proxy", async () => {
+    const denied = '<Error><Code>AccessDenied</Code></Error>';
+    setEnvironment({ HTTP_PROXY: await serve((_, response) => response.writeHead(403).end(denied)) });
+    const store = await open({ samsaRemoteStorageS3Endpoint: 'http://s3.invalid' });
+    onTestFinished(() => store.close());
+    await expect(store.read('a')).rejects.toThrow('Allow s3:GetObject');
+  });
+
   test('requests go through HTTP_PROXY unless NO_PROXY lists the host', async () => {
     const s3 = fakeS3();
     const seen: string[] = [];

@@ -44,6 +44,14 @@ export interface HttpResponse {
 /** Thrown if the server is unreachable or its response is incomplete. */
 export class HttpFailure extends Error {}
 
+/** Thrown if the proxy has not passed a request on to the server. */
+export class ProxyRefusal extends HttpFailure {
+  constructor(url: URL, status: number) {
+    const advice = `Check the proxy's rules and credentials, or add ${url.hostname} to NO_PROXY`;
+    super(`the proxy ${proxyFor(url)?.host} refused the request for ${url.host} with status ${status}. ${advice}`);
+  }
+}
+
 /**
  * The idle timeout for keep-alive connections. It is short because servers close idle connections after a few seconds.
  */
@@ -63,7 +71,7 @@ function discard({ buffer, length }: Buffer): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) nowhere.postMessage(null, [buffer]);
 }
 
-function proxyFor(url: URL): URL | undefined {
+export function proxyFor(url: URL): URL | undefined {
   const proxy = getProxyForUrl(url.href);
   if (proxy === '') return undefined;
   if (/^https?:/i.test(proxy) && URL.canParse(proxy)) return new URL(proxy);
@@ -95,6 +103,9 @@ export class HttpClient {
         return await this.#exchange(outgoing, request);
       } catch (error) {
         outgoing.destroy();
+        // This is how hpagent reports the proxy's response to CONNECT.
+        const [, status] = /Bad response: (\d+)$/.exec(String(error)) ?? [];
+        if (status !== undefined) throw new ProxyRefusal(request.url, Number(status));
         const wasClosed = error instanceof HttpFailure && ['ECONNRESET', 'EPIPE'].includes(codeOf(error.cause) ?? '');
         if (!wasClosed || !outgoing.reusedSocket || attempt > 1) throw error;
       }
