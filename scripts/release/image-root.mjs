@@ -37,7 +37,7 @@ const MOUNT_POINTS = ['/etc/kafka/secrets', '/mnt/shared/config', '/docker-entry
 /** The names in `deploy/image/tools/tools.ts`. */
 const KAFKA_TOOLS = [
   ...['kafka-topics', 'kafka-broker-api-versions', 'kafka-cluster', 'kafka-metadata-quorum', 'kafka-configs', 'cub'],
-  ...['kafka-console-producer', 'kafka-console-consumer', 'kafka-consumer-groups', 'kafka-acls'],
+  ...['kafka-console-producer', 'kafka-console-consumer', 'kafka-consumer-groups', 'kafka-acls', 'kafka-get-offsets'],
 ];
 /**
  * Where Confluent's, Apache's and Bitnami's images have a tool.

@@ -75,6 +75,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'samsa group reset billing --to 2026-01-31T12:00:00Z --topic orders --dry-run',
   ],
   'group delete': ['samsa group delete billing'],
+  'group delete-offsets': ['samsa group delete-offsets billing --topic orders'],
   'queue list': ['samsa queue list'],
   'queue dead-letters': ['samsa queue dead-letters emails --limit 10'],
   'queue retry': ['samsa queue retry emails 0:17', 'samsa queue retry emails --all'],

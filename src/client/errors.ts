@@ -5,6 +5,7 @@ import { ConnectionError } from '../common/net/client-socket.ts';
 const MEANINGS: Readonly<Record<string, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 'there is no such topic or partition',
   OFFSET_OUT_OF_RANGE: 'the partition has no such offset; start from earliest or latest',
+  GROUP_SUBSCRIBED_TO_TOPIC: 'the group still subscribes to the topic; stop its consumers first',
   TOPIC_AUTHORIZATION_FAILED: 'this user is not authorized to access the topic; `samsa acl` shows and adds ACLs',
   GROUP_AUTHORIZATION_FAILED: 'this user is not authorized to access the group; `samsa acl` shows and adds ACLs',
   CLUSTER_AUTHORIZATION_FAILED: 'this user is not authorized to access the cluster; `samsa acl` shows and adds ACLs',

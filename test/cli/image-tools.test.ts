@@ -69,6 +69,27 @@ test('a group continues after the last printed message of each partition, until 
   expect((await consume(8)).sort()).toEqual(values);
 });
 
+test.each(['classic', 'consumer'])('a %s group member reports a topic that it may not describe', async (protocol) => {
+  const { port } = await startTestBroker({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  });
+  const on = (line: string) => run(`${line} --bootstrap-server 127.0.0.1:${port}`);
+  await on('kafka-acls --add --allow-principal User:alice --topic secret');
+  const result = await on(`kafka-console-consumer --topic secret --command-property group.protocol=${protocol}`);
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringMatching(/authoriz/i) });
+});
+
+test('a script writes dead letters with headers, and counts them', async () => {
+  const { port } = await startTestBroker();
+  const on = (line: string, input?: string) => run(`${line} --bootstrap-server 127.0.0.1:${port}`, input);
+  const produce = 'kafka-console-producer --topic dlq --sync --producer-property acks=1 --property parse.headers=true';
+  expect(await on(produce, 'a:1,b:2\tx\n'.repeat(3))).toMatchObject({ code: 0 });
+  expect(await on('kafka-get-offsets --topic dlq')).toMatchObject({ code: 0, stdout: 'dlq:0:3\n' });
+  const consume = 'kafka-console-consumer --topic dlq --partition 0 --offset 0 --max-messages 1';
+  expect((await on(`${consume} --property print.headers=true`)).stdout).toBe('a:1,b:2\tx\n');
+});
+
 test.each([
   ['kafka-topics --list --zookeeper zookeeper:2181', '--bootstrap-server'],
   ['kafka-topics --list --partitions 3', '--partitions is not supported'],
@@ -77,7 +98,8 @@ test.each([
   ['kafka-topics --list --delete', 'expected one of'],
   ['kafka-configs --alter --user a --client b --add-config producer_byte_rate=1', 'expected one of'],
   ['kafka-configs --describe --topic a --entity-type brokers', 'expected one of'],
-  ['kafka-console-producer --topic a --property parse.headers=true', 'parse.headers is not supported'],
+  ['kafka-console-producer --topic a --property ignore.error=true', 'ignore.error is not supported'],
+  ['kafka-console-producer --topic a --producer-property partitioner.class=My', 'partitioner.class is not supported'],
   ['kafka-broker-api-versions --topic a', '--topic is not supported'],
   ['cub zk-ready zookeeper:2181 30', 'only kafka-ready'],
   ['kafka-console-consumer --topic a --formatter io.confluent.AvroMessageFormatter', 'is not supported'],

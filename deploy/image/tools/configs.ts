@@ -1,14 +1,15 @@
-/** `kafka-configs`, for one topic, broker, user or client ID. */
+/** `kafka-configs`, for one topic, broker, group, user or client ID. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { scramMechanism } from '../../../protocol/sasl/scram.ts';
 import { alterQuotas } from '../../../src/admin/quotas.ts';
 import { removePassword, setPassword } from '../../../src/admin/users.ts';
 import { parseAssignment, type Session, UsageError } from '../../../src/cli/commands/session.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
+import { listGroups } from '../../../src/client/groups/groups.ts';
 import { alterConfigs, type ConfigResource, describeConfigs } from '../../../src/client/resources/configs.ts';
 import { CONNECTION, connectionOf, Options, positiveInteger, print, type Tool, whenConnected } from './options.ts';
 
-const TYPES = ['topic', 'broker', 'user', 'client'] as const;
+const TYPES = ['topic', 'broker', 'group', 'user', 'client'] as const;
 const ENTITY = [
   'entity-type=',
   'entity-name=',
@@ -33,7 +34,7 @@ export const configs: Tool = (args, environment) => {
   const entity = entityOf(options);
   const resource = resourceOf(entity);
   if (action === 'describe') {
-    if (resource === undefined) throw new UsageError('only topics and brokers can be described; see samsa user --help');
+    if (resource === undefined) throw new UsageError('users and clients cannot be described; see samsa user --help');
     return whenConnected(connectionOf(options), environment, (session) =>
       describe(session, entity, resource, options.has('all')),
     );
@@ -62,7 +63,9 @@ function entityOf(options: Options): Entity {
 
 function resourceOf({ type, name }: Entity): ConfigResource | undefined {
   if (type === 'user' || type === 'client') return undefined;
-  return { type: type === 'topic' ? ConfigResourceType.TOPIC : ConfigResourceType.BROKER, name: name ?? '' };
+  if (type === 'broker') return { type: ConfigResourceType.BROKER, name: name ?? '' };
+  if (name === null) throw new UsageError(`${type}s have no default entity`);
+  return { type: type === 'topic' ? ConfigResourceType.TOPIC : ConfigResourceType.GROUP, name };
 }
 
 function changesOf(options: Options): Change[] {
@@ -100,8 +103,12 @@ async function alterUser(cluster: Cluster, { type, name }: Entity, changes: read
 
 async function describe(session: Session, { type, name }: Entity, resource: ConfigResource, isAll: boolean) {
   const ofBroker = name === null ? ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG : ConfigSource.DYNAMIC_BROKER_CONFIG;
-  const own = type === 'topic' ? ConfigSource.TOPIC_CONFIG : ofBroker;
+  const own = type === 'topic' ? ConfigSource.TOPIC_CONFIG : type === 'group' ? ConfigSource.GROUP_CONFIG : ofBroker;
   const entries = await describeConfigs(session.cluster, resource);
+  if (type === 'group' && !isAll && !entries.some(({ configSource }) => configSource === own)) {
+    const exists = (await listGroups(session.cluster)).some(({ groupId }) => groupId === name);
+    if (!exists) return print(session, `The group '${name}' doesn't exist and doesn't have dynamic config.`);
+  }
   const title = `${isAll ? 'All' : 'Dynamic'} configs for ${type} ${name}`;
   print(session, `${name === null ? 'Default configs for brokers in the cluster' : title} are:`);
   for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
@@ -113,5 +120,6 @@ async function describe(session: Session, { type, name }: Entity, resource: Conf
 
 function sourceName(source: number): string | undefined {
   if (source === ConfigSource.TOPIC_CONFIG) return 'DYNAMIC_TOPIC_CONFIG';
+  if (source === ConfigSource.GROUP_CONFIG) return 'DYNAMIC_GROUP_CONFIG';
   return Object.entries(ConfigSource).find(([, code]) => code === source)?.[0];
 }

@@ -2,25 +2,37 @@
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { produce } from '../../../src/cli/commands/produce.ts';
-import { parseAssignment, UsageError } from '../../../src/cli/commands/session.ts';
+import { clientProperties, parseAssignment, UsageError } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
 import { CONNECTION, Options, type Tool, whenConnected } from './options.ts';
 
 /** Kafka 4 has removed or deprecated these names, but Compose files for older images use them. */
-const OLD_NAMES = ['broker-list=', 'producer.config=', 'property='];
+const OLD_NAMES = ['broker-list=', 'producer.config=', 'producer-property=', 'property='];
+const OPTIONS = ['topic=', 'sync', 'command-property=', 'reader-property='];
+/** Ignoring these producer properties would change what is written, or to which partition. */
+const UNSUPPORTED = ['partitioner.class', 'partitioner.ignore.keys', 'interceptor.classes', 'transactional.id'];
+const READER_DEFAULTS = {
+  'parse.key': 'false',
+  'key.separator': '\t',
+  'parse.headers': 'false',
+  'headers.delimiter': '\t',
+  'headers.separator': ',',
+  'headers.key.separator': ':',
+};
 
 export const consoleProducer: Tool = (args, environment) => {
-  const options = new Options(args, [...CONNECTION, 'topic=', 'reader-property=', ...OLD_NAMES]);
+  const options = new Options(args, [...CONNECTION, ...OPTIONS, ...OLD_NAMES]);
   const topic = options.required('topic');
-  const properties = Object.fromEntries(options.all('property', 'reader-property').map(parseAssignment));
-  const { 'parse.key': parsesKey, 'key.separator': separator = '\t', ...others } = properties;
-  const [other] = Object.keys(others);
+  const given = Object.fromEntries(options.all('property', 'reader-property').map(parseAssignment));
+  const format = { ...READER_DEFAULTS, ...given };
+  const file = options.optional('command-config', 'producer.config');
+  const set = options.all('command-property', 'producer-property');
+  const properties = clientProperties({ set, ...(file !== undefined && { commandConfig: file }) }, environment.env);
+  const other =
+    Object.keys(given).find((key) => !(key in READER_DEFAULTS)) ??
+    UNSUPPORTED.find((key) => set.some((each) => each.startsWith(`${key}=`)));
   if (other !== undefined) throw new UsageError(`the property ${other} is not supported; see samsa produce --help`);
-  const hasKeys = parsesKey?.trim().toLowerCase() === 'true';
-  const connection = {
-    servers: options.required('bootstrap-server', 'broker-list'),
-    file: options.optional('command-config', 'producer.config'),
-  };
+  const connection = { servers: options.required('bootstrap-server', 'broker-list'), file, properties };
   return whenConnected(connection, environment, async (session) => {
     let exitCode: number = ExitCode.OK;
     async function* lines() {
@@ -31,8 +43,9 @@ export const consoleProducer: Tool = (args, environment) => {
         signal: session.signal(),
       })) {
         number += 1;
-        if (hasKeys && !line.includes(separator)) {
-          session.stderr.write(`No key separator found on line number ${number}: '${line}'\n`);
+        const { missing } = parseLine(line, format);
+        if (missing !== undefined) {
+          session.stderr.write(`No ${missing} found on line number ${number}: '${line}'\n`);
           exitCode = ExitCode.FAILED;
           return;
         }
@@ -40,7 +53,31 @@ export const consoleProducer: Tool = (args, environment) => {
       }
     }
     const stdin = Readable.from(lines(), { objectMode: false });
-    await produce({ ...session, stdin }, topic, hasKeys ? { keyDelimiter: separator.replaceAll('\\', '\\\\') } : {});
+    await produce({ ...session, stdin }, topic, {
+      // Samsa's producer always waits for a response.
+      acks: (properties.get('acks') ?? 'all').trim().replace(/^0$/, '1'),
+      batchMessages: options.has('sync') ? 1 : undefined,
+      parseLine: (line) => parseLine(line.toString(), format).message,
+    });
     return exitCode;
   });
 };
+
+/** Splits a line as Kafka's `LineMessageReader` does. `missing` names the first separator that the line lacks. */
+function parseLine(line: string, format: typeof READER_DEFAULTS) {
+  const missing: string[] = [];
+  const split = (text: string, separator: string, name: string): [string, string] => {
+    const at = text.indexOf(separator);
+    if (at < 0) missing.push(name);
+    return [text.slice(0, at), text.slice(at + separator.length)];
+  };
+  const has = (part: 'key' | 'headers') => format[`parse.${part}`].trim().toLowerCase() === 'true';
+  const [head, rest] = has('headers') ? split(line, format['headers.delimiter'], 'headers delimiter') : [null, line];
+  const [key, value] = has('key') ? split(rest, format['key.separator'], 'key separator') : [null, rest];
+  const pairs = head?.split(new RegExp(format['headers.separator'])) ?? [];
+  while (pairs.length > 1 && pairs.at(-1) === '') pairs.pop();
+  const headers = pairs
+    .map((pair) => split(pair, format['headers.key.separator'], 'header key separator'))
+    .map(([name, text]) => ({ key: name, value: text }));
+  return { message: { key, value, headers }, missing: missing[0] };
+}

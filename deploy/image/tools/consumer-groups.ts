@@ -1,5 +1,6 @@
 /** `kafka-consumer-groups`. Like the original, it prints an error but succeeds if a group is missing or still active. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { durationMs } from '../../../src/broker/config/share-group-config.ts';
 import { parseTopics } from '../../../src/cli/commands/group.ts';
 import { type Session, UsageError } from '../../../src/cli/commands/session.ts';
@@ -7,7 +8,13 @@ import type { Cluster } from '../../../src/client/cluster.ts';
 import { parseInstant } from '../../../src/client/consume/iso-time.ts';
 import type { OffsetSpec } from '../../../src/client/consume/offset-spec.ts';
 import { deleteGroup, findGroup, type Group, lagsOf, listGroups } from '../../../src/client/groups/groups.ts';
-import { moveOffsets, type OffsetMove, planReset } from '../../../src/client/groups/reset-offsets.ts';
+import {
+  deleteOffsets,
+  moveOffsets,
+  type OffsetMove,
+  planReset,
+  selectedPartitions,
+} from '../../../src/client/groups/reset-offsets.ts';
 import { DURATION } from '../../../src/common/config/value-rules.ts';
 import {
   CONNECTION,
@@ -28,10 +35,18 @@ const ACTIONS = {
   list: { run: list, options: [] },
   describe: { run: describe, options: [...GROUPS, 'offsets', 'members', 'state'] },
   delete: { run: remove, options: GROUPS },
+  'delete-offsets': { run: removeOffsets, options: ['group=', 'topic='] },
   'reset-offsets': { run: reset, options: [...GROUPS, ...TARGETS, 'topic=', 'all-topics', 'dry-run', 'execute'] },
 };
 const CONSUMER_TYPES = ['classic', 'consumer'];
 const ERRORS = 'org.apache.kafka.common.errors';
+/** How Java prints the errors that `--delete-offsets` reports in its table. Any other error fails the command. */
+const EXCEPTIONS: Readonly<Record<string, string>> = {
+  GROUP_ID_NOT_FOUND: 'GroupIdNotFoundException: The group id does not exist.',
+  UNKNOWN_TOPIC_OR_PARTITION: 'UnknownTopicOrPartitionException: This server does not host this topic-partition.',
+  GROUP_SUBSCRIBED_TO_TOPIC:
+    'GroupSubscribedToTopicException: Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.',
+};
 /** The minimum width of each column, if it is not 15. */
 const WIDTHS: Readonly<Record<string, number>> = {
   PARTITION: 10,
@@ -84,13 +99,42 @@ async function describe(session: Session, options: Options): Promise<void> {
 async function remove(session: Session, options: Options): Promise<void> {
   for await (const [id, group] of selectedGroups(session.cluster, options)) {
     const failed = `\nError: Deletion of some consumer groups failed:\n* Group '${id}' could not be deleted due to: ${ERRORS}`;
-    if (group === undefined) print(session, `${failed}.GroupIdNotFoundException: The group id does not exist.`);
+    if (group === undefined) print(session, `${failed}.${EXCEPTIONS.GROUP_ID_NOT_FOUND}`);
     else if (group.members.length > 0) print(session, `${failed}.GroupNotEmptyException: The group is not empty.`);
     else {
       await deleteGroup(session.cluster, id);
       print(session, `Deletion of requested consumer groups ('${id}') was successful.`);
     }
   }
+}
+
+async function removeOffsets(session: Session, options: Options): Promise<void> {
+  const id = options.required('group');
+  const rows: Row[] = [];
+  const selected: TopicPartition[] = [];
+  for (const { topic, partitions } of parseTopics(options.all(options.oneOf(['topic'])))) {
+    try {
+      const named = partitions?.map((partition) => ({ topic, partition }));
+      selected.push(...(named ?? (await selectedPartitions(session.cluster, [{ topic }]))));
+    } catch (failure) {
+      rows.push([topic, null, statusOf(failure)]);
+    }
+  }
+  const results = await deleteOffsets(session.cluster, id, selected).catch(ignoreGroupNotFound);
+  const missing = new KafkaError('GROUP_ID_NOT_FOUND', 'The group id does not exist.');
+  if (results === undefined) print(session, `\nError: ${missing.message}`);
+  else if (results.every(({ error }) => !error))
+    print(session, `Request succeeded for deleting offsets from group ${id}.`);
+  else print(session, '\nError: Encountered some partition-level error, see the follow-up details.');
+  for (const { topic, partition, error } of results ?? selected.map((each) => ({ ...each, error: missing }))) {
+    rows.push([topic, partition, error === null ? 'Successful' : statusOf(error)]);
+  }
+  printTable(session, 'TOPIC,PARTITION,STATUS', rows);
+}
+
+function statusOf(failure: unknown): string {
+  if (!(failure instanceof KafkaError && failure.error in EXCEPTIONS)) throw failure;
+  return `Error: ${ERRORS}.${EXCEPTIONS[failure.error]}`;
 }
 
 async function reset(session: Session, options: Options): Promise<void> {

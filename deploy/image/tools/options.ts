@@ -101,6 +101,11 @@ export function topicPattern(source: string): RegExp {
   }
 }
 
+/** Like `topicPattern`, but a comma means "or", as in Kafka's `IncludeList`. */
+export function includeList(source = '.*'): RegExp {
+  return topicPattern(source.replaceAll(',', '|').replace(/ |^["']+|["']+$/g, ''));
+}
+
 export function nameOf(option: string): string {
   return option.replace(/=$/, '');
 }

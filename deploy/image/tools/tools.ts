@@ -10,6 +10,7 @@ import { configs } from './configs.ts';
 import { consoleConsumer } from './console-consumer.ts';
 import { consoleProducer } from './console-producer.ts';
 import { consumerGroups } from './consumer-groups.ts';
+import { getOffsets } from './get-offsets.ts';
 import type { Tool } from './options.ts';
 import { topics } from './topics.ts';
 
@@ -22,6 +23,7 @@ const TOOLS: Readonly<Record<string, Tool>> = {
   'kafka-console-consumer': consoleConsumer,
   'kafka-console-producer': consoleProducer,
   'kafka-consumer-groups': consumerGroups,
+  'kafka-get-offsets': getOffsets,
   'kafka-metadata-quorum': metadataQuorum,
   'kafka-topics': topics,
 };

@@ -17,12 +17,12 @@ import { createTopic } from '../../../src/client/resources/topics.ts';
 import {
   CONNECTION,
   connectionOf,
+  includeList,
   type Options,
   parseAction,
   positiveInteger,
   print,
   type Tool,
-  topicPattern,
   whenConnected,
 } from './options.ts';
 
@@ -126,10 +126,9 @@ async function partitionsOf(cluster: Cluster, name: string) {
   }
 }
 
-/** The sorted names that match `--topic`, which is a regular expression in which a comma means "or". */
+/** The sorted names that match `--topic`. */
 async function matching(cluster: Cluster, options: Options): Promise<string[]> {
-  const source = (options.optional('topic') ?? '.*').replaceAll(',', '|').replace(/ |^["']+|["']+$/g, '');
-  const pattern = topicPattern(source);
+  const pattern = includeList(options.optional('topic'));
   const { topics: all } = await cluster.metadata(null);
   const shown = all.filter(({ isInternal }) => !(isInternal && options.has('exclude-internal')));
   return shown.flatMap(({ name }) => (pattern.test(name!) ? name! : [])).sort();

@@ -15,7 +15,7 @@ export { removeNode, replaceNode } from './cluster/remove-node.ts';
 export { getConfig, setConfig, unsetConfig } from './configs.ts';
 export { consume, tail } from './consume.ts';
 export { doctor } from './doctor.ts';
-export { deleteGroups, describeGroups, listGroups, resetGroup } from './group.ts';
+export { deleteGroupOffsets, deleteGroups, describeGroups, listGroups, resetGroup } from './group.ts';
 export { mirrorStatus, promoteMirror, startMirror, stopMirror } from './mirror.ts';
 export { cancel, produce } from './produce.ts';
 export { discardDeadLetters, listQueues, retryDeadLetters, showDeadLetters } from './queue.ts';

@@ -130,6 +130,11 @@ function addGroupCommands(program: Command, run: Run): void {
     .description('delete empty groups and their offsets')
     .argument('<group...>')
     .action(run((actions) => actions.deleteGroups));
+  withClientOptions(group.command('delete-offsets'))
+    .description('delete the offsets of topics that a consumer group no longer reads')
+    .argument('<group>')
+    .requiredOption('-t, --topic <topic>', 'a topic, or its partitions as in orders:0,2', collect)
+    .action(run((actions) => actions.deleteGroupOffsets));
 }
 
 function addQueueCommands(program: Command, run: Run): void {

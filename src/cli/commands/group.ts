@@ -1,11 +1,17 @@
-/** `samsa group`: lists, describes and deletes groups, and resets their offsets. */
+/** `samsa group`: lists, describes and deletes groups, and resets or deletes their offsets. */
 
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
 import { summarizeGroups } from '../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, type Lag, lagsOf, totalLag } from '../../client/groups/groups.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
-import { moveOffsets, parseTopicSelection, planReset } from '../../client/groups/reset-offsets.ts';
+import {
+  deleteOffsets,
+  moveOffsets,
+  parseTopicSelection,
+  planReset,
+  selectedPartitions,
+} from '../../client/groups/reset-offsets.ts';
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { count } from '../../common/collections/wording.ts';
@@ -156,4 +162,11 @@ export async function resetGroup({ cluster, output }: Session, groupId: string, 
     ['topic', 'partition', 'from', 'to'],
   );
   if (flags.dryRun === true) output.line('nothing was changed (--dry-run)');
+}
+
+export async function deleteGroupOffsets({ cluster, output }: Session, groupId: string, flags: { topic: string[] }) {
+  const results = await deleteOffsets(cluster, groupId, await selectedPartitions(cluster, parseTopics(flags.topic)));
+  const rows = results.map(({ error, ...partition }) => ({ ...partition, deleted: error === null }));
+  output.table(rows, ['topic', 'partition', 'deleted']);
+  for (const { error } of results) if (error !== null) throw error;
 }

@@ -26,6 +26,9 @@ export interface ProduceFlags extends SchemaFlags {
   readonly delay?: string;
   readonly at?: string;
   readonly emptyAsNull?: boolean;
+  /** `kafka-console-producer` has its own line format, and sends one message at a time with `--sync`. */
+  readonly parseLine?: (line: Buffer) => Message;
+  readonly batchMessages?: number | undefined;
 }
 
 /** Input arrives in chunks of at most 64 KiB. Like `linger.ms`, a short wait lets several of them share a request. */
@@ -52,10 +55,10 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
   });
   // Look up the topic first, so that an unavailable topic is reported before the user types any input.
   await cluster.topic(topic, true);
-  const parse = output.isJson ? jsonMessage(flags) : textMessage(flags);
+  const parse = flags.parseLine ?? (output.isJson ? jsonMessage(flags) : textMessage(flags));
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
   let written = 0;
-  for await (const lines of batchesOf(stdin, delimiter, cluster.ports.clock, session.signal())) {
+  for await (const lines of batchesOf(stdin, delimiter, cluster.ports.clock, session.signal(), flags.batchMessages)) {
     const parsed = lines.map((line, at) => parse(line, written + at + 1));
     const messages = await encode(parsed, written + 1);
     const outcomes = await producer.send(
@@ -178,6 +181,7 @@ async function* batchesOf(
   delimiter: Buffer,
   clock: Clock,
   signal: AbortSignal,
+  maxMessages = BATCH_MESSAGES,
 ): AsyncGenerator<Buffer[]> {
   // Close standard input when the signal is aborted, even if the user is in the middle of typing a line.
   if (stdin instanceof Readable) addAbortSignal(signal, stdin);
@@ -193,7 +197,7 @@ async function* batchesOf(
       lines.push(rest.subarray(start, end));
       bytes += end - start;
       start = end + delimiter.length;
-      if (lines.length < BATCH_MESSAGES && bytes < BATCH_BYTES) continue;
+      if (lines.length < maxMessages && bytes < BATCH_BYTES) continue;
       yield lines;
       lines = [];
       bytes = 0;

@@ -1,5 +1,5 @@
 /** Looks up offsets by timestamp, and the start and end offsets of partitions. */
-import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../../protocol/constants.ts';
+import { CONSUMER_REPLICA_ID, EARLIEST_PENDING_UPLOAD_TIMESTAMP, IsolationLevel } from '../../../protocol/constants.ts';
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -8,8 +8,8 @@ import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 
 /**
- * The highest ListOffsets version that this client uses. Later versions only add special timestamp values (−4 and
- * below).
+ * The highest ListOffsets version for ordinary lookups. Later versions only add a timeout for remote storage and
+ * `EARLIEST_PENDING_UPLOAD_TIMESTAMP`.
  */
 const LIST_OFFSETS_VERSION = 9;
 
@@ -71,7 +71,8 @@ export async function listOffsetsOnce(
         partitions: indexes.map((partitionIndex) => ({ partitionIndex, timestamp: BigInt(timestamp) })),
       })),
     };
-    const { topics } = await cluster.toLeader(leader, led, LIST_OFFSETS, body, { maxVersion: LIST_OFFSETS_VERSION });
+    const options = timestamp === EARLIEST_PENDING_UPLOAD_TIMESTAMP ? {} : { maxVersion: LIST_OFFSETS_VERSION };
+    const { topics } = await cluster.toLeader(leader, led, LIST_OFFSETS, body, options);
     for (const { name: topic, partitions: responses } of topics) {
       for (const { partitionIndex: partition, errorCode, offset, timestamp: timestampMs } of responses) {
         const name = partitionName({ topic, partition });

@@ -1,4 +1,4 @@
-import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
 import { HEARTBEAT } from '../../../protocol/schema/12-heartbeat.ts';
 import { LEAVE_GROUP, leaveGroupRequest } from '../../../protocol/schema/13-leave-group.ts';
@@ -7,7 +7,7 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
-import { errorOf, throwIfFailed } from '../errors.ts';
+import { errorOf, throwIfFailed, throwIfTopicFailed } from '../errors.ts';
 import { type CommitOptions, type Committer, commitOffsets, type OffsetToCommit } from './committed-offsets.ts';
 import { readAssignment, writeSubscription } from './consumer-protocol.ts';
 import { GroupLeader } from './group-leader.ts';
@@ -132,6 +132,10 @@ export class ClassicMember implements MemberProtocol {
   async #joinAndSync(): Promise<TopicPartition[]> {
     const { groupId } = this.#options;
     const topics = await this.#options.topics();
+    // The coordinator of a classic group does not authorize topics, and the leader assigns none that it cannot see.
+    for (const topic of (await this.#joins.retrying(() => this.#joins.metadata(topics))).topics) {
+      if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throwIfTopicFailed(topic);
+    }
     const joined = await this.#joins.toCoordinator(
       groupId,
       JOIN_GROUP,

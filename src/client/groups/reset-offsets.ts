@@ -1,8 +1,10 @@
 /** Resets the committed offsets of an empty consumer group, or the start offsets of an empty share group. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../consume/offset-spec.ts';
+import { errorOf, throwIfFailed } from '../errors.ts';
 import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { commitOffsets, committedOffsets } from './committed-offsets.ts';
 
@@ -43,16 +45,26 @@ export async function planReset(
   const committed = (await isShareGroup(cluster, groupId))
     ? new Map((await shareOffsets(cluster, groupId)).map((each) => [partitionName(each), each]))
     : await committedOffsets(cluster, groupId, null);
-  const topics = new Set((selections.length > 0 ? selections : [...committed.values()]).map(({ topic }) => topic));
-  if (topics.size === 0) {
+  const topics = selections.length > 0 ? selections : byTopic(committed.values()).map(([topic]) => ({ topic }));
+  if (topics.length === 0) {
     throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} has no offsets; specify its topics`);
   }
+  const partitions = await selectedPartitions(cluster, topics);
+  const offsets = await resolveOffsets(cluster, partitions, spec);
+  return partitions.map((each) => {
+    const name = partitionName(each);
+    return { ...each, from: committed.get(name)?.offset ?? null, to: offsets.get(name)! };
+  });
+}
+
+/** Lists the selected partitions in order. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist. */
+export async function selectedPartitions(cluster: Cluster, selections: readonly TopicSelection[]) {
   const partitions: TopicPartition[] = [];
-  for (const topic of [...topics].sort()) {
+  for (const topic of [...new Set(selections.map((each) => each.topic))].sort()) {
     const { partitions: all } = await cluster.topic(topic);
     const indexes = all.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
     const named = selections.filter((each) => each.topic === topic);
-    const wanted = new Set(named.length === 0 ? indexes : named.flatMap((each) => each.partitions ?? indexes));
+    const wanted = new Set(named.flatMap((each) => each.partitions ?? indexes));
     const unknown = [...wanted].find((partition) => !indexes.includes(partition));
     if (unknown !== undefined) {
       throw new KafkaError(
@@ -62,11 +74,7 @@ export async function planReset(
     }
     for (const partition of indexes) if (wanted.has(partition)) partitions.push({ topic, partition });
   }
-  const offsets = await resolveOffsets(cluster, partitions, spec);
-  return partitions.map((each) => {
-    const name = partitionName(each);
-    return { ...each, from: committed.get(name)?.offset ?? null, to: offsets.get(name)! };
-  });
+  return partitions;
 }
 
 /** Commits the result of `planReset`. Rejects with NON_EMPTY_GROUP if the group has members. */
@@ -79,4 +87,18 @@ export async function moveOffsets(cluster: Cluster, groupId: string, moves: read
     if (!(failure instanceof KafkaError && OCCUPIED.has(failure.error))) throw failure;
     throw new KafkaError('NON_EMPTY_GROUP', `group ${groupId} has members; stop its consumers first`);
   }
+}
+
+/** Deletes committed offsets, and returns each partition's outcome. The group may be consuming other topics. */
+export async function deleteOffsets(cluster: Cluster, groupId: string, partitions: readonly TopicPartition[]) {
+  const topics = byTopic(partitions).map(([name, indexes]) => ({
+    name,
+    partitions: indexes.map((partitionIndex) => ({ partitionIndex })),
+  }));
+  const response = await cluster.toCoordinator(groupId, OFFSET_DELETE, { groupId, topics }, (result) =>
+    throwIfFailed(result, `deleting offsets of group ${groupId}`),
+  );
+  return response.topics.flatMap(({ name: topic, partitions: results }) =>
+    results.map((each) => ({ topic, partition: each.partitionIndex, error: errorOf(each, `topic ${topic}`) })),
+  );
 }

@@ -93,6 +93,16 @@ test('group reset moves only the partitions after the colon', async () => {
   expect(await samsa('group reset g --topic t: --to 0')).toMatchObject({ code: 2 });
 });
 
+test('group delete-offsets deletes only the offsets that it names', async () => {
+  const { samsa, json } = await start();
+  for (const topic of ['t', 'u']) await samsa(`topic create ${topic} -p 2`);
+  await samsa('group reset g -t t -t u --to 0');
+  expect(await samsa('group delete-offsets g -t t:0 -t typo')).toMatchObject({ code: 1 });
+  expect(await samsa('group delete-offsets nobody -t t')).toMatchObject({ code: 1 });
+  expect(await json('group delete-offsets g -t t:1 -t u')).toHaveLength(3);
+  expect(await json('group reset g --to 0 --dry-run')).toMatchObject([{ topic: 't', from: 0 }, { from: null }]);
+});
+
 test('every command reports a missing topic in the same way', async () => {
   const { samsa, directory } = await start({ 'auto.create.topics.enable': 'false' });
   const stderr =
