@@ -30,6 +30,8 @@ const tests = [
   'test/common/platform/file-systems.test.ts',
   'test/common/platform/network.test.ts',
   'test/common/platform/tls-front.test.ts',
+  'test/broker/peers/node-connections.test.ts',
+  'test/protocol/records/frame-options.test.ts',
   'test/startup.test.ts',
 ];
 
