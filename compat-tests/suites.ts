@@ -162,7 +162,7 @@ const comparison: Suites = {
   },
   'dump-log': {
     does: "`samsa dump-log` and Apache Kafka's DumpLogSegments print the same output",
-    tier: 'nightly',
+    tier: 'gate',
     files: ['comparison/dump-log/dump-log.test.ts'],
     short: '--damages 200',
   },
@@ -440,7 +440,7 @@ const features: Suites = {
   },
   websockets: {
     does: '1,000 concurrent WebSocket consumers',
-    tier: 'nightly',
+    tier: 'gate',
     files: ['features/http/many.test.ts'],
     short: '--records 36',
   },
@@ -513,20 +513,19 @@ const diagnostics: Suites = {
   },
   chaos: {
     does: '`samsa chaos` finds the bugs planted in kafkajs, librdkafka and Java applications and passes their fixes',
-    // Applications that keep running are judged by real-time windows. The gate has test/cli/chaos/.
-    tier: 'nightly',
+    tier: 'gate',
     files: ['diagnostics/chaos/clients.test.ts'],
     short: '--short --replays 1 --runs 4',
   },
   'chaos-services': {
     does: '`samsa chaos` gives the right verdict and cause for APIs, relays, sagas, dual writes, outages and bad records',
-    tier: 'nightly',
+    tier: 'gate',
     files: ['diagnostics/chaos/services.test.ts'],
     short: '--short',
   },
   'chaos-incidents': {
     does: '`samsa chaos` finds the bugs behind failed and hanging calls, outages, repeated input, backlogs and rebalances',
-    tier: 'nightly',
+    tier: 'gate',
     files: ['diagnostics/chaos/incidents.test.ts'],
     short: '--short',
   },
@@ -561,7 +560,7 @@ const diagnostics: Suites = {
 const load: Suites = {
   bench: {
     does: 'the benchmarks’ raw load generators; they fail if an acknowledged record is missing',
-    tier: 'nightly',
+    tier: 'gate',
     files: ['load/bench.test.ts'],
     short: '--short',
   },
