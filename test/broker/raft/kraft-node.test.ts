@@ -272,3 +272,32 @@ describe('a second leader in the current epoch', () => {
     expect(await node.responseTo(node.raft.endQuorumEpoch(request))).toMatchObject(refusal);
   });
 });
+
+it('a leader that restarts does not lead the same epoch again', async () => {
+  const node = new ScriptedNode();
+  const stored = { leaderEpoch: 3, leaderId: 1, votedId: 1, votedDirectoryId: keyOf(1).directoryId };
+  await node.responseTo(node.disk.store().write(stored, { kraftVersion: 1 }));
+  await node.start({ snapshotId: SNAPSHOT });
+  expect([node.raft.state, node.raft.epoch]).toEqual(['resigned', 3]);
+  expect(() => node.raft.append([Buffer.from('record')])).toThrow('does not lead');
+});
+
+it('a follower stops instead of truncating committed records', async () => {
+  const node = await start({ snapshotId: SNAPSHOT, records: 8 });
+  await node.follow(2, 3);
+  await node.respond('fetch', emptyFetch(view(2, 3), { highWatermark: 7 }));
+  const divergeAt = (endOffset: number) =>
+    node.respond('fetch', emptyFetch(view(2, 3), { divergingEpoch: { epoch: 1, endOffset } }));
+  await divergeAt(7);
+  await expect(divergeAt(6)).rejects.toThrow('which is committed');
+  expect(node.log.logEndOffset).toBe(7);
+});
+
+it('a vote is on disk before the candidate receives it', async () => {
+  const node = await start({ snapshotId: SNAPSHOT });
+  const candidate = { replica: keyOf(2), replicaEpoch: 2, lastOffset: 5, lastOffsetEpoch: 1 };
+  const voted = node.raft
+    .vote({ ...candidate, clusterId: null, voter: keyOf(1), preVote: false })
+    .then(({ voteGranted }) => ({ voteGranted, ...node.disk.store().read() }));
+  expect(await node.responseTo(voted)).toMatchObject({ voteGranted: true, leaderEpoch: 2, votedId: 2 });
+});
