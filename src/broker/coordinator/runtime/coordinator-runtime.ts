@@ -1,6 +1,23 @@
 /**
  * Runs a coordinator on the partitions of its topic that this broker leads. The runtime is generic: the group, share
- * and transaction coordinators each provide a shard with their own records and operations.
+ * and transaction coordinators each provide a shard with their own records and operations. Corresponds to Kafka's
+ * `CoordinatorRuntime`.
+ *
+ * A shard is a replicated state machine: the in-memory state that results from replaying one partition's log. It is
+ * loaded when this broker becomes the leader, and discarded when it resigns. Its operations are synchronous and run one
+ * at a time, so they need no locks. There are two kinds:
+ *
+ * - A write sees the latest state, including uncommitted changes, and returns records and a response. The records are
+ *   replayed at once, so the next write need not wait for replication. They are then appended in batches, and the
+ *   response is held until the high watermark has passed them and all earlier records.
+ * - A read receives the last committed offset, and looks up the state as of that offset (see `timeline.ts`). It responds
+ *   immediately, and sees nothing that a failover could undo.
+ *
+ * If an append fails, the shard reverts to its state before that batch, and all writes since then fail. A write that
+ * times out is not reverted, because its records may still be committed. The outcome is also unknown for the writes that
+ * are pending when the broker resigns, which fail with NOT_COORDINATOR.
+ *
+ * `../README.md` lists the invariants and their tests.
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
