@@ -1,4 +1,13 @@
-/** Tests an application: establishes the reference, makes one run per fault, and collects the results. */
+/**
+ * Tests an application: establishes the reference, makes one run per fault, and collects the results. Terms used in
+ * this folder:
+ *
+ * - The reference is what the application does and writes in runs without faults.
+ * - A trial is one fault at one moment, such as SIGKILL after the first offset commit.
+ * - A wave is a part of the input that is released at once. A driven request is one execution of the `--drive` command.
+ * - An item is one unit of output: a record, a database row or an API call.
+ * - A difference from the reference is excused if it does not count as a bug.
+ */
 import { count } from '../common/collections/wording.ts';
 import { inShard, plan, replay, type Trial } from './faults/plan.ts';
 import type { Setup } from './options.ts';
@@ -33,7 +42,10 @@ export class Campaign {
   readonly #setup: Setup;
   readonly #host: CampaignHost;
   readonly #runs: RunResult[] = [];
-  /** For the ordinary input, and for the whole of a large one. */
+  /**
+   * The results of the runs without faults. A large input has two: one for its first few records, and one for all of
+   * them.
+   */
   readonly #references: { ordinary?: Reference; whole?: Reference } = {};
   readonly #warnings: Warning[] = [];
 
@@ -113,7 +125,10 @@ export class Campaign {
     return reference;
   }
 
-  /** Before a changed value is blamed on the fault, further runs without faults must fail to explain it. */
+  /**
+   * Judges a run. If values differ from the reference, it first runs the application without faults again, to check
+   * whether they vary anyway.
+   */
   async #judge(outcome: Outcome, initial: Reference) {
     let reference = initial;
     const setup = this.#setup;

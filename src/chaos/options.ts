@@ -98,7 +98,7 @@ export interface Setup extends Config {
   ) => Promise<TestBroker>;
   /** Receives the output of the application and of the shell commands. */
   readonly onOutput: (text: string) => void;
-  /** Receives a line about what is going on. */
+  /** Receives progress messages. */
   readonly onProgress: (text: string) => void;
   /** Writes the record of a run to a new file. Resolves to its path, or to null if that failed. */
   readonly saveJournal: (name: string, lines: readonly string[]) => Promise<string | null>;

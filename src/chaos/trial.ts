@@ -48,7 +48,10 @@ export function runTrial(setup: Setup, reference: Reference, trial: Trial): Prom
   });
 }
 
-/** Before the fault, a crash says nothing about recovery. */
+/**
+ * Throws if the application crashed or never started before the fault was injected, because its recovery cannot be
+ * tested then.
+ */
 function expectNormalEnd({ app, history }: Run): void {
   if (!app.exit && history.hasStarted) return;
   const what = app.exit ? endOf(app) : 'did not start working';
@@ -202,7 +205,7 @@ class Recovery {
     return { evidence, stateFailure, checkLog: checked?.exit ? checked.log : [], outstanding };
   }
 
-  /** The differences from the reference that the application may yet remove. */
+  /** The differences from the reference that may disappear if the application gets more time. */
   #outstandingIn(evidence: Evidence): Outstanding | undefined {
     const { crash, mayStillSend, isCheckPassed, traits } = evidence;
     const accounts = accountFor(this.#reference.outputs.map(assumingSequences), evidence);
@@ -213,7 +216,8 @@ class Recovery {
         (item) => !(isRepeated ? changes.has(item) : traits.has('two-instances') && outdated.includes(item)),
       ),
     );
-    // Missing output can still come from a table, or from an instance that has kept it and is backing off.
+    // Wait longer if the missing output may still be in a database, such as an outbox table, or in an instance that is
+    // backing off.
     const due = hasDatabase(this.#run.setup.flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
     if (missing.length > 0) return { what: `${countItems(missing)} of the reference`, due };
     if (isCheckPassed === false) return { what: '--check to pass', due: isRepeated ? 'soon' : due };

@@ -70,7 +70,9 @@ export interface LoadedLog {
   readonly hasCutIntactBatches: boolean;
   /** The size of the oldest segments, if they are missing (see `MissingHead`). */
   readonly missingBytes: number | undefined;
-  /** How much recovery has written again, because it was above the recovery point. */
+  /**
+   * The number of bytes above the recovery point that were written again, in case an earlier flush of them had failed.
+   */
   readonly rewrittenBytes: number;
   readonly fileNames: readonly string[];
 }
@@ -176,7 +178,7 @@ class LogLoader {
     if (!isNew) await this.#checkEnd(logEndOffset);
     await this.#truncateEpochs(logEndOffset, lastEpochStart);
     const start = this.#start;
-    // The last epoch of the deleted records may be stale if no batch is left to correct it.
+    // Clear the leader epochs of an empty log. The last one may be stale, and no batch is left to check it against.
     if (start === logEndOffset && start === this.#segments.first()![0]) this.#epochs.truncateFromEnd(0);
     // Determine this before truncating from the start. That truncation is repeated at every startup, so it does not
     // require rewriting the checkpoint file.
@@ -307,7 +309,7 @@ class LogLoader {
     const [first] = this.#segments.first()!;
     const [end] = this.#segments.higher(replaced.at(-1)!.baseOffset)!;
     await this.#removeSnapshotsWhere((offset) => offset > first && offset < end);
-    // The first segment goes last, so that the overlap still shows after a crash.
+    // Rename the segments in reverse order, so that the next startup still detects the overlap if this one crashes.
     for (const segment of replaced.toReversed()) {
       const kept = await unusedSalvagePath(fs, directory, segment.baseOffset);
       await fs.rename(segment.path('.log'), kept);
@@ -329,14 +331,16 @@ class LogLoader {
       this.#mayHaveGaps ||= this.#hasAcceptedGap();
       return;
     }
-    // The cleanup policy does not count, because it may have changed while a sealed segment was still unflushed.
+    // Trust the manifest rather than `cleanup.policy`. Compaction may have been enabled while a sealed segment was
+    // still unflushed, and a lost write would then be mistaken for a compaction gap.
     this.#mayHaveGaps = facts.mayHaveGaps || (this.#mayHaveGaps && this.#manifest.isMissing);
     this.#missingBytes = facts.missingBytes;
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
     // Complete an interrupted local retention. The manifest no longer has the open transactions of those segments.
     if (config.tiering !== null && this.#segments.has(facts.expiredBelow ?? -1))
       await this.#removeSegmentsBelow(facts.expiredBelow!);
-    // Retention flushes the oldest segments before it stops listing them.
+    // Segments before the first listed one count as flushed, because retention flushes them before it removes them from
+    // the manifest.
     const keptFrom = Math.min(facts.logStartOffset, facts.segments[0]?.[0] ?? facts.logStartOffset);
     this.#listedFlushedTo = this.#segments.floor(keptFrom)?.[0] ?? 0;
     for (const [baseOffset, flushedBytes, transactionChecksum] of facts.segments.toReversed()) {
@@ -355,13 +359,14 @@ class LogLoader {
     const { clock, config } = this.#options;
     if (this.#segments.higher(baseOffset) === undefined) this.#lacksLastSegment = true;
     else if (this.#segments.floor(baseOffset) !== undefined) {
-      // Recovery finds a gap after this empty segment, and replaces it with a hole.
+      // Insert an empty placeholder for the missing segment. Recovery then finds a gap after it, and records a hole.
       this.#segments.set(baseOffset, new Segment({ storage: this.#storage, baseOffset, createdMs: clock.now() }));
       this.#shortened.add(baseOffset);
       this.#indexed.delete(baseOffset);
     } else if (config.tiering === null) this.#missingBytes = (this.#missingBytes ?? 0) + bytes;
     else {
-      // The hole gets no empty batch, which would hide a copy in remote storage.
+      // Do not fill this hole with an empty batch, because readers would get that batch instead of a copy in remote
+      // storage.
       await this.#recordHole(
         Math.max(baseOffset, this.#logStartOffset),
         'a segment is missing, and may not be uploaded',
@@ -369,7 +374,9 @@ class LogLoader {
     }
   }
 
-  /** Has a segment validated and its indexes rebuilt unless its files are the listed ones. */
+  /**
+   * Marks a segment for validation and index rebuilding if its size or its transaction index differs from the manifest.
+   */
   async #checkListed(segment: Segment, flushedBytes: number, transactionChecksum: number | undefined): Promise<void> {
     const { baseOffset, sizeInBytes } = segment;
     const hasOtherAborts = transactionChecksum !== undefined && transactionChecksum !== segment.transactionChecksum;
@@ -381,7 +388,8 @@ class LogLoader {
     if (flushedBytes === 0 || sizeInBytes === flushedBytes) return;
     this.#indexed.delete(baseOffset);
     if (sizeInBytes < flushedBytes) this.#shortened.add(baseOffset);
-    // The file was restored after a loss, so whatever was derived without it is wrong.
+    // A segment that is larger than listed was restored after a loss. Later producer snapshots lack its batches, so
+    // remove them.
     else await this.#removeSnapshotsWhere((offset) => offset > baseOffset);
   }
 
@@ -443,7 +451,7 @@ class LogLoader {
     const path = this.#pathOf(offset, '.log');
     const leaderEpoch = this.#epochBefore(nextOffset);
     await fs.replaceFile(path, Buffer.concat(emptyBatch({ offset, nextOffset, leaderEpoch })));
-    // Retention goes by this time, because the segment has no timestamps.
+    // The new segment has no record timestamps, so retention uses its modification time.
     await fs.setModifiedMs(path, await next.lastModifiedMs());
     await this.#manifest?.unlist((baseOffset) => baseOffset === offset);
     return this.#addSegment(offset, await fs.exists(this.#pathOf(offset, '.txnindex')));
@@ -460,7 +468,8 @@ class LogLoader {
   /** The first offset of the transactions that are open at `offset`, or `offset` if there are none. */
   async #undecidedAt(offset: number): Promise<number> {
     const producers = new ProducerState(this.#options.topicPartition);
-    // After further corruption, any transaction may be open.
+    // If corruption prevents loading the producer state, assume that a transaction has been open since the start of the
+    // log.
     if (!(await this.#loadProducers(offset, producers))) return Math.min(this.#start, offset);
     const firsts = Array.from(producers.entries(), (entry) => entry.currentTransactionFirstOffset);
     return firsts.reduce((least, first) => (first < 0 ? least : Math.min(least, first)), offset);
@@ -469,7 +478,7 @@ class LogLoader {
   #readEpochs(): void {
     const { fs, directory } = this.#storage;
     const path = `${directory}/${LEADER_EPOCH_CHECKPOINT}`;
-    // Trying to open a missing file costs 30 µs.
+    // Check the directory listing first, which is cheaper than failing to open the file.
     const bytes = this.#names.includes(LEADER_EPOCH_CHECKPOINT) ? fs.startup.readFile(path) : null;
     if (bytes === null) return;
     if (bytes.length === 0) {
@@ -510,7 +519,7 @@ class LogLoader {
     const segment = new Segment({ storage: this.#storage, baseOffset: offset, createdMs: this.#options.clock.now() });
     this.#segments.set(offset, segment);
     if (offset > 0) {
-      // The next checkpoint omits this offset, which leaves the segment's file name as the only record of it.
+      // Create the segment file durably. The next checkpoint omits this offset, so only the file name preserves it.
       await segment.activate();
       await this.#storage.fs.syncDirectory(this.#storage.directory);
     }
@@ -580,7 +589,7 @@ class LogLoader {
     }
     const checkpoint = await this.#checkpointFor(unflushed);
     if (checkpoint !== undefined) this.#producers.reset(checkpoint.end.offset, checkpoint.producers);
-    // Starting at the first segment needs no replay.
+    // If an earlier batch is corrupt, recover the whole log instead, which needs no initial producer state.
     else if (!(await this.#loadProducers(firstBase)) && from > 0) return this.#recover(0);
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
@@ -600,9 +609,10 @@ class LogLoader {
         }
         await this.#recoverSegment(await this.#fillHole(nextOffset, segment), segment.baseOffset);
       } else if (nextOffset < segment.baseOffset && segment.baseOffset <= this.#logStartOffset) {
-        // The gap may have held transaction markers, which must not be waited for.
+        // The gap may have contained transaction markers. Forget the open transactions, or they would never end.
         this.#producers.forgetOpenTransactions();
-        // If the log start offset were lost, the gap would pass for one that compaction has left.
+        // Remove the segments before the gap. Otherwise, if the log start offset were lost, it would look like a
+        // compaction gap.
         await this.#removeSegmentsBelow(segment.baseOffset);
       }
       if (checkpoint === undefined && this.#mayHaveCopiedHole && this.#snapshots.has(segment.baseOffset)) {
@@ -613,7 +623,7 @@ class LogLoader {
       nextOffset = recovered.nextOffset;
       if (recovered.isCut) break;
     }
-    // The broker may have been killed before it had flushed the truncation for which it saved these bytes.
+    // A salvage or hole file may come from a process that was killed before it flushed its truncation, so flush it now.
     if (this.#names.some((name) => isSalvage(name) || offsetOfHole(name) !== undefined)) {
       // `Segment.sync` would skip an empty segment, but the truncation may be what emptied it.
       await this.#segments.last()![1].use((file) => file.sync());
@@ -660,7 +670,7 @@ class LogLoader {
       repair: (at) => this.#repair(segment, at, limit),
     });
     if (segment.sizeInBytes === 0) return recovery.run();
-    // Retention, compaction and mirrors take the modification time for the time of the last append.
+    // Preserve the modification time, which retention, compaction and mirrors use as the time of the last append.
     const recovered = await keepingModifiedTime(this.#storage.fs, segment.path('.log'), () => recovery.run());
     this.#rewrittenBytes += recovery.rewrittenBytes;
     return recovered;
@@ -669,7 +679,8 @@ class LogLoader {
   /** Handles an invalid batch. Returns true if the segment was repaired, and false if it must be truncated there. */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
     const found = await findDamage(segment, at, limit);
-    // A later range may still be a lost write, so it gets its own decision, unless everything is known to be flushed.
+    // If the last corrupt range is unflushed, it may be a lost write rather than disk damage, so decide on each range
+    // separately.
     const isDoubtful = found.length > 1 && !this.#isFlushed(found.at(-1)!.offset);
     const end = segment.sizeInBytes;
     const isTorn = found.length === 0 && (await isTornEnd(segment, at.position));
@@ -769,7 +780,8 @@ class LogLoader {
       this.#snapshots.delete(offset);
       await this.#storage.fs.remove(this.#pathOf(offset, '.snapshot'));
     }
-    // If a power failure brought one back, it could describe other batches than the log has by then.
+    // Flush the removal. A snapshot that reappeared after a power failure could describe batches that have since been
+    // replaced.
     if (removed.length > 0) await this.#storage.fs.syncDirectory(this.#storage.directory);
   }
 }

@@ -1,4 +1,7 @@
-/** Derives the facts of an open log's `Manifest` from its state, and stores them when they have changed. */
+/**
+ * Keeps the `Manifest` of an open log up to date: derives its contents from the log's state, and writes them when they
+ * change.
+ */
 import { Mutex } from '../../common/async/mutex.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
@@ -37,7 +40,10 @@ export class ManifestKeeper {
    * allow gaps before then, or recovery would take the lost end of a segment for one.
    */
   #unflushedRollAt: number | undefined;
-  /** The active segment that a roll has flushed. Every manifest must have its size until it has a successor. */
+  /**
+   * The active segment, once a roll has flushed it. The manifest must list its size even before the next segment
+   * exists.
+   */
   #rolling: Segment | undefined;
 
   constructor(log: KeptLog, { manifest, mayHaveGaps }: LoadedLog) {
@@ -88,7 +94,8 @@ export class ManifestKeeper {
       const facts = this.#unsavedFacts;
       return facts === undefined || this.#manifest!.writeOrWithdraw(facts);
     };
-    // Each save visits all segments, but does no I/O if nothing has changed, so a backlog of them would never yield.
+    // Run saves within the time budget. Each one visits all segments but may do no I/O, so many in a row would block
+    // the event loop.
     return this.#writes.run(() => this.#log.timeBudget.call('manifests', save));
   }
 
@@ -98,7 +105,10 @@ export class ManifestKeeper {
     if (facts !== undefined) await this.#manifest!.write(facts, batch && ((...file) => batch.replaceFile(...file)));
   }
 
-  /** Makes sure that recovery can tell the lost end of the active segment from a gap, once it has a successor. */
+  /**
+   * Prepares for a roll, so that recovery cannot mistake lost writes at the end of the old segment for a compaction
+   * gap.
+   */
   async beforeRoll(): Promise<void> {
     const log = this.#log;
     const flush = (): Promise<void> => log.flushTo(log.logEndOffset);

@@ -24,7 +24,7 @@ export interface MissingRange {
   readonly to: number;
   /** The size that the segments had. */
   readonly bytes: number;
-  /** When the range was found missing or given up, on the monotonic clock. */
+  /** The monotonic time at which the range was found missing, or at which the log start offset moved past it. */
   readonly sinceMs: number;
 }
 
@@ -32,7 +32,7 @@ export class MissingHead {
   readonly #log: LogHead;
   readonly #options: LogOptions;
   #noted: Pick<MissingRange, 'bytes' | 'sinceMs'> | undefined;
-  /** The missing offsets that the log start offset has passed in this process. */
+  /** The missing offsets that count as deleted, because the log start offset has moved past them since startup. */
   deleted: MissingRange | undefined;
 
   constructor(log: LogHead, options: LogOptions) {

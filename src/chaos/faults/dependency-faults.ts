@@ -1,4 +1,7 @@
-/** The faults of a database or an API. Each run affects one dependency, so that waiting for one cannot hide another. */
+/**
+ * Injects faults into a database or an API. Each run affects only one dependency, because an application that is
+ * blocked on one would never call the others.
+ */
 import { stateCommands } from '../options.ts';
 import type { Reference } from '../reference/reference.ts';
 import type { Call, CallFault } from '../run/http-api.ts';
@@ -48,7 +51,7 @@ function atCall(arm: Arm, strike: Strike): Inject {
   };
 }
 
-/** Aims at the nth write to an API or, if the application only reads from it, at the nth read. */
+/** Injects the fault into the nth write to an API or, if the application only reads from it, into the nth read. */
 function nthCall(fault: CallFault, hitsRetries = false): Arm {
   return async (_run, { api }, { nth, dependency }) => {
     let [seen, victim]: [number, Call | undefined] = [0, undefined];
@@ -70,7 +73,10 @@ const hangOneConnection: Arm = async (_run, { proxy }) => {
   return () => proxy.filter === undefined;
 };
 
-/** The response to a commit is the first one at which `--state` has changed, whatever the database's protocol. */
+/**
+ * Drops the database's response to a commit. To work with any protocol, it treats the first response after the output
+ * of `--state` has changed as that response.
+ */
 const loseCommitResponse: Arm = async (run, { proxy }) => {
   const peek = async (limitMs?: number): Promise<string | undefined> => {
     const results = await Promise.all(
@@ -81,7 +87,7 @@ const loseCommitResponse: Arm = async (run, { proxy }) => {
   const initial = await peek();
   let isPeeking = false;
   proxy.filter = async (direction) => {
-    // The command may itself connect through the proxy.
+    // Let traffic pass while `--state` is running, because that command may also connect through the proxy.
     if (direction === 'request' || isPeeking) return true;
     isPeeking = true;
     // It rejects only if the run has been interrupted.
@@ -130,7 +136,7 @@ export const DEPENDENCY_FAULTS = {
 
   'hold-call': atCall(byKind(nthCall('hangs', true), hangOneConnection), async (run, ...rest) => {
     await run.act('one call hangs, while others succeed');
-    // Only a later record of the same partition can be committed past the unfinished one.
+    // Release all input. The application can commit past the blocked record only if its partition has a later one.
     while (run.input.hasMore) await run.input.release();
     await killWhileHanging(run, ...rest);
   }),

@@ -1,6 +1,6 @@
 /**
- * Injects each fault, from the start of the application until it is free to recover. Only what Apache Kafka, a network
- * or an operating system can do belongs here, because a correct application must never be accused (ADR 0141).
+ * Implements each fault, from starting the application until the fault ends. Inject only failures that Apache Kafka, a
+ * network or an operating system can cause, so that a correct application never fails a run (ADR 0141).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
@@ -20,14 +20,20 @@ import { FOREVER, Trap } from './trap.ts';
 const PROCESSING_MS = 50;
 /** How long a request stays in flight after SIGTERM. An application that does not wait for it exits sooner. */
 const IN_FLIGHT_MS = 2000;
-/** How much longer it stays in flight if the application commits meanwhile. Exiting takes time on a busy machine. */
+/**
+ * How much longer the request is held if the application commits after SIGTERM, which gives it time to exit on a busy
+ * machine.
+ */
 const EXITING_MS = 6000;
 /** How long a member needs to notice a rebalance. The default heartbeat interval is 3 s. */
 const NOTICE_MS = 4000;
-/** Behind a backlog, the dependencies add this much time per record, up to a limit for the whole input. */
+/** In the backlog fault, calls to dependencies are delayed by this much per record, up to `MAX_SLOW_MS` in total. */
 const SLOW_RECORD_MS = 100;
 const MAX_SLOW_MS = 60_000;
-/** A steady input has one wave per poll, and lasts for three rebalances. */
+/**
+ * The number of parts in which continuous input is released, one per polling interval. This is enough for three
+ * rebalances.
+ */
 const STEADY_WAVES = 120;
 
 /**
@@ -56,7 +62,8 @@ function atMoment(
     const isFetch = trial.targets[0]?.step === 'fetch';
     const signalled =
       signal === undefined || isFetch ? undefined : trap.whenFired().then((hasFired) => hasFired && app.signal(signal));
-    // The first input should trigger the first moment. Wait longer for it, to keep the other input for the fault.
+    // The first wave of input should trigger a fault at the first request. Wait longer before releasing more, so that
+    // some input is left for during and after the fault.
     const waitsLonger = trial.nth === 1 || !reference.profile.commits;
     const quietMs = run.timing.settleMs + (waitsLonger ? 1.5 * reference.longestSilenceMs : 0);
     if (!(await feedUntil(run, quietMs, trap.hasFired))) return NOT_REACHED;
@@ -101,7 +108,10 @@ async function killAndRestart(run: Run, trap: Trap): Promise<void> {
 
 const kill = atMoment(HOLD, killAndRestart, 'SIGKILL');
 
-/** Stops the application when its commit arrives, because an asynchronous one would work on while that is applied. */
+/**
+ * Kills the application right after an offset commit. It is paused while the broker applies the commit, because it
+ * would keep processing records if it commits asynchronously.
+ */
 const killAfterCommit = atMoment(
   { ...HOLD, after: undefined },
   async (run, trap) => {
@@ -125,7 +135,7 @@ async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unkno
       run.broker.call('POST', route`/groups/${group}/rebalance`, { timeoutMs: 2 * NOTICE_MS }).catch(failed),
     ),
   );
-  // The caller awaits it later, unless the run is interrupted.
+  // Avoid an unhandled rejection if the run is interrupted before the caller awaits the result.
   done.catch(() => {});
   return { done };
 }
@@ -138,7 +148,10 @@ const moveLeaderInCluster = atMoment(HOLD, async (run, trap, { targets: [target]
   await Promise.all([run.broker.call('POST', `/brokers/${nodeId}/restart`), trap.remove()]);
 });
 
-/** A leader that is replaced while it waits for its followers responds like this, although they have the records. */
+/**
+ * Simulates a leader change on a single broker. A leader that is replaced during an acks=all write returns this error,
+ * even if its followers already have the records.
+ */
 const moveLeaderOfOneBroker = atMoment({ error: 'NOT_LEADER_OR_FOLLOWER' }, async (run, trap) => {
   await trap.remove();
   await run.act('the leader changed after writing the records, and responded NOT_LEADER_OR_FOLLOWER', 'response-lost');
@@ -169,15 +182,15 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     await killAndRestart(run, trap);
   }),
 
-  // Clients retry NOT_ENOUGH_REPLICAS for minutes before a send fails. This error fails it at once, and unlike
-  // MESSAGE_TOO_LARGE, it is no reason to drop the record.
+  // UNKNOWN_SERVER_ERROR fails a send immediately, whereas clients retry NOT_ENOUGH_REPLICAS for minutes.
+  // MESSAGE_TOO_LARGE would not do, because a correct application may drop such a record.
   'refuse-writes': atMoment({ error: 'UNKNOWN_SERVER_ERROR', count: FOREVER }, async (run, trap, _trial, reference) => {
     await endure(run, run.setup.outageMs / 2, reference);
     await trap.remove();
     await run.act('the broker accepts writes again');
   }),
 
-  // An application that commits only after a successful send skips a failed record with its next commit.
+  // Finds applications that carry on after a failed send, so that their next offset commit skips the failed record.
   'refuse-once': atMoment({ error: 'UNKNOWN_SERVER_ERROR' }, async (run, trap) => {
     await trap.remove();
     await run.act('the broker refused one write');
@@ -257,7 +270,8 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     for (const { proxy } of network.dependencies) {
       proxy.filter = async (direction) => direction === 'response' || sleep(setup.clock, delayMs).then(() => true);
     }
-    // Allow for processing it several times, which is what shows that a batch is never committed.
+    // Allow time to process the backlog several times, so that a consumer that keeps repeating an uncommitted batch is
+    // detected.
     timing.backlogMs = 4 * (slowMs + sample.workMs);
     await run.act(`${input.recordCount} records arrive at once`, 'backlog');
     return undefined;
@@ -284,16 +298,17 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
 async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference): Promise<string | undefined> {
   const zombie = run.app;
   await run.act('SIGSTOP; its sessions time out, and a second instance starts', 'two-instances');
-  // By default, a session times out before a transaction does, so fencing the zombie is up to the application. The
-  // exception is a transaction that the second instance would have to wait for.
+  // Expire the paused instance's session but leave its transaction open, as the default timeouts would, so that the
+  // application must fence it. Abort only transactions that would block the second instance.
   const inputs = reference.profile.steps.filter(({ step }) => step === 'fetch');
   await run.expire(({ topics, hasOffsets }) => hasOffsets || inputs.some(({ topic }) => topics.has(topic!)));
-  // Only requests that the first instance has already sent may stay held.
+  // Remove the faults that have not fired, so that they do not hold the second instance's requests.
   await trap.disarm();
   await run.start(2);
   await run.input.releaseDuringFault();
   const second = run.app;
-  // Requests are not awaited, because they go to the paused instance. The second may also be waiting for its locks.
+  // Do not wait for `--drive` requests, which go to the paused instance. The second instance may also be blocked by its
+  // locks.
   const hasFinished = async (quietMs: number): Promise<boolean> =>
     run.isReady &&
     run.timing.quietMs >= quietMs &&

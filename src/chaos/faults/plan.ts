@@ -4,9 +4,11 @@ import { type ChaosFlags, UntestableError } from '../options.ts';
 import type { Step, StepCount } from '../run/history.ts';
 
 interface Moment {
-  /** The request that marks the moment, if any: the first of these steps that the application takes. */
+  /**
+   * The kinds of requests that can trigger the fault, in order of preference. Empty if no Kafka request triggers it.
+   */
   readonly steps: readonly Step[];
-  /** Whether the broker has applied that request. */
+  /** Whether the fault happens after the broker has applied the request, rather than before. */
   readonly isAfter: boolean;
   /** `#` stands for the number of the request. */
   readonly text: string;
@@ -30,7 +32,7 @@ export const MOMENTS = {
 interface Fault {
   readonly text: string;
   readonly needs: readonly (keyof Profile)[];
-  /** Selects the dependencies that it affects, one per run. */
+  /** Selects the dependencies to which the fault applies. Each gets a separate run. */
   readonly affects?: (dependency: DependencyProfile) => boolean;
 }
 
@@ -69,8 +71,8 @@ const ON_REQUEST = () => false;
 const WITHOUT_PRODUCE = (profile: Profile) => !takes(profile, 'produce');
 
 /**
- * The kinds of runs. Those that most often find a bug come first. A condition marks a kind that found only bugs which
- * others find too (ADR 0251). The default plan has it only for applications to which those others do not apply.
+ * The combinations of fault and moment, with those that most often find a bug first. Entries with `isDefault` are
+ * usually redundant (ADR 0251), so the default plan includes them only if that function returns true.
  */
 const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Profile) => boolean])[] = [
   ['kill', 'after-commit'],
@@ -110,7 +112,10 @@ const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Pr
   ['busy-rebalance', 'whole-input'],
 ];
 
-/** A transaction takes the place of a commit, so a replay still works after an application has adopted them. */
+/**
+ * Equivalent moments with and without transactions, so that a `--replay` ID still works after an application adopts
+ * them.
+ */
 const COUNTERPARTS: readonly (readonly string[])[] = [
   ['before-commit', 'in-transaction'],
   ['after-commit', 'after-transaction'],
@@ -119,7 +124,7 @@ const COUNTERPARTS: readonly (readonly string[])[] = [
 /** What the application does, and what the platform can do to it. */
 export interface Profile {
   readonly steps: readonly StepCount[];
-  /** False on Windows. */
+  /** Whether processes can be paused or shut down gracefully. False on Windows. */
   readonly signals: boolean;
   readonly group: boolean;
   readonly commits: boolean;
@@ -150,15 +155,15 @@ export interface Trial {
   readonly fault: FaultName;
   readonly moment: MomentName;
   readonly nth: number;
-  /** The requests that mark the moment. Whichever of them first occurs for the nth time triggers the fault. */
+  /** The requests that can trigger the fault. It fires as soon as one of them occurs for the nth time. */
   readonly targets: readonly StepCount[];
   readonly dependency: DependencyProfile | undefined;
 }
 
 /**
- * By default, tries each kind at its first moment, which every run reaches however its records are batched. Then it
- * aims at later topics and calls, and kills the application in the middle of its work.
- * With `runs`, the remaining kinds follow, and further rounds spread over the remaining moments.
+ * Plans the runs. By default, each fault is injected at the first matching request, which occurs however the client
+ * batches its records. Further runs target later topics and API calls, and kill the application in the middle of its
+ * work. With `runs`, the plan continues with the non-default faults, and then with later requests.
  */
 export function plan(profile: Profile, { runs, skip = [] }: Pick<ChaosFlags, 'runs' | 'skip'> = {}): Trial[] {
   const round = (isDefault: boolean): Trial[] =>
@@ -223,8 +228,8 @@ export function checkTrialId(id: string): void {
 }
 
 /**
- * Repeats one trial, because a bug may also depend on a race inside the client. By default, one that shows in 4 of 10
- * runs is missed in 1 of 60 replays.
+ * Repeats one trial, because a bug may also depend on a race inside the client. With eight runs, a bug that appears 40%
+ * of the time is missed in under 2% of replays.
  */
 export function replay(profile: Profile, id: string, runs = 8): Trial[] {
   return Array.from({ length: runs }, () => trialOf(profile, id));

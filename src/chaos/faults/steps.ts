@@ -9,7 +9,7 @@ export const MAX_HOLD_MS = 15_000;
 /** Output is held for long enough to see an auto-commit, which clients send every 5 s by default. */
 const MIN_HOLD_MS = 6500;
 
-/** Resolves to the reason if the fault could not be injected. */
+/** Starts the application and injects a fault. Resolves to undefined, or to the reason why it could not be injected. */
 export type Inject = (run: Run, trial: Trial, reference: Reference) => Promise<string | undefined>;
 
 export const NOT_REACHED = 'the application did not reach that moment';

@@ -2,7 +2,7 @@ import type { Run } from '../run/run.ts';
 
 export const FOREVER = Number.MAX_SAFE_INTEGER;
 
-/** Injected faults that fire at one moment. */
+/** A set of faults that are installed in the broker, and wait for a matching request from the application. */
 export class Trap {
   readonly #run: Run;
   readonly #ids: readonly number[];

@@ -15,7 +15,9 @@ export interface Wave {
   readonly requests: readonly number[];
 }
 
-/** The requests after the first, which is sent on its own to find out when the application is up. */
+/**
+ * The numbers of the `--drive` requests from 2 on. Request 1 is sent separately, to detect when the application is up.
+ */
 export function laterRequests({ drive, requests = DEFAULT_REQUESTS }: ChaosFlags): number[] {
   return drive === undefined ? [] : Array.from({ length: requests - 1 }, (_, index) => index + 2);
 }
@@ -53,7 +55,7 @@ export class Input {
   /** Whether all input is there when the application starts. */
   readonly isUpfront: boolean;
   readonly isDriven: boolean;
-  /** Without the records that a fault adds. */
+  /** The number of input records, excluding any that a fault adds. */
   readonly recordCount: number;
   readonly partitions: ReadonlySet<string>;
   /** The offset after the last released record, by partition name. */
@@ -90,7 +92,7 @@ export class Input {
     this.#waves = evenWaves(this.#records, waves);
   }
 
-  /** @param choose returns the extra records, each by the record that it goes in front of */
+  /** @param choose returns a map from an existing record to the extra record to insert before it */
   insert(choose: (records: readonly InputRecord[]) => ReadonlyMap<InputRecord, InputRecord>): void {
     const extra = choose(this.#records);
     this.#waves = this.#waves.map(({ records, requests }) => ({
@@ -108,7 +110,8 @@ export class Input {
     const { broker, clock, requests, journal, onRelease } = this.#host;
     const wave = this.#waves.shift();
     if (wave === undefined) return;
-    // With one timestamp for all waves, a fault cannot move a record into another window.
+    // Use one timestamp for all waves, so that a delay cannot move a record into another time window of the
+    // application.
     this.#timestamp ??= clock.now();
     for (const [topic, ofTopic] of groupBy(wave.records, ({ topic }) => topic)) {
       const records = ofTopic.map(({ topic: _, timestamp = this.#timestamp, ...rest }) => ({ ...rest, timestamp }));

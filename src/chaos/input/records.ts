@@ -32,7 +32,8 @@ export interface Workload {
 export async function loadWorkload({ init, flags, launchBroker }: Setup): Promise<Workload> {
   const { topics = [] } = init;
   const filled = topics.filter(({ records = [] }) => records.length > 0);
-  // Next to other input, a compacted topic is a lookup table, which an application may load only when it starts.
+  // If there is other input, treat compacted topics as lookup tables and fill them up front, because an application may
+  // load them only at startup.
   const events = filled.filter(({ configs }) => !String(configs?.['cleanup.policy']).includes('compact'));
   const inputs = events.length > 0 || flags.drive !== undefined ? events : filled;
   const broker = await launchBroker({ ...flags, port: 0 }, init);
@@ -70,8 +71,9 @@ export function inWaves<T>(operations: readonly T[]): T[][] {
 }
 
 /**
- * For each topic, a record with the given value, by the record that it goes in front of. Its key is new, and it has
- * only the headers that all records share, so that it neither deletes nor duplicates a good one.
+ * Creates one bad record per topic, and returns a map from an existing record to the bad one to insert before it. A bad
+ * record has an unused key and only the headers that all records share, so it neither deletes nor duplicates a good
+ * one.
  */
 export function badRecords(records: readonly InputRecord[], value: Json): Map<InputRecord, InputRecord> {
   const entries = byTopic(records).map((all) => {
@@ -95,7 +97,7 @@ function unusedKey({ key }: InputRecord, records: readonly InputRecord[]): Input
   }
 }
 
-/** A copy of the first record of each topic, by the record that it goes in front of. */
+/** Duplicates the first record of each topic, in the form that `Input.insert` takes. */
 export function copiesOfFirst(records: readonly InputRecord[]): Map<InputRecord, InputRecord> {
   return new Map(byTopic(records).map(([first]) => [first!, first!]));
 }

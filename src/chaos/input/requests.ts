@@ -10,7 +10,7 @@ const MAX_RETRY_MS = 2000;
 
 export interface RequestOutcome {
   readonly isAcknowledged: boolean;
-  /** How often it may have reached the application. */
+  /** The number of attempts that may have reached the application. */
   readonly attempts: number;
 }
 
@@ -31,7 +31,10 @@ export class Requests {
   readonly #queue: number[] = [];
   #working: Promise<void> = Promise.resolve();
   #error: unknown;
-  /** Whether the application has yet to show that it accepts requests. Until then, failed ones are repeated. */
+  /**
+   * True from a start or a fault until the application acknowledges a request. Failed requests are retried during that
+   * time.
+   */
   #isAwaited = true;
   #isStopped = false;
 
@@ -84,7 +87,8 @@ export class Requests {
       this.outcomes.set(request, outcome);
       if (exit !== 0) this.failure = { request, exit, log };
       else if (isAwaited) this.#isAwaited = false;
-      // A failed attempt can make all later ones fail, as with a unique key, so a request is not repeated forever.
+      // Limit the retries, because a partly applied attempt can make all later ones fail, for example on a unique
+      // constraint.
       const repeats =
         exit === NOT_CONNECTED ||
         (exit !== 0 && isAwaited && clock.monotonic() - startedMs < retryMs(this.#queue.length === 1));

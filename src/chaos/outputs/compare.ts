@@ -73,7 +73,8 @@ export function reorderings(expected: Expected, actual: readonly Item[]): Reorde
       .map(({ items: written, ids }) => {
         const endsWithLatest = ids.findLast((id) => wanted.includes(id)) === wanted.at(-1);
         const isInOrder = ids.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
-        // An overtaken update is stale even if later input overwrites it, because in production none may follow.
+        // An out-of-order update counts as stale even if later input overwrites it, because in production there may be
+        // no later input.
         const isStale = expected.isTable && !(isInOrder && endsWithLatest);
         return isStale || !isInOrder ? { expected: items, actual: written, isStale } : undefined;
       });
@@ -95,7 +96,10 @@ export function pairUp(originals: readonly Item[], others: readonly Item[], expe
   return pairs;
 }
 
-/** 0 unless the items have mostly the same fields, and the same key or value. Otherwise the number of agreements. */
+/**
+ * Scores how much two items have in common. Returns 0 unless they have mostly the same fields, and the same key or
+ * value.
+ */
 function similarity(original: Item, other: Item, expected: Expected): number {
   const [a = [], b = []] = [original, other].map((item) =>
     comparedFields(item, expected).filter(([path]) => !isWithin(path, ['key', 'headers'])),
@@ -124,7 +128,8 @@ export function valuesByPath(items: readonly Item[], fields = fieldsOf): Map<str
 export function varyingParts(first: readonly Item[], second: readonly Item[], expected: Expected): string[] {
   if (first.length !== second.length) return [];
   const [a, b] = [groupBy(first, keyOf), groupBy(second, keyOf)];
-  // A random status can be equally frequent in both runs, so compare key by key unless the keys vary too.
+  // Compare key by key unless the keys vary too. A random field, such as a status, can have the same values overall in
+  // both runs.
   const paths = [...a].some(([key, { length }]) => b.get(key)?.length !== length)
     ? differingPaths(first, second, expected)
     : [...a].flatMap(([key, items]) => differingPaths(items, b.get(key)!, expected));

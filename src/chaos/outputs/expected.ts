@@ -6,7 +6,10 @@ const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<![\da-f])[\da-f]{32}(?
 /** An ISO 8601 date or time, or the time since the epoch in any unit from seconds to nanoseconds. */
 const TIMESTAMP =
   /(?:\d{4}-\d\d-\d\d[T ])?\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?|\d{4}-\d\d-\d\d|(?<![\d.])1\d{9}(?:\d{3}){0,3}(?:\.\d+)?(?!\d)/g;
-/** The key, a row's first column, and names such as `id`, `orderId` or `invoice_number`. */
+/**
+ * Matches the fields that may hold an ID: the key, a row's first column, and names such as `orderId` or
+ * `invoice_number`.
+ */
 export const ID_PATH = /^key$|^state(\.\w+)?\.1$|[._-](id|no|number)$|(I[dD]|No|Number)$/;
 
 export interface Expected {

@@ -5,7 +5,7 @@ import { count } from '../../common/collections/wording.ts';
 
 /** Binary data is `{base64}`. A row has only a value. The key of a call is its method and path. */
 export interface Item {
-  /** Other outputs than topics have names in parentheses, such as `(state.orders)` or `(api)`. */
+  /** The topic name. Outputs that are not topics have a name in parentheses, such as `(state.orders)` or `(api)`. */
   readonly topic: string;
   readonly key: Json;
   readonly value: Json;
@@ -56,7 +56,8 @@ export function rowsOf(text: string, topic = '(state)'): Item[] {
     const rest = entries.filter((entry) => !lists.includes(entry));
     return [...lists.flatMap(([, inner]) => elements(inner)), ...(rest.length > 0 ? [Object.fromEntries(rest)] : [])];
   };
-  // An API may print one object per line, and that must mean the same when there is only one.
+  // Parse each line like a whole document, so that JSON Lines output gives the same rows whether it has one line or
+  // many.
   const lines = text.split('\n').flatMap((line) => {
     const object = parse(line);
     // The frame and footer of a table are not rows.

@@ -13,7 +13,9 @@ export interface Reading {
   readonly stateFailure: ProcessTree | undefined;
 }
 
-/** A change of the state counts as progress, because the broker cannot see that work. */
+/**
+ * Reads all outputs. A change in the `--state` rows counts as progress, because the broker cannot see database writes.
+ */
 export async function readOutputs(run: Run): Promise<Reading> {
   const states = new Map<string, readonly Item[]>();
   let stateFailure: ProcessTree | undefined;
@@ -50,7 +52,10 @@ async function readTopics(run: Run): Promise<Map<string, readonly Item[]>> {
   return found;
 }
 
-/** The schema is named in a header, or after a first byte of zero. */
+/**
+ * Whether a record may use the schema registry: it has a schema ID header, or its key or value starts with the magic
+ * byte 0.
+ */
 function mayHaveSchema({ key, value, headers }: Item): boolean {
   const startsWithZero = (part: Json): boolean => /^"\\u0000|^{"base64":"A[A-P]/.test(JSON.stringify(part));
   return [key, value].some(startsWithZero) || Object.keys(headers).some((name) => name.endsWith('_schema_id'));

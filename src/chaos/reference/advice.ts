@@ -1,4 +1,4 @@
-/** Explains why an application cannot be tested, with the lines to add for what it has been seen to do. */
+/** Explains why an application cannot be tested, and suggests configuration based on its observed behaviour. */
 import { roughly } from '../../common/config/units.ts';
 import { type Config, linesToAdd, UntestableError } from '../options.ts';
 import { endOf } from '../run/application.ts';
@@ -20,7 +20,10 @@ const STATE_COMMANDS: Readonly<Record<number, string>> = {
   27017: 'mongoexport --quiet -d shop -c orders',
 };
 
-/** Rejects a command whose application a signal would miss, before it is left running. */
+/**
+ * Rejects a command that starts the application out of reach of signals, as in a container, where it would be left
+ * running.
+ */
 export function checkCommands({ commands, flags }: Config): void {
   if (flags.signal !== undefined) return;
   const line = commands.flat().join(' ');
@@ -50,7 +53,7 @@ export function watchStart(run: Run): () => void {
     if (requests.current !== undefined && REJECTIONS.includes(requests.failure?.exit)) return 'rejects requests';
     if (!history.hasConnected && otherAddress(run) !== undefined) return 'connects elsewhere';
     if (input.isVisible || history.hasRecords) return '';
-    // While it still logs, it may be starting.
+    // Include the log, so that new output restarts the wait: an application that is logging may still be starting.
     return history.hasConnected || ports(run).listening.length > 0 ? `waits for input ${run.log}` : '';
   };
   return () => {
@@ -59,7 +62,7 @@ export function watchStart(run: Run): () => void {
     checkedMs = nowMs;
     const latest = signOfTrouble();
     if (latest !== sign) [sign, sinceMs] = [latest, nowMs];
-    // The longer it took to get this far, the longer the rest of its start may take.
+    // Wait at least as long as startup has taken so far, so that a slow application gets more time.
     if (sign !== '' && nowMs - sinceMs > Math.max(run.timing.idleMs, sinceMs - run.app.startedMs))
       throw notWorking(run, 'stalled');
   };
@@ -117,7 +120,10 @@ function inputLines(run: Run): string[] {
   ];
 }
 
-/** The error for an application that has processed its input without any visible effect. Call it while that runs. */
+/**
+ * The error for an application that has processed its input without any visible output. Call this while it is still
+ * running, so that its ports can be inspected.
+ */
 export function noOutput(run: Run, isRepeated: boolean): UntestableError {
   const { listening, connected } = ports(run);
   const [ofDatabase] = connected.flatMap((port) => STATE_COMMANDS[port] ?? []);

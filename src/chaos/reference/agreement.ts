@@ -87,8 +87,9 @@ export function agreeWithout(request: number, expected: Expected, other: readonl
 }
 
 /**
- * Whether the user must declare the new excuses, because they leave nothing of the value to compare. Also, with a state
- * store, a small number that varies is probably a total that continues from the previous run.
+ * Whether the user must confirm that the varying fields can be ignored. That is required if no part of the value would
+ * be left to compare, or if a small number varies in an application with a state store, which suggests state left over
+ * from the previous run.
  */
 function needsConsent(before: Expected, after: Expected, traits: ReadonlySet<Trait>): boolean {
   const hasContent = (expected: Expected): boolean =>

@@ -43,7 +43,7 @@ export interface Reference extends Expectation, Pick<Sample, 'exits' | 'workMs'>
   readonly waves: readonly Wave[];
   /** The whole input if it is large, and otherwise empty. */
   readonly backlog: readonly InputRecord[];
-  /** Whether this is the reference for that whole input. */
+  /** Whether this reference covers all of `backlog`, fed in small waves, instead of only its first few records. */
   readonly isPaced: boolean;
   readonly outputs: readonly Expected[];
   /** The run whose output is expected. */
@@ -102,7 +102,8 @@ export async function establishReference(setup: Setup): Promise<Reference> {
     outputs,
     sample: second,
   };
-  // The first run had other input if a request was left out, so a third one must show what varies by itself.
+  // With `--drive`, the first run omitted a request. A third run is needed to find the fields that vary with identical
+  // input.
   const agreed = (isDriven ? await confirmReference(setup, reference) : reference).outputs.map((expected) => {
     const other = first.outputs.get(expected.topic) ?? [];
     return isDriven ? agreeWithout(OMITTED_REQUEST, expected, other, traits) : agree(expected, other, traits);
@@ -127,7 +128,10 @@ export async function confirmReference(setup: Setup, reference: Reference): Prom
   return { ...reference, outputs: outputs.map((each) => agree(each, other.outputs.get(each.topic) ?? [], traits)) };
 }
 
-/** The reference for a large input. It is fed in small waves, so that a bug behind a backlog does not become part of it. */
+/**
+ * Establishes the reference for a large input. The input is fed in small waves, so that a bug that appears only under a
+ * backlog does not affect the expected output.
+ */
 export async function establishBacklogReference(setup: Setup, ordinary: Reference): Promise<Reference> {
   const { backlog, sample: earlier, outputs: known, profile } = await confirmReference(setup, ordinary);
   const waves = evenWaves(backlog, Math.min(Math.ceil(backlog.length / FEW_RECORDS), MAX_PACED_WAVES));
@@ -141,14 +145,17 @@ export async function establishBacklogReference(setup: Setup, ordinary: Referenc
   return { ...ordinary, profile: { ...profile, requests: false }, waves, isPaced: true, outputs, sample };
 }
 
-/** Makes a run with only the last key's records, in which the IDs from a sequence shift. */
+/**
+ * Finds the IDs that come from a database sequence, by running with only the last key's records and seeing which IDs
+ * change.
+ */
 export async function findSequences(setup: Setup, reference: Reference): Promise<Reference> {
   const { sample, waves, outputs } = reference;
   const all = waves.flatMap(({ records }) => records);
   const ofLastKey = all.filter(({ key }) => key?.base64 === all.at(-1)?.key?.base64);
   const records = ofLastKey.length < all.length ? ofLastKey : all.slice(1);
   if (records.length === 0) return reference;
-  // The check was written for the whole input.
+  // Skip `--check`, which expects the output of the whole input.
   const { check: _, ...flags } = setup.flags;
   const sampling = { expectation: sample.expectation, waves: [{ records, requests: [] }] };
   const partial = await takeSample({ ...setup, flags }, sampling).catch((failure: unknown) => {
@@ -177,7 +184,10 @@ function expectedOf(
   return { ...exactly(topic, items), superseded, ignored: flags.ignore ?? [], isTable, isOrdered: isRecord({ topic }) };
 }
 
-/** Expects each request to add an equal share of the first run's output. One that adds less costs a longer wait. */
+/**
+ * Returns a function that estimates whether a request's output is complete, assuming that each request adds an equal
+ * share of the first run's output. If a request adds less, the run merely waits longer.
+ */
 function hasShareOf(total: Outputs, causes: readonly (number | undefined)[]) {
   const start = causes.indexOf(OMITTED_REQUEST);
   const later = causes.length - start - 1;
@@ -202,7 +212,10 @@ function profileOf(first: Sample, second: Sample): Pick<Profile, 'steps' | 'sign
   };
 }
 
-/** Rows that are left over from the previous run would hide any loss. */
+/**
+ * Throws if the `--state` rows already existed before any input. Rows left over from the previous run would hide any
+ * loss.
+ */
 function checkStateChanges(outputs: readonly Expected[], { snapshots: [initial] }: Sample): void {
   const states = outputs.filter((each) => isRow(each) && each.items.length > 0);
   const unchanged = states.find((state) => isEquivalent(compare(state, initial?.get(state.topic) ?? [])));

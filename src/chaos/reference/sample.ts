@@ -23,7 +23,7 @@ export interface Sample {
   /** What the next run can expect. */
   readonly expectation: Expectation;
   readonly history: History;
-  /** The requests at which a fault can strike. Those of the start and the shutdown are not among them. */
+  /** The requests at which a fault can be injected, excluding those sent during startup and shutdown. */
   readonly steps: readonly StepCount[];
   /** The groups that committed while it ran. */
   readonly groups: readonly string[];
@@ -38,7 +38,7 @@ export interface Sample {
   readonly snapshots: readonly Outputs[];
   readonly compactedTopics: readonly string[];
   readonly dependencies: readonly DependencyProfile[];
-  /** To all dependencies. */
+  /** The total number of round trips to databases and APIs. */
   readonly roundTrips: number;
   readonly findings: readonly ApplicationFinding[];
 }
@@ -76,7 +76,8 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     const hasFailedRequest = run.requests.acknowledged.length < run.requests.outcomes.size;
     if (!(ending === 'done' || exits) || !history.hasRecords || hasFailedRequest)
       throw notWorking(run, ending, isRepeated);
-    // A consumer that starts at the latest offset was not ready in time. The next run knows what to wait for.
+    // The input arrived before a consumer that starts at the latest offset was ready. Record its partitions, so that
+    // the next run waits until it fetches them.
     if (expectation.partitions === undefined && history.traits.has('skipped-input')) return learn(run, expectation);
     const workMs = setup.clock.monotonic() - run.timing.stalledMs - startedMs;
     return { ...(await conclude(run, expectation, isRepeated)), history, exits, workMs, snapshots };
@@ -206,7 +207,7 @@ async function learn(run: Run, expected: Expectation, longestSilenceMs = run.lon
     created.push({ name, partitions: partitions.length, configs });
   }
   const subscriptions = [...history.subscriptions].flatMap(([key, each]) => {
-    // A retry topic has no records without a fault, so there was nothing to commit.
+    // Include empty partitions, such as those of a retry topic, although the group had nothing to commit for them.
     const isEmpty = history.committingGroups.size > 0 && history.positions.get(partitionName(each)) === 0;
     return read.includes(each.topic) && (history.offsets.has(key) || isEmpty) ? each : [];
   });

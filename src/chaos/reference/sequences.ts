@@ -1,13 +1,13 @@
 /**
  * Finds the IDs that come from a database sequence. They are the same in all runs without faults, but a rollback skips
- * one. A name and consecutive values only raise the suspicion; a run with less input decides it.
+ * a value. Candidates are chosen by their name and consecutive values, and confirmed by a run with less input.
  */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { valuesByPath } from '../outputs/compare.ts';
 import { type Expected, ID_PATH, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
 import { type Item, isWithin } from '../outputs/item.ts';
 
-/** The fields with consecutive numbers, as far as the other fields distinguish the items without them. */
+/** Returns the ID fields with consecutive values, except for those that are needed to tell the items apart. */
 export function suspectedSequences(expected: Expected): string[] {
   const paths = [...valuesByPath(expected.items)].flatMap(([path, values]) => {
     const numbers = [...new Set(values)].map((json) => lastNumberIn(json)).sort((a, b) => a - b);

@@ -9,7 +9,9 @@ export interface Warning {
   readonly advice: string;
 }
 
-/** With fewer writes, each may have its own connection because it goes to another broker. */
+/**
+ * The minimum number of writes for reporting a new producer per write. Fewer connections may just be one per broker.
+ */
 const MIN_WRITES = 4;
 
 const STARTS_AT_LATEST: Warning = {
@@ -32,7 +34,10 @@ export async function warningsAbout(setup: Setup, reference: Reference): Promise
   ];
 }
 
-/** The broker's warnings. A reference run is too short to reach its threshold for a producer per request. */
+/**
+ * Returns the broker's findings as warnings. Creating a producer per request is detected here instead, because a
+ * reference run is too short to reach the broker's threshold.
+ */
 export function findingsIn({ sample: { findings, history } }: Reference): Warning[] {
   const reconnecting = [...history.producers]
     .filter(([, { length }]) => length >= MIN_WRITES)
@@ -46,7 +51,10 @@ export function findingsIn({ sample: { findings, history } }: Reference): Warnin
   ].map(({ text, advice }) => ({ problem: 'finding', text, advice }));
 }
 
-/** All other runs begin with committed offsets. This one does not, and input arrives while the application is down. */
+/**
+ * Tests whether a group without committed offsets skips input that arrives while the application is down. The runs with
+ * faults cannot show this, because they start with committed offsets.
+ */
 async function skipsInputAsNewGroup(setup: Setup, reference: Reference): Promise<boolean> {
   const { traits, profile, isBatch, waves } = reference;
   if (!traits.has('lists-latest') || !profile.commits || !profile.records || isBatch) return false;

@@ -14,7 +14,7 @@ import { type Judgement, judge } from '../verdict/checkers.ts';
 /** How many requests are shown before the fault, and after each action that follows. */
 const REQUESTS_BEFORE = 5;
 const REQUESTS_AFTER = 3;
-/** These faults raise the same questions. */
+/** The faults that inject a bad record. They are grouped because the user has the same decision to make for each. */
 const BAD_RECORDS = ['malformed', 'tombstone', 'empty-object'];
 export const ONLY_TOTALS = 'a request failed, and there are only totals to compare';
 const DURATION_FLAGS = ['outage', 'settle', 'timeout'];
@@ -113,7 +113,7 @@ export function resultOf(
   };
 }
 
-/** Repeats the command line, and leaves the rest to the file. */
+/** Builds the command that replays one run. It omits the options from the config file, which the replay reads again. */
 export function replayCommand(command: readonly string[], flags: ChaosFlags, fault: string): string {
   const args = Object.entries(flags).flatMap(([name, value]) => {
     const flag = `--${name.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)}`;

@@ -1,4 +1,4 @@
-/** Sums up all runs by property, and decides whether they add up to a test. */
+/** Summarizes all runs by property, and decides whether they tested enough to count as a pass. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
@@ -49,7 +49,9 @@ function describeRuns(runs: readonly Pick<RunResult, 'fault'>[]): string {
   return `${count(runs.length, 'run')}: ${someOf(new Set(runs.map(faultName)), 3)}`;
 }
 
-/** Everything that was decided in the application's favour, and the help that production would not give. */
+/**
+ * Lists the differences that were excused or ignored, and the ways in which the test was more lenient than production.
+ */
 export function favoursOf({ flags }: Setup, reference: Reference, runs: readonly RunResult[]): string[] {
   const { outputs, sample, profile, subscriptions } = reference;
   const ofOutputs = outputs.flatMap((output) => {
@@ -90,7 +92,7 @@ export function whyUndecided(
   return `${skipped} of ${count(runs.length, 'run')} had to be skipped, so the application was not tested. ${advice}`;
 }
 
-/** What even a pass says nothing about, and how to change that. */
+/** Lists the situations that were not tested, and how to enable them. */
 export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: readonly RunResult[]): string[] {
   const { profile, waves, outputs, traits } = reference;
   const tested = new Set(runs.filter(({ status }) => status !== 'skipped').map(faultName));

@@ -39,7 +39,7 @@ export class Application {
 
 /** Keeps the first errors that any instance logs, because a restart or a long wait pushes them out of the last lines. */
 export class ErrorLog {
-  /** By their text without numbers, so that a retry loop takes only one. */
+  /** The error lines, keyed by their text without numbers, so that a retry loop adds only one entry. */
   readonly #lines = new Map<string, string>();
 
   add(text: string): void {

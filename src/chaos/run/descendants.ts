@@ -6,7 +6,7 @@ interface Process {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** Only Linux reports it. */
+  /** The session ID, which is available only on Linux. */
   readonly session?: number;
   /** Unlike the process ID, this is never reused. */
   readonly identity: string;
@@ -43,7 +43,7 @@ export class Descendants {
           this.#known.has(identity) || (this.ownsRootId && (group === this.#root || session === this.#root)),
       ),
     );
-    // The iteration includes the members that it adds.
+    // Iterating a set also visits the entries added in the loop, so this finds indirect descendants too.
     for (const { pid, group, session } of members) {
       for (const other of all) {
         const isInSession = session !== undefined && other.session === session;
@@ -57,7 +57,7 @@ export class Descendants {
 }
 
 function listProcesses(): Process[] | undefined {
-  // To `kill`, the groups 0 and 1 mean its caller's group and every process.
+  // Exclude groups 0 and 1: `kill(0)` would signal our own group, and `kill(-1)` every process.
   return (process.platform === 'linux' ? fromProc() : fromPs())?.filter(({ group }) => group > 1);
 }
 
@@ -105,7 +105,7 @@ export function portsOf(pids: readonly number[]): { listening: number[]; connect
   };
 }
 
-/** A process can end, or be hidden from this user. */
+/** Returns undefined if the read fails, as it does when a process has exited or belongs to another user. */
 function orUndefined<T>(read: () => T): T | undefined {
   try {
     return read();

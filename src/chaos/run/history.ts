@@ -9,7 +9,7 @@ import type { Journal } from './journal.ts';
 /** The kinds of requests that decide whether records are lost or repeated. */
 export type Step = 'fetch' | 'produce' | 'commit' | 'transaction';
 
-/** How often the application took a step with one API, for one topic or for any. */
+/** The number of requests that the application sent for one step and API, either to one topic or in total. */
 export interface StepCount {
   readonly step: Step;
   readonly api: string;
@@ -23,7 +23,10 @@ export interface OpenTransaction {
   hasOffsets: boolean;
 }
 
-/** Habits of the application and events of a run that bear on its verdict, or can explain a failure. */
+/**
+ * Observed behaviour of the application ("it" below) and events in a run that affect the verdict or can explain a
+ * failure.
+ */
 export type Trait =
   /** It produces with acks=0. */
   | 'no-acks'
@@ -68,7 +71,7 @@ export interface Crash {
   readonly fetched: ReadonlyMap<string, number>;
   /** The highest offset of any group. */
   readonly committed: ReadonlyMap<string, number>;
-  /** The lowest offset that its successors have fetched. */
+  /** The lowest offset that was fetched after the restart. */
   readonly resumed: Map<string, number>;
 }
 
@@ -116,9 +119,9 @@ export class History {
   readonly openTransactions = new Map<string, OpenTransaction>();
   /** The latest committed offsets, by group and partition. Includes those of open transactions. */
   readonly offsets = new Map<string, number | null>();
-  /** The number of requests that did something, unlike an empty fetch or a repeated commit. */
+  /** The number of requests, excluding idle ones such as empty fetches and repeated commits. */
   activity = 0;
-  /** The number of requests that advanced the work, unlike a failure, a rejoin or a repeated fetch. */
+  /** The number of requests that made progress. Failed requests, rejoins and repeated fetches do not count. */
   progress = 0;
   /** Set when the application is first restarted. */
   crash: Crash | undefined;
@@ -126,7 +129,7 @@ export class History {
   commits = 0;
   /** Whether the latest instance has fetched or produced. */
   hasStarted = false;
-  /** How often it has lost its place in its group since a commit last advanced. */
+  /** How often the consumer has left or been removed from its group since its committed offsets last advanced. */
   evictions = 0;
   /** For each topic, the connection of each Produce request. */
   readonly producers = new Map<string, string[]>();
@@ -175,7 +178,7 @@ export class History {
   record(entry: Entry, source: string, timeMs = this.#clock.now()): void {
     this.#journal.add(source, entry.text, timeMs);
     if (!entry.isAction && this.timeline.length >= MAX_ENTRIES) return;
-    // Requests to Kafka are polled, so they are recorded after API calls that they preceded.
+    // Insert by time. Kafka requests are polled from the broker's trace, so they can arrive here after later API calls.
     const index = this.timeline.findLastIndex((each) => each.isAction || each.timeMs <= timeMs) + 1;
     this.timeline.splice(index, 0, { ...entry, timeMs });
   }

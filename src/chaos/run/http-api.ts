@@ -37,7 +37,8 @@ export class HttpApi {
   readonly #flags: ChaosFlags;
   readonly #mock: { readonly host: string; readonly port: number } | undefined;
   readonly #applied = new Set<string>();
-  // Closing an idle connection would race with the application's next call, which is a fault that nobody asked for.
+  // Keep idle connections open. Closing one could race with the application's next call, and cause an unplanned
+  // failure.
   readonly #server = createServer({ keepAliveTimeout: 0 }, (incoming, response) => {
     this.#serve(incoming, response).catch((failure: unknown) => {
       this.onCall(`${incoming.method} ${incoming.url} (${failure})`, false);

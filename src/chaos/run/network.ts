@@ -90,7 +90,8 @@ export class Network {
 
   async #forward(port: number, targetHost: string, targetPort: number): Promise<TcpProxy> {
     const { host = LOOPBACK } = this.#setup.flags;
-    // Only the container knows which interface a name such as host.docker.internal stands for.
+    // Listen on all interfaces if the host is a name such as host.docker.internal, which only the container can
+    // resolve.
     const address = { host: (await nodeNetwork.isOwnHost(host)) ? host : undefined, port };
     const proxy = new TcpProxy(address, { host: targetHost, port: targetPort });
     await proxy.open().catch((failure: unknown) => {

@@ -89,10 +89,14 @@ export class ProcessTree {
     });
   }
 
-  /** Resolves once the ID of the root, which has just exited, must no longer be signalled. */
+  /**
+   * Called when the root process exits. Resolves once its process group has ended too, after which the ID may be
+   * reused.
+   */
   async #watchRootId(): Promise<void> {
     if (IS_WINDOWS) return;
-    // From now on, the other groups of its session are found only through the processes that they have now.
+    // Record the current descendants. With the root gone, the session's other process groups can be found only through
+    // them.
     this.#groups();
     while (this.exit === undefined && !this.#isAbandoned && signalGroup(this.#child.pid!, 0)) {
       await sleep(this.#setup.clock, POLL_MS);
@@ -132,7 +136,7 @@ export class ProcessTree {
     this.#isTerminating ||= signal === 'SIGTERM';
     // Killing a parent hides its children, so stop them all first.
     if (signal === 'SIGKILL') this.#signalProcesses('SIGSTOP');
-    // Finding the other groups takes a few milliseconds, in which the application must not work on.
+    // Stop the root's group first, so that the application does not keep running while the other groups are looked up.
     if (signal === 'SIGSTOP' && !this.#hasRootExited) signalGroup(pid, signal);
     for (const group of this.#groups() ?? (this.#descendants.ownsRootId ? [pid] : [])) signalGroup(group, signal);
   }
@@ -151,7 +155,7 @@ export class ProcessTree {
     this.#signalProcesses('SIGKILL');
     if (isDeaf)
       throw new UntestableError('--signal did not kill the application. Stop it, and correct that command.', this.log);
-    // Many short waits, so that a stall of the whole machine uses up only one of them.
+    // Wait in short steps, so that a freeze of the whole machine does not use up the timeout.
     for (let waitedMs = 0; waitedMs < DYING_MS && this.exit === undefined; waitedMs += POLL_MS) {
       await waitAtMost(clock, POLL_MS, this.ended);
     }
@@ -196,7 +200,10 @@ function signalGroup(group: number, signal: Signal | 0): boolean {
   }
 }
 
-/** Starts a process that kills the group if this one dies without a chance to. Returns a function that dismisses it. */
+/**
+ * Starts a watchdog process that kills the group if `samsa chaos` itself is killed. Returns a function that stops the
+ * watchdog.
+ */
 function startWatchdog(group: number, { signalCommand = '', env, directory: cwd }: Host): () => void {
   if (IS_WINDOWS) return () => {};
   const line = `read -r dismissed || { kill -9 -${group}; eval "$SIGNAL_COMMAND"; }`;
@@ -206,7 +213,7 @@ function startWatchdog(group: number, { signalCommand = '', env, directory: cwd 
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-  // The tests are just as valid without it.
+  // Ignore errors, because the watchdog only cleans up and does not affect the results.
   for (const each of [watchdog, watchdog.stdin]) each?.on('error', () => {});
   watchdog.unref();
   return () => watchdog.stdin?.end('\n');

@@ -32,7 +32,7 @@ export interface Expectation {
   readonly subscriptions: readonly GroupPartition[];
   /** The partitions that it fetches from once it is ready. Undefined in the first run. */
   readonly partitions: readonly string[] | undefined;
-  /** The groups that must catch up. Undefined in a reference run, where every group that commits must. */
+  /** The groups that must commit all input. Undefined in a reference run, which waits for every group that commits. */
   readonly groups: readonly string[] | undefined;
   /** Whether it exits when it finds no more input. */
   readonly isBatch: boolean;
@@ -112,7 +112,8 @@ export class Run {
     this.requests = new Requests({
       clock,
       attempt: (request) => this.#execute(flags.drive!, this.timing.timeoutMs / 2, { CHAOS_REQUEST: String(request) }),
-      // The first request shows that the application has started, and the last that it has recovered.
+      // Retry the first and last requests without a limit, because they show that the application has started and has
+      // recovered.
       retryMs: (isLastQueued) =>
         this.#isWarmingUp || (isLastQueued && !this.input.hasMore) ? Number.POSITIVE_INFINITY : this.timing.idleMs,
       onOutcome: async (request, { isAcknowledged }) => {
@@ -144,7 +145,7 @@ export class Run {
     if (reset !== undefined && reset.exit !== 0) throw new UntestableError(failureOf('--before', reset));
     const offsets = this.#expected.subscriptions.map((each) => ({ ...each, offset: 0 }));
     if (offsets.length > 0) await this.broker.call('POST', '/transactions', { records: [], offsets });
-    // None of the requests so far are the application's.
+    // Discard the trace so far, which contains only setup requests.
     await this.#readTrace();
   }
 
@@ -212,7 +213,8 @@ export class Run {
     if (!(await reaches(() => this.isReady))) return false;
     this.#isWarmingUp = true;
     this.input.sendFirstRequest();
-    // A request that goes to the database, as for an outbox relay, succeeds before the application is up.
+    // A successful `--drive` command does not prove that the application is up. For an outbox relay, it only writes to
+    // the database.
     const { history } = this;
     const isUp = (): boolean =>
       history.hasStarted ||
@@ -239,7 +241,7 @@ export class Run {
     this.history.expectEarlierInstance();
   }
 
-  /** Shuts down the application gracefully, and expires whatever it leaves behind. */
+  /** Shuts down the application gracefully, and expires its remaining group sessions and open transactions. */
   async stop(): Promise<void> {
     this.timing.status = 'the application to shut down';
     this.app.signal('SIGTERM');
@@ -412,7 +414,8 @@ export class Run {
     const { positions, hasStarted } = this.history;
     const { partitions = [...this.input.partitions] } = this.#expected;
     if (partitions.length === 0) return this.input.isDriven || hasStarted;
-    // It may read some partitions only later, or only in its first start.
+    // An idle application also counts as ready, because it may fetch some partitions only later, or only on its first
+    // start.
     return (
       partitions.every((name) => positions.has(name)) ||
       (positions.size > 0 && this.timing.stalledMs >= this.timing.idleMs)

@@ -3,7 +3,10 @@ import { SystemClock } from '../../common/platform/clock.ts';
 /** A run reads the clock ten times per second, so a longer gap means that the machine is overloaded or was frozen. */
 const MAX_STEP_MS = 1000;
 
-/** Leaves out the time in which this process did not run. The application had no broker then, and is not to blame. */
+/**
+ * A clock that skips the time in which this process was frozen. The broker runs in this process, so that time must not
+ * count towards the application's timeouts.
+ */
 export class StallFreeClock extends SystemClock {
   #readMs = super.monotonic();
   #elapsedMs = 0;

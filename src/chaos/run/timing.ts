@@ -42,7 +42,10 @@ export interface Signs {
   hasTakenInput(): Promise<boolean>;
   releaseInput(): Promise<void>;
   hasBacklog(): Promise<boolean>;
-  /** Whether the consumer is alive despite its backlog. A failed commit need not be repeated. */
+  /**
+   * Whether the consumer is still working despite uncommitted records. A correct consumer need not retry a failed
+   * commit.
+   */
   hasMovedOn(): boolean;
   isUnhealthy(): Promise<boolean>;
   outstanding(): Promise<Outstanding | undefined>;
@@ -189,7 +192,8 @@ export class Timing {
   async #run(step: () => Promise<Phase | Ending>): Promise<Ending> {
     this.#busyMs = 0;
     for (;;) {
-      // An exit or a stall counts only once the requests that preceded it have been read.
+      // Read the trace before reporting an exit or a stall, so that the application's last requests are taken into
+      // account.
       const [hasExited, stalledMs, progressMs] = [this.#host.hasExited(), this.stalledMs, this.#progressMs];
       await this.#host.poll();
       if (hasExited) return 'exited';

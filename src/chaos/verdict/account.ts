@@ -1,6 +1,7 @@
 /**
- * Accounts for every difference from the reference. A declaration, a convention or an experiment can excuse it. What
- * only a guess explains becomes a question. The rest is left for the checkers.
+ * Classifies each difference between a run's output and the reference. It is excused if the user's configuration, a
+ * documented convention or a run without faults explains it. If only a heuristic does, it becomes a question for the
+ * user. The checkers judge the rest.
  */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Problem } from '../options.ts';
@@ -15,21 +16,21 @@ const STARTS_OVER = 'has gone back to an earlier value, like a counter that is k
 
 /** A difference that only the user can judge. */
 export interface Question {
-  /** What it is, unless the user excuses it. */
+  /** The problem that this difference represents, unless the user declares it acceptable. */
   readonly problem: Problem;
   readonly text: string;
-  /** The lines that decide it. By default, the one that accepts the problem under this fault. */
+  /** The config lines that resolve the question. The default is an `accept` entry for this problem and fault. */
   readonly lines?: readonly string[];
 }
 
-/** The inherited lists hold only the differences that nothing explains. */
+/** The classified differences of one output. The lists inherited from `Difference` hold only the unexplained ones. */
 export interface Account extends Difference {
   readonly expected: Expected;
   /** Maps missing items to the unexpected ones that are other versions of them. */
   readonly changes: ReadonlyMap<Item, Item>;
-  /** The missing items whose other version is an earlier one. */
+  /** The missing items for which the run has an older version instead. */
   readonly outdated: readonly Item[];
-  /** The absent effects of requests that were not acknowledged. */
+  /** The items that are missing because their `--drive` request was not acknowledged. */
   readonly unacknowledged: readonly Item[];
   /** The totals to which a failed request may or may not have contributed. */
   readonly uncertain: readonly Item[];
@@ -115,7 +116,10 @@ function accountForRequests(reference: Expected, evidence: Evidence): Account {
   };
 }
 
-/** A failed request can shift a counter or a total, but cannot reverse its direction, overall or for one key. */
+/**
+ * Whether a counter or a total was reset. A failed request can shift its values, but cannot reverse their direction,
+ * overall or for one key.
+ */
 function hasStartedOver(path: string, expected: Expected, actual: readonly Item[]): boolean {
   const identify = identifier(expected);
   const written = groupBy(actual, identify);
@@ -135,7 +139,7 @@ function excuseDeadLetters(account: Account, evidence: Evidence): Account {
   const { expected } = account;
   const written = [...evidence.writtenTopics];
   const declared = written.filter((topic) => isDeadLetterTopic(topic, evidence));
-  // A retry topic does not keep a record, because the application takes it out again.
+  // A topic that the application also reads is a retry topic, so it does not count as a possible dead-letter topic.
   const undeclared = written.filter((topic) => !declared.includes(topic) && !evidence.readTopics.has(topic));
   const withUnknownLetter = declared.find((topic) => hasUnknownLetter(topic, expected, evidence));
   const [missing, deadLettered]: [Item[], Item[]] = [[], []];
@@ -162,7 +166,10 @@ function excuseDeadLetters(account: Account, evidence: Evidence): Account {
   return { ...account, missing, deadLettered, questions, excuses };
 }
 
-/** Pairs missing and unexpected items. That names the problem, but never makes up for a missing item. */
+/**
+ * Pairs missing items with similar unexpected ones, to report them as changed rather than lost. Pairing never excuses a
+ * missing item.
+ */
 function explainChanges(account: Account, evidence: Evidence, isDiverted: boolean): Account {
   const { expected } = account;
   const { traits } = evidence;
@@ -185,7 +192,8 @@ function explainChanges(account: Account, evidence: Evidence, isDiverted: boolea
       ? []
       : [{ problem: 'changed', text: `${describeItem(item)} became ${describeItem(found)}. ${guessFor(item, found)}` }],
   );
-  // The reference does not show what the application should write for input that fails.
+  // Allow extra output if some input failed, because the reference does not show what the application writes in that
+  // case.
   const mayAdd =
     isDiverted || traits.has('bad-record') || hasFailedRequest(evidence) || isDeadLetterTopic(expected.topic, evidence);
   const paired = new Set(pairs.values());
@@ -213,7 +221,10 @@ function isEarlier(found: Item, item: Item, expected: Expected, evidence: Eviden
   );
 }
 
-/** Kafka orders only the records of one partition, so outputs that stem from several have no order to keep. */
+/**
+ * Excuses the reordering of outputs that come from different input partitions, because Kafka guarantees no order
+ * between them.
+ */
 function explainOrder(account: Account, evidence: Evidence): Account {
   const { topic, ignored } = account.expected;
   const [kept, questions, excuses]: [Reordering[], Question[], string[]] = [

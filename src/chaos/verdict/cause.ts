@@ -1,4 +1,4 @@
-/** Derives the likely mistake from the history of a run. It names none that the requests contradict. */
+/** Suggests the likely bug behind a failed run. It never suggests a cause that contradicts the recorded requests. */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Problem } from '../options.ts';
 import { type Item, isCall, isRow } from '../outputs/item.ts';
@@ -128,7 +128,7 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   const origins = accounts.flatMap(({ missing, expected }) =>
     missing.map((item) => originsOf(item, evidence, expected.ignored).flat()),
   );
-  // A request can be lost before it gets to any consumer.
+  // Check whether the loss happened while handling a `--drive` request, before any consumer was involved.
   const isOfRequest =
     missing.some(({ request }) => request !== undefined) &&
     (origins.flat().length === 0 || missing.some(({ topic }) => readTopics.has(topic)));

@@ -40,7 +40,10 @@ function asking(problem: Problem, accounts: readonly Account[]): Result | undefi
   return question && { status: 'undecided', summary: `output may be ${problem}`, question };
 }
 
-/** The items that are there, but lack an update. Without a crash or a second instance, nothing was applied twice. */
+/**
+ * Returns the items that exist but lack an update. If a dependency was down and the application never restarted, any
+ * changed row counts, because no update can have been applied twice.
+ */
 function lostUpdates({ expected, changes, outdated }: Account, { traits, crash }: Evidence): readonly Item[] {
   if (traits.has('two-instances')) return [];
   return isRow(expected) && traits.has('dependency-down') && crash === undefined ? [...changes.keys()] : outdated;
@@ -104,7 +107,8 @@ const orderPerKey: Checker = (accounts, { traits, isUnfinished }) => {
   if (!withSequences.some(({ isOrdered }) => isOrdered)) return notTested('it varies even without faults');
   if (isUnfinished) return UNFINISHED;
   const found = accounts.flatMap((account) => account.reorderings);
-  // Only a transaction can keep a paused instance from writing its old record, and many teams do without.
+  // Do not report stale values when two instances ran. Only transactions can fence the paused one, and many
+  // applications do not use them.
   const stale = traits.has('two-instances') ? [] : found.filter(({ isStale }) => isStale);
   if (stale.length > 0) return violated('stale', `${count(stale.length, 'key')} overwritten with an old value`);
   return (
@@ -145,7 +149,7 @@ const checkPasses: Checker = (_, { isCheckPassed, isUnfinished, traits }) => {
   if (isCheckPassed === undefined) return undefined;
   if (isCheckPassed) return HELD;
   if (!traits.has('bad-record')) return violated('check-failed', 'the check failed');
-  // The check was written for the declared input, and may object to whatever became of the extra record.
+  // `--check` does not expect the injected bad record, so its failure is attributed to that record.
   return isUnfinished ? UNFINISHED : violated('bad-record', 'the check failed');
 };
 
@@ -163,7 +167,7 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
   'your check passes': checkPasses,
 };
 
-/** These can be a deliberate policy. */
+/** The problems that are only warnings by default, because an application may tolerate them by design. */
 const WARNINGS: readonly Problem[] = [
   'repeated',
   'reordered',
@@ -203,7 +207,8 @@ export function judge(accounts: readonly Account[], evidence: Evidence, flags: C
     const result = checker(accounts, evidence);
     if (result === undefined) return [];
     if (result.status === 'violated') {
-      // Not every application promises to deduplicate its input, so any effect of that but a loss is a problem of its own.
+      // Not every application deduplicates its input. Report the effects of a duplicated record as a separate problem,
+      // unless data was lost.
       const isOfInput =
         evidence.traits.has('duplicate-input') &&
         result.problem !== 'lost' &&

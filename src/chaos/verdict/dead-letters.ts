@@ -40,7 +40,10 @@ export function findDeadLetters(
   return { letters, isCertain: isLinked && isEnough() };
 }
 
-/** Whether a topic has gained a letter that holds no known record in full, as when the application has edited it. */
+/**
+ * Whether a topic has a new dead letter that contains no known record in full, for example because the application
+ * edited it.
+ */
 export function hasUnknownLetter(
   topic: string,
   { items, ignored }: Expected,
@@ -53,7 +56,7 @@ export function hasUnknownLetter(
   return countIn(outputs) > countIn(baseline);
 }
 
-/** Matches a letter with the whole value of a record, as it is or in an envelope. A mention is not enough. */
+/** Returns a predicate for dead letters that contain the record's whole value, unchanged or in an envelope. */
 function holderOf(record: Item, siblings: readonly Item[], ignored: readonly string[]): (letter: Item) => boolean {
   const { value } = record;
   const partOf = (part: string): Field[] =>

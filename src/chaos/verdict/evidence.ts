@@ -10,7 +10,7 @@ export interface Evidence {
   readonly baseline: Outputs;
   /** The `--dead-letters` flags. */
   readonly deadLetterTopics: readonly string[];
-  /** Without lookup topics, whose records cause no output. */
+  /** The topics that the application reads, excluding lookup tables, whose records cause no output. */
   readonly readTopics: ReadonlySet<string>;
   readonly writtenTopics: ReadonlySet<string>;
   /** By request number. A request that was never sent has no entry. */

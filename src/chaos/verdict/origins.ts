@@ -5,8 +5,8 @@ import type { Evidence } from './evidence.ts';
 const wordsOfInput = new WeakMap<Item, Set<string>>();
 
 /**
- * For each topic that the application reads, the records that have the most words in common with an output. There are
- * several if the content does not tell them apart. Topics with nothing in common count only if all are like that.
+ * Returns the input records that have the most words in common with an output, grouped by topic. There are several if
+ * they tie.
  */
 export function originsOf(item: Item, { outputs, readTopics }: Evidence, ignored: readonly string[]): Item[][] {
   const words = wordsOf(item, ignored);
@@ -25,7 +25,7 @@ export function originsOf(item: Item, { outputs, readTopics }: Evidence, ignored
 
 function wordsOf(item: Item, ignored: readonly string[]): Set<string> {
   const values = fieldsOf(item).filter(([path, json]) => json !== 'null' && !isWithin(path, ['headers', ...ignored]));
-  // A whole ID such as order-7 counts in addition to its parts, and so does a field that has kept its name.
+  // Match on whole IDs such as order-7 as well as their parts, and on pairs of field name and value.
   const patterns = [/[\p{L}\p{N}]+/gu, /[\p{L}\p{N}_.-]+/gu];
   return new Set(
     values.flatMap(([path, json]) => [

@@ -114,7 +114,9 @@ function setupOf(config: Config, { env, stderr }: ChaosHost, progress: Output, s
   };
 }
 
-/** Any failure of `samsa chaos` itself also means that the application was not tested, and never that it has a bug. */
+/**
+ * Converts a failure for the report. An internal error is reported as "not tested", never as a bug in the application.
+ */
 function errorOf(failure: unknown): Report['error'] {
   if (failure instanceof UntestableError) return { message: failure.message, log: failure.log };
   const { text, isOurBug } = sentence(failure);

@@ -1,4 +1,4 @@
-/** Reads the file that a team commits: an init file that also holds the command, and any option under its flag's name. */
+/** Reads the config file of `samsa chaos`: an init file that can also hold the command and any command-line option. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
@@ -80,7 +80,7 @@ function commandsIn(source: Source, entries: ReadonlyMap<string, unknown>): Comm
   });
 }
 
-/** The broker gets the state as an object, so its paths must not be relative to the file. */
+/** Extracts the broker's initial state. Paths are made absolute, because the broker does not know where the file is. */
 function initIn(source: Source): InitState {
   const { schemas = [], users = [], ...rest } = validated(source);
   const absolute = (path: string): string => resolve(source.directory, path);

@@ -6,7 +6,7 @@ import { type Setup, UntestableError } from '../../chaos/options.ts';
 import { TestBroker } from '../../chaos/run/test-broker.ts';
 import { runTestMode } from '../test-mode/test-mode.ts';
 
-/** Test mode ends an idle fetch after 50 ms. Most of a run is idle, so that would multiply its CPU time. */
+/** Test mode ends an idle fetch after 50 ms. Runs are mostly idle, so a longer wait saves much of their CPU time. */
 const DEFAULTS = ['samsa.fetch.max.wait.ms=250'];
 
 export const launchBroker: Setup['launchBroker'] = async ({ port, set = [], brokers }, init) => {

@@ -17,7 +17,7 @@ import { recent } from './recent.ts';
 const MAX_READS = 20_000;
 /** No client can take more than this share of `MAX_READS`. */
 const MAX_READS_PER_CLIENT = 2000;
-/** The reads of closed connections show a consumer that keeps restarting. */
+/** Reads are kept after their connection closes, to detect a consumer that keeps restarting. */
 const MAX_CLOSED = 200;
 const CLOSED_MS = 10 * 60_000;
 /** Entries of `Read.offers` are merged within this interval, so that a full list covers the longest wait of any detector. */

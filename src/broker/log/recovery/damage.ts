@@ -99,7 +99,10 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   return frameFault(bytes, 0) !== undefined || !new BatchView(bytes).isValid();
 }
 
-/** Replaces the corrupt ranges with empty batches. Their holes must be recorded first, because this hides them. */
+/**
+ * Replaces the corrupt ranges with empty batches. Record their holes first, because the segment looks intact
+ * afterwards.
+ */
 export async function takeOut(segment: Segment, storage: LogStorage, parts: readonly DamagedPart[]): Promise<void> {
   const { fs } = storage;
   const path = segment.path('.log');
@@ -185,7 +188,10 @@ class Search {
     return undefined;
   }
 
-  /** Where a corrupt batch ends, which is past the end of the file if it is torn. Undefined if nothing shows it. */
+  /**
+   * Returns the end position of a corrupt batch, or undefined if it cannot be determined. A torn batch ends past the
+   * end of the file.
+   */
   async #endOf(position: number): Promise<number | undefined> {
     const header = await this.#read(position, BATCH_HEADER_BYTES);
     if (header.length < BATCH_HEADER_BYTES) return undefined;
@@ -209,7 +215,10 @@ class Search {
     return baseOffset >= this.#from && lastOffset >= baseOffset && lastOffset < this.#below;
   }
 
-  /** Finds the end of a batch whose length is too large: the start of a batch up to which the checksum matches. */
+  /**
+   * Finds the real end of a batch whose length field is too large, by testing its checksum at each position where the
+   * next batch could start.
+   */
   async #endByChecksum(expected: number, position: number, declared: number): Promise<number | undefined> {
     let checksum = 0;
     let at = position + ATTRIBUTES;

@@ -25,7 +25,9 @@ export type Remedy =
 export interface Evidence {
   /** Whether no write at this offset can have been lost: it was flushed, or the page cache has survived. */
   readonly isFlushed: boolean;
-  /** Whether the offset is known to be committed, in a log that must keep all such offsets. */
+  /**
+   * Whether the offset is known to be committed. Only set for the metadata log, which must never lose such a record.
+   */
   readonly isCommitted: boolean;
   /** Whether the log is useless with a hole, as the metadata log is. */
   readonly refusesHoles: boolean;

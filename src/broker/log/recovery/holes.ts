@@ -14,7 +14,9 @@ export interface Hole {
   /** The name of the `.log.damaged` file. */
   readonly file: string;
   readonly from: number;
-  /** Exclusive. It equals `from` if the end of the log was lost, because those offsets are used again. */
+  /**
+   * The exclusive end offset. It equals `from` if the end of the log was lost, because new records reuse those offsets.
+   */
   readonly to: number;
   /**
    * The first offset of the transactions that are open at the hole, or else `from`. Their markers may be lost, so
@@ -89,7 +91,8 @@ export class Holes {
   async remove(removed: readonly Hole[]): Promise<void> {
     if (removed.length === 0) return;
     const { fs, directory } = this.#storage;
-    // If the broker is killed before the flush, this file makes startup flush the directory.
+    // Rename the files before deleting them. If the broker is killed before the directory is flushed, the next startup
+    // finds the `.tmp` file and repeats the flush.
     const leftover = `${directory}/${segmentFileName(removed[0]!.from, '.log')}.tmp`;
     for (const { file } of removed) {
       await fs.rename(`${directory}/${file}`, leftover).catch((error: unknown) => {
@@ -147,7 +150,7 @@ async function endOfHole(segment: Segment, from: number): Promise<number> {
       return count === 0 && baseOffset <= from ? nextOffset : from;
     }
   } catch (error) {
-    // Further corruption in this segment stops readers by itself.
+    // Further corruption in this segment can be ignored here, because readers get an error when they reach it.
     if (!(error instanceof KafkaError)) throw error;
   }
   return from;

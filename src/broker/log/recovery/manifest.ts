@@ -36,7 +36,7 @@ export interface LogFacts extends LocalStartFacts {
 
 type Replace = (path: string, text: string) => Promise<void>;
 
-/** The caller must not run two writes at once. */
+/** Reads and writes one log's manifest. The caller must not run two writes at once. */
 export class Manifest {
   readonly #storage: LogStorage;
   #facts: LogFacts | undefined;
@@ -46,12 +46,15 @@ export class Manifest {
     this.#storage = storage;
   }
 
-  /** What the file says; undefined if the log has none. */
+  /** The contents of the manifest, or undefined if the log has none. */
   get facts(): LogFacts | undefined {
     return this.#facts;
   }
 
-  /** Whether the file is absent, corrupt or withdrawn, so that it lists no segments. */
+  /**
+   * Whether there is no usable list of segments: the file is absent, corrupt, or marked as outdated by
+   * `writeOrWithdraw`.
+   */
   get isMissing(): boolean {
     return this.#facts === undefined || this.#isOutdated;
   }

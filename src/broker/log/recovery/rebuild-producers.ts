@@ -19,7 +19,7 @@ export interface RebuildOptions {
   readonly snapshots: IntegerSet;
   readonly logStartOffset: number;
   readonly offset: number;
-  /** Used if no snapshot is left. */
+  /** The manifest's copy of the transactions that are open at the first local segment. Used if no snapshot is left. */
   readonly localStart: LocalStartFacts | undefined;
   /** Allows leaving out the producers that have no open transaction at `offset`. */
   readonly needsOnlyOpen?: boolean;
@@ -43,7 +43,8 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   for (const at of usable) {
     const path = `${storage.directory}/${segmentFileName(at, '.snapshot')}`;
     const bytes = storage.fs.startup.readFile(path);
-    // A replay may open a transaction for any of the producers.
+    // Producers without an open transaction can be skipped only if no batches are replayed after the snapshot, because
+    // such a batch may start a transaction for any of them.
     const isWanted = (entry: ProducerEntry): boolean =>
       options.needsOnlyOpen && at === offset
         ? entry.currentTransactionFirstOffset >= 0
@@ -71,7 +72,8 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
       let nextOffset = segment.baseOffset;
       for await (const located of segment.scanToEnd(from > nextOffset ? await segment.startFor(from) : 0)) {
         for (const { batch, position } of located) {
-          // No checksum covers the offsets, so both batches must agree that this is the end.
+          // The checksum does not cover the base offset, so stop only if the previous batch also ends at the target
+          // offset.
           if (nextOffset === offset && batch.baseOffset === offset) return producers.advanceTo(offset);
           const fault = batchFault(batch, nextOffset, segment.baseOffset);
           if (fault !== undefined) {

@@ -8,7 +8,7 @@ import type { Segment } from '../segments/segment.ts';
 
 export interface Overlap {
   readonly merged: Segment;
-  /** The segments after it, up to the next one that is known to belong to the log. */
+  /** The segments after `merged`, up to the next one that is known to belong to the log. */
   readonly unlisted: readonly Segment[];
   /** The base offset of that next segment. */
   readonly limit: number;
@@ -33,6 +33,7 @@ export async function replacedSegments({ merged, unlisted, limit, isListed }: Ov
     return [];
   }
   if (isListed) return overlapping > 0 ? unlisted : [];
-  // No checksum covers the base offset, so a single overlapping batch may be corrupt.
+  // Require two overlapping batches. A single one may just have a corrupt base offset, which the checksum does not
+  // cover.
   return overlapping > 1 ? unlisted.filter(({ baseOffset }) => baseOffset < end) : [];
 }

@@ -34,7 +34,7 @@ const VERSION_AT = 4;
 const HEADER_BYTES = 6;
 const VERSION = 0;
 
-/** Copies the checkpoint, so that appends can continue while the segment is flushed. */
+/** Serializes the checkpoint. The result is a copy, so appends can continue while the segment is flushed. */
 export function encodeCheckpoint(checkpoint: SegmentCheckpoint): Buffer {
   const bytes = Buffer.concat([Buffer.alloc(HEADER_BYTES), encodeWhole(segmentCheckpoint, VERSION, checkpoint)]);
   bytes.writeInt16BE(VERSION, VERSION_AT);

@@ -155,7 +155,8 @@ export class SegmentRecovery {
     const fault = batchFault(batch, this.#end.offset, this.#segment.baseOffset) ?? this.#offsetFault(batch, next);
     if (fault !== undefined) throw new KafkaError('CORRUPT_MESSAGE', `the batch at byte ${position} has ${fault}`);
     const aborted = producers.apply(batch);
-    // A hole below the log start offset is not reported, so the markers that it may have held must not be waited for.
+    // A hole may have contained transaction markers. Below the log start offset it is never reported, so forget the
+    // open transactions, which would otherwise block the last stable offset forever.
     const isDeletedHole = batch.count === 0 && batch.producerId < 0 && lastOffset < this.#options.logStartOffset;
     if (isDeletedHole) producers.forgetOpenTransactions();
     if (aborted !== undefined) this.#transactions.append(aborted);
