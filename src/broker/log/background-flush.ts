@@ -10,6 +10,8 @@ const MIN_CHECKPOINT_BYTES = 1024 ** 2;
 const MAX_UNCOVERED_SHARE = 1 / 16;
 /** Serializing more producers would block the event loop for too long. */
 const MAX_PRODUCERS = 10_000;
+/** A busy segment is written back in steps of this size, because one large fsync delays requests (ADR 0221). */
+const WRITE_BACK_BYTES = 2 * 1024 ** 2;
 
 /** The part of a segment that a checkpoint covers, until the log's next truncation. */
 interface Covered {
@@ -26,6 +28,8 @@ export class BackgroundFlush {
   readonly #options: LogOptions;
   readonly #alone: Alone;
   #covered: Covered | undefined;
+  /** The size of the active segment at the last write-back. */
+  #writtenBackBytes = 0;
 
   constructor(log: LogState, options: LogOptions, alone: Alone) {
     this.#log = log;
@@ -48,11 +52,24 @@ export class BackgroundFlush {
     return active.sizeInBytes - position > active.sizeInBytes * MAX_UNCOVERED_SHARE;
   }
 
+  get needsWriteBack(): boolean {
+    const { life, recoveryPoint, logEndOffset, active } = this.#log;
+    if (life !== 'open' || recoveryPoint >= logEndOffset || this.#options.diskSpace?.isFull === true) return false;
+    // The size decreases with a roll or a truncation.
+    return Math.abs(active.sizeInBytes - this.#writtenBackBytes) >= WRITE_BACK_BYTES;
+  }
+
+  /** Leaves less for the next flush to write. The recovery point does not advance. */
+  async writeBack(): Promise<void> {
+    const log = this.#log;
+    this.#writtenBackBytes = log.active.sizeInBytes;
+    if (await this.#exists()) await log.withFlushLock('flush', () => log.active.sync());
+  }
+
   /** Appends continue while the disk is busy. */
   async run(): Promise<void> {
     const log = this.#log;
-    // If the partition was removed by hand, the flush would fail and take the whole log directory offline.
-    if (!(await log.storage.fs.exists(log.active.path('.log')))) return;
+    if (!(await this.#exists())) return;
     const captured = this.needsCheckpoint ? await this.#alone(() => this.#capture()) : undefined;
     await log.flushUnlessFull();
     if (captured === undefined) return;
@@ -63,6 +80,11 @@ export class BackgroundFlush {
       if (!isCurrent || log.recoveryPoint < endOffset) return;
       if (await writeCheckpoint(log.storage, body)) this.#covered = covered;
     });
+  }
+
+  /** If the partition was removed by hand, a flush would fail and take the whole log directory offline. */
+  #exists(): Promise<boolean> {
+    return this.#log.storage.fs.exists(this.#log.active.path('.log'));
   }
 
   async #capture(): Promise<{ covered: Covered; endOffset: number; body: Buffer } | undefined> {

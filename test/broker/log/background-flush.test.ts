@@ -55,6 +55,16 @@ describe('the background flush', () => {
     expect(await valuesIn((await start(fs)).log)).toEqual(['a', 'b']);
   });
 
+  it('writes a busy log back within seconds, and leaves a quiet one to the next flush', async () => {
+    const { clock, logs, log } = await running();
+    await commit(await logs.getOrCreate({ ...TP, partition: 1 }, TOPIC_ID), ['a']);
+    await commit(log, [...BULK, ...BULK]);
+    const syncs = vi.spyOn(Segment.prototype, 'sync');
+    onTestFinished(() => syncs.mockRestore());
+    for (let left = 5; left > 0; left--) await clock.advance(1000).then(() => drain(30));
+    expect(syncs.mock.contexts).toMatchObject([{ sizeInBytes: log.sizeInBytes }]);
+  });
+
   it('pauses between logs, without delaying a shutdown', async () => {
     const { clock, logs, log } = await running();
     const other = await logs.getOrCreate({ ...TP, partition: 1 }, TOPIC_ID);

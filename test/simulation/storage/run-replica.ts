@@ -341,7 +341,8 @@ class Replica extends World {
       [1, 'truncate after bit rot', () => this.#truncateAfterRot()],
       [1, 'compact after bit rot', () => this.#compactAfterRot()],
       [1, 'delete segments by hand', () => this.#deleteByHand()],
-      [3, 'flush in the background', () => this.#flushInBackground()],
+      [3, 'flush in the background', () => this.#flushInBackground('run')],
+      [1, 'write back', () => this.#flushInBackground('writeBack')],
     ] as const;
     const [, name, run] = this.pick(
       operations.flatMap((each, at) =>
@@ -380,9 +381,9 @@ class Replica extends World {
   }
 
   /** Half of these flushes overlap the next operations. */
-  async #flushInBackground(): Promise<void> {
+  async #flushInBackground(step: 'run' | 'writeBack'): Promise<void> {
     const log = this.#log;
-    const flushing = log.backgroundFlush.run().catch((failure: unknown) => {
+    const flushing = log.backgroundFlush[step]().catch((failure: unknown) => {
       if (!log.isClosed && this.#fault === undefined) this.fail(failure);
     });
     if (this.chance(0.5)) await flushing.then(() => this.#logs.checkpointOffsets());

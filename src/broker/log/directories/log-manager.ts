@@ -58,6 +58,8 @@ const TRIM_INTERVAL_MS = 10_000;
 const DISCARDED_CHECK_INTERVAL_MS = 10_000;
 /** The most logs that one background flush covers. Their pauses add up to half of its interval. */
 const MAX_BACKGROUND_FLUSHES = 1000;
+const WRITE_BACK_INTERVAL_MS = 1000;
+const WRITE_BACK_PAUSE_MS = 50;
 
 export class LogManager {
   /** The future logs of partitions that are being moved to another log directory. */
@@ -484,6 +486,7 @@ export class LogManager {
     tasks.every(intervals.offsetCheckpointIntervalMs, 'the background flush', () =>
       this.#flushInBackground(intervals.offsetCheckpointIntervalMs / 2 / MAX_BACKGROUND_FLUSHES),
     );
+    tasks.every(WRITE_BACK_INTERVAL_MS, 'write-back', () => this.#writeBack());
     tasks.every(intervals.highWatermarkCheckpointIntervalMs, 'high watermark checkpoint', () =>
       this.checkpointHighWatermarks(),
     );
@@ -519,19 +522,33 @@ export class LogManager {
    * go first, and then the logs that have waited longest.
    */
   async #flushInBackground(pauseMs: number): Promise<void> {
-    const { signal } = this.#closing;
     const rank = (log: Log): number => (log.backgroundFlush.needsCheckpoint ? 0 : log.lastFlushMs);
     const due = [...this.all()].filter((log) => log.backgroundFlush.isDue).sort((a, b) => rank(a) - rank(b));
-    for (const log of due.slice(0, MAX_BACKGROUND_FLUSHES)) {
+    await this.#forEachPaced(due.slice(0, MAX_BACKGROUND_FLUSHES), pauseMs, async ({ backgroundFlush }) => {
+      if (backgroundFlush.isDue) await backgroundFlush.run();
+    });
+    if (due.length > 0 && !this.#closing.signal.aborted) await this.checkpointOffsets();
+  }
+
+  #writeBack(): Promise<void> {
+    const busy = [...this.all()].filter((log) => log.backgroundFlush.needsWriteBack);
+    return this.#forEachPaced(busy, WRITE_BACK_PAUSE_MS, async ({ backgroundFlush }) => {
+      if (backgroundFlush.needsWriteBack) await backgroundFlush.writeBack();
+    });
+  }
+
+  /** Pauses after each log, and stops at shutdown. */
+  async #forEachPaced(logs: readonly Log[], pauseMs: number, run: (log: Log) => Promise<void>): Promise<void> {
+    const { signal } = this.#closing;
+    for (const log of logs) {
       try {
-        if (log.backgroundFlush.isDue) await log.backgroundFlush.run();
+        await run(log);
         await sleep(this.#clock, pauseMs, signal, 'upkeep');
       } catch (error) {
         if (signal.aborted) return;
         if (!log.isClosed) throw error;
       }
     }
-    if (due.length > 0) await this.checkpointOffsets();
   }
 
   /** Runs `run` on each open log. A disk failure in one log does not affect the others. */
