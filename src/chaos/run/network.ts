@@ -3,12 +3,14 @@ import { hostAndPort } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import { findFreePort, TcpProxy } from '../../common/platform/network/tcp-proxy.ts';
+import { systemRandom } from '../../common/platform/random.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { type Setup, UntestableError } from '../options.ts';
 import { HttpApi } from './http-api.ts';
 import type { TestBroker } from './test-broker.ts';
 
 const LOOPBACK = '127.0.0.1';
+const STABLE_PORTS = { first: 10_000, count: 8000 };
 const ADDRESS_VARIABLES = [
   'KAFKA_BOOTSTRAP_SERVERS',
   'KAFKA_BROKERS',
@@ -74,7 +76,7 @@ export class Network {
       );
     }
     const brokerPort = await findFreePort();
-    this.kafka = await this.#forward(port, LOOPBACK, brokerPort);
+    this.kafka = await (port === 0 ? this.#forwardAnyPort(brokerPort) : this.#forward(port, LOOPBACK, brokerPort));
     const own = [
       `listeners=PLAINTEXT://${LOOPBACK}:${brokerPort}`,
       `advertised.listeners=PLAINTEXT://${hostAndPort(host, this.kafka.port)}`,
@@ -86,6 +88,13 @@ export class Network {
       await this.kafka?.close();
       return this.#startBroker(init, attempts - 1);
     });
+  }
+
+  /** Avoids the ephemeral ports, because the system could give such a port to another socket while the broker is down. */
+  #forwardAnyPort(targetPort: number, attempts = 10): Promise<TcpProxy> {
+    const port = STABLE_PORTS.first + Math.floor(systemRandom.float() * STABLE_PORTS.count);
+    const opening = this.#forward(port, LOOPBACK, targetPort);
+    return attempts === 1 ? opening : opening.catch(() => this.#forwardAnyPort(targetPort, attempts - 1));
   }
 
   async #forward(port: number, targetHost: string, targetPort: number): Promise<TcpProxy> {
