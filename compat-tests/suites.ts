@@ -621,6 +621,11 @@ const packaging: Suites = {
     isSandboxed: true,
     short: '--short',
   },
+  'git-install': {
+    does: 'a project installs Samsa from a git URL, and runs the test of the README',
+    tier: 'nightly',
+    files: ['packaging/git-install.test.ts'],
+  },
   npx: {
     does: 'the packed npm package runs with npx in an empty directory',
     tier: 'nightly',

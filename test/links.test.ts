@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import packageJson from '../package.json' with { type: 'json' };
 
 const root = join(import.meta.dirname, '..');
 const IGNORED_FOLDERS = /^(\..*|node_modules|dist|release|target|golden|data|samsa-data)$/;
@@ -50,7 +51,7 @@ test('docs/README.md lists every page', () => {
 });
 
 test('the npm package contains exactly the pages and images that the README links to', () => {
-  const { files }: { files: string[] } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const { files } = packageJson;
   const linked = new Set(proseOf('README.md').match(/(?<=\]\()[^)#:]+(?=[)#])/g));
   // npm always includes the LICENSE file in a package.
   expect(linked).toEqual(new Set(['LICENSE', ...files.filter((path) => !/^!?dist/.test(path))]));
@@ -68,4 +69,10 @@ test('every instruction that installs, runs or imports the package calls it sams
       .map((line) => `${file}: ${line}`),
   );
   expect(wrong).toEqual([]);
+});
+
+// Until the first release adds `repository`, the name on npm and PyPI could belong to anyone.
+test.skipIf('repository' in packageJson)('no page installs the unpublished package from a registry', () => {
+  const installs = /\b(?:install|add|i)(?: (?!--no-index)[\w@/.=-]+)* samsa-kafka(?![\w/-])/;
+  expect(filesIn('', /\.md$/).filter((page) => installs.test(readFileSync(join(root, page), 'utf8')))).toEqual([]);
 });

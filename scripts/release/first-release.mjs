@@ -6,6 +6,7 @@
 /** The sentence that says that Samsa is not published. */
 export const UNPUBLISHED = /(?<=^|\. )[^.\n]*not published yet.*?[.:](?=\s)/m;
 const INSTALL_SECTION = /(?<=^## Install\n\n).*?(?=\n\n## )/ms;
+const GLOBAL_FROM_CLONE = /(?<=npm install --global )\.` in a clone/;
 const START = 'npx samsa-kafka';
 
 /** @param {string[]} lines */
@@ -78,7 +79,11 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
       'Run `npm install kafkajs`, and save this example',
     ],
     ['docs/quick-start.md', /(?<=npm install --global )\./, 'samsa-kafka'],
-    ['docs/index.md', /^Samsa is not published yet.*, you only/m, 'You only'],
+    ['docs/index.md', /^Samsa is not published yet.*/m, 'With Node 20.19 or later, add Samsa to your project:'],
+    ['docs/index.md', /git\+REPOSITORY_URL/, 'samsa-kafka'],
+    ['docs/installing.md', /REPOSITORY_URL/, `${url}.git`],
+    ['docs/installing.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],
+    ['integrations/python/README.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],
     ['docs/docker.md', /\[Build the image\]\S+ then run/, 'Run'],
     ['docs/testcontainers.md', / First \[build the image\]\S+/, ''],
     [
