@@ -15,10 +15,11 @@ import { ensureBuilt, ensureInstalled } from './bootstrap.mjs';
 import { npm, root, stop } from './project.mjs';
 import { buildImageRoot } from './release/image-root.mjs';
 import { buildJvm } from './release/jvm.mjs';
+import { manifest } from './release/manifest.mjs';
 import { nodeOf, programOf, version } from './release/program.mjs';
 import { componentsOfPackage, componentsOfSingleFile, sbomOf, systemComponents } from './release/sbom.mjs';
 import { buildSingleFile } from './release/single-file.mjs';
-import { fileNameOf, ownTarget, targetNamed, targets } from './release/targets.mjs';
+import { fileNameOf, ownTarget, releasedTargets, targetNamed, targets } from './release/targets.mjs';
 
 const { values: options, positionals } = parseArgs({
   options: {
@@ -54,7 +55,8 @@ if (unknown !== undefined) stop(`there is no part ${unknown}; the parts are ${Ob
 ensureInstalled();
 await ensureBuilt();
 mkdirSync(out, { recursive: true });
-for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
+const defaultParts = Object.keys(parts).filter((name) => !manifest.omittedTargets.includes(name));
+for (const name of positionals.length > 0 ? positionals : defaultParts) {
   const startedAt = Date.now();
   await all[name]?.();
   console.log(`${name}: ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
@@ -87,7 +89,7 @@ async function singleFile(target) {
 }
 
 async function buildWheels() {
-  for (const target of Object.keys(targets)) await buildWheel(target);
+  for (const target of releasedTargets(manifest)) await buildWheel(target);
   buildPlainWheel();
 }
 

@@ -74,3 +74,15 @@ test.skipIf('repository' in packageJson)('a quick start uses an optional registr
   for (const page of pages) expect(read(page)).toContain('pip install samsa-kafka');
   expect(read('docs/quick-start-java.md')).toContain('-Dfile=release/samsa-junit-7.8.10.jar');
 });
+
+test('the release workflow builds every target that package.json does not omit', () => {
+  const buildsWithout = (...omittedTargets: string[]) => {
+    writeFileSync(join(cwd, 'package.json'), JSON.stringify({ version: '7.8.9', omittedTargets }));
+    return run('builds');
+  };
+  expect(JSON.parse(buildsWithout('linux-arm64', 'macos-arm64').stdout)).toEqual([
+    { runner: 'ubuntu-24.04', file: 'samsa-linux-x64', parts: 'image python-linux-x64' },
+    { runner: 'windows-2025', file: 'samsa-windows-x64.exe', parts: 'python-windows-x64' },
+  ]);
+  for (const target of ['macos', 'linux-x64']) expect(buildsWithout(target)).toMatchObject(refusal(`has ${target},`));
+});

@@ -73,12 +73,12 @@ jobs:
           helm registry login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY" <<<"$TOKEN"
         env: { TOKEN: '${{ github.token }}' }
       # The format is Docker's, because the OCI format has no health checks.
-      - name: Push the image for both architectures
+      - name: Push the image for each released architecture
         run: |
-          buildah manifest create both
-          for cpu in x64 arm64; do buildah manifest add both "docker-archive:samsa-image-linux-$cpu.tar"; done
+          buildah manifest create images
+          for file in samsa-image-linux-*.tar; do buildah manifest add images "docker-archive:$file"; done
           for name in "samsa:${GITHUB_REF_NAME#v}" samsa:latest samsa-testcontainers:8.0.0; do
-            buildah manifest push --all --format v2s2 both "docker://$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/$name"
+            buildah manifest push --all --format v2s2 images "docker://$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/$name"
           done
       - name: Push the chart
         run: helm push "samsa-chart-${GITHUB_REF_NAME#v}.tgz" "oci://$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/charts"

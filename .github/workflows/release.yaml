@@ -13,6 +13,8 @@ jobs:
   version:
     name: Check the version
     runs-on: ubuntu-24.04
+    outputs:
+      builds: ${{ steps.targets.outputs.builds }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
@@ -22,6 +24,11 @@ jobs:
       - run: node scripts/release/version.mjs check "$TAG" "$GITHUB_REPOSITORY"
         env:
           TAG: ${{ inputs.version && format('v{0}', inputs.version) || github.ref_name }}
+      - name: List the targets that package.json does not omit
+        id: targets
+        run: |
+          builds=$(node scripts/release/version.mjs builds)
+          echo "builds=$builds" >> "$GITHUB_OUTPUT"
 
   ci:
     needs: version
@@ -54,16 +61,12 @@ jobs:
   # Each single file and its wheel are built and tested on their own system. macOS signs its file there.
   build:
     name: Build ${{ matrix.file }}
-    needs: package
+    needs: [version, package]
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { runner: ubuntu-24.04, file: samsa-linux-x64, parts: image python-linux-x64 }
-          - { runner: ubuntu-24.04-arm, file: samsa-linux-arm64, parts: image python-linux-arm64 }
-          - { runner: macos-15, file: samsa-macos-arm64, parts: python-macos-arm64 }
-          - { runner: windows-2025, file: samsa-windows-x64.exe, parts: python-windows-x64 }
+        include: ${{ fromJSON(needs.version.outputs.builds) }}
     runs-on: ${{ matrix.runner }}
     defaults:
       run: { shell: bash }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../bootstrap.mjs';
 import { manifest, repositoryUrl } from './manifest.mjs';
-import { fileNameOf, targets } from './targets.mjs';
+import { fileNameOf, releasedTargets } from './targets.mjs';
 
 const { version } = manifest;
 /** The placeholder URL in the checked-in POM, which is replaced during the build. */
@@ -50,7 +50,7 @@ export function buildJvm(maven, out) {
  * @param {string} resources
  */
 export function pinExecutables(directory, url, resources) {
-  const names = Object.keys(targets).map(fileNameOf);
+  const names = releasedTargets(manifest).map(fileNameOf);
   const present = names.filter((name) => existsSync(join(directory, name)));
   /** @param {string} name */
   const sumOf = (name) =>

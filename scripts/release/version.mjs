@@ -3,11 +3,13 @@
  *
  *   prepare [REMOTE_URL]    run by `npm version`: dates the changelog, and updates the examples. The default is `origin`.
  *   check TAG OWNER/NAME    run by the release workflow, before it builds anything
+ *   builds                  prints the matrix of the release workflow's build job
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { stop } from '../project.mjs';
 import { firstReleaseEdits, optionalRegistryEdits, UNPUBLISHED, withPublishedNames } from './first-release.mjs';
+import { fileNameOf, releasedTargets, targetNamed } from './targets.mjs';
 
 const VERSION_IN_EXAMPLE =
   /(?<=samsa-(?:kafka|junit)[-:]|\/samsa:|samsa-junit<\/artifactId>\s*<version>)\d+\.\d+\.\d+/g;
@@ -23,6 +25,7 @@ const gitUrlOf = (repository) => `git+https://github.com/${repository}.git`;
 if (!/^\d+\.\d+\.\d+$/.test(version)) stop(`${version} would be published as the latest version. Use X.Y.Z.`);
 const [command, ...args] = process.argv.slice(2);
 if (command === 'prepare') prepare(args[0]);
+else if (command === 'builds') console.log(JSON.stringify(releasedTargets(manifest).map(buildOf)));
 else check(args[0] ?? '', args[1] ?? '');
 
 function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], { encoding: 'utf8' }).trim()) {
@@ -86,4 +89,10 @@ function check(tag, repository) {
   if (manifest.repository?.url !== gitUrlOf(repository)) {
     refuse(`npm's provenance needs ${gitUrlOf(repository)} as repository.url in package.json`);
   }
+}
+
+/** @param {string} target */
+function buildOf(target) {
+  const { os, runner } = targetNamed(target);
+  return { runner, file: fileNameOf(target), parts: `${os === 'linux' ? 'image ' : ''}python-${target}` };
 }
