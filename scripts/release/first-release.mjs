@@ -80,6 +80,7 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
     ],
     ['docs/quick-start.md', /(?<=npm install --global )\./, 'samsa-kafka'],
     ['docs/index.md', /^Samsa is not published yet.*/m, 'With Node 20.19 or later, add Samsa to your project:'],
+    ['docs/index.md', /(?<=^ {2}command: ).*(\n {4}.*)+/m, START],
     ['docs/index.md', /git\+REPOSITORY_URL/, 'samsa-kafka'],
     ['docs/installing.md', /REPOSITORY_URL/, `${url}.git`],
     ['docs/installing.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],

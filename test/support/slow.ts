@@ -1,5 +1,5 @@
 /**
- * The test files that `npm test` leaves to `npm run test:slow`, so that it takes about three minutes on two cores. The
+ * The test files that `npm test` leaves to `npm run test:slow`, so that it takes only a few minutes on two cores. The
  * gate runs both. `npm test -- PATH` runs every file under that path, slow or not.
  */
 export const SLOW_FILES = [

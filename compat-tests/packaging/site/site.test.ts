@@ -94,6 +94,7 @@ test('the home page has the install command, a link to the repository, and a lin
   onPage(url, async (page) => {
     const content = page.locator('.VPHome');
     assert.match(await content.innerText(), /npm install --save-dev (git\+|samsa-kafka)/);
+    assert.match(await page.locator('.VPHero').innerText(), /npm start|npx samsa-kafka/);
     const link = content.getByRole('link', { name: 'GitHub' });
     assert.equal(await link.getAttribute('href'), 'https://github.com/Gregor/samsa');
     const preview = (name: string) => page.locator(`meta[property="og:${name}"]`).getAttribute('content');

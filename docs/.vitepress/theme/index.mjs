@@ -66,7 +66,17 @@ const Diagram = {
   },
 };
 
+/** Adds `hero.command` of the home page below its tagline. */
+const Layout = {
+  setup() {
+    const { frontmatter } = useData();
+    const command = () => h('pre', { class: 'hero-command' }, frontmatter.value.hero.command);
+    return () => h(DefaultTheme.Layout, null, { 'home-hero-info-after': command });
+  },
+};
+
 export default {
   extends: DefaultTheme,
+  Layout,
   enhanceApp: ({ app }) => app.component('Diagram', Diagram),
 };
