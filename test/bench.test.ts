@@ -54,3 +54,19 @@ test.each([
   const report = withResults('<!-- bench:losses --><!-- /bench -->', results);
   expect(report.match(/(?<=3 records per request ).*/g)).toEqual([loss]);
 });
+
+test.each([
+  [[70, 80], 'Apache Kafka', 'Samsa'],
+  [[80, 90], 'Tie', 'Tie'],
+  [[105, 200], 'Tie', 'Tie'],
+  [[120, 130], 'Samsa', 'Apache Kafka'],
+])('the summary names a winner only if the ranges do not overlap: %j against 90 to 110', (values, ofRate, ofMemory) => {
+  const results = published();
+  const round = (value: number) => ({ mbPerSecond: value, idleMb: value, firstRecordMs: value });
+  for (const name of ['start', 'produce-12p-1k']) {
+    results.scenarios[name].brokers = { samsa: values.map(round), kafka: [90, 110].map(round) };
+  }
+  const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
+  expect(report).toContain(` MB | ${ofMemory} |`);
+  expect(/Produce with a load generator.*/.exec(report)?.[0]).toContain(`| ${ofRate} |`);
+});

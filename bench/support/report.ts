@@ -121,6 +121,12 @@ const SUMMARY: [label: string, scenario: string, metric: Figure, unit: string][]
   ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
   ['Consume with a load generator', 'consume-4-readers', 'mbPerSecond', 'MB/s'],
   ['End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'],
+  [
+    'Produce while another client floods the broker, without quotas',
+    'quota-neighbour',
+    'besideFloodPerSecond',
+    'requests/s',
+  ],
 ];
 
 const SECTIONS = { summary, losses, results: allResults };
@@ -137,8 +143,22 @@ function summary({ scenarios }: Results): string {
   const rows = SUMMARY.map(([label, name, metric, unit]) => [
     label,
     ...valuesOf(scenarios[name]!, metric).map((values) => `${number(median(values))} ${unit}`),
+    winnerOf(scenarios[name]!, metric),
   ]);
-  return table(['Median'], rows);
+  return table(['Median'], rows, ['Better']);
+}
+
+/** A broker wins only if its worst round is better than the other broker's best round. */
+function winnerOf(scenario: ScenarioResult, metric: Figure): string {
+  const [samsa = [], kafka = []] = valuesOf(scenario, metric);
+  const isHigher = Math.min(...samsa) > Math.max(...kafka);
+  const isLower = Math.max(...samsa) < Math.min(...kafka);
+  if (!isHigher && !isLower) return 'Tie';
+  return isHigher === isHigherBetter(metric) ? 'Samsa' : 'Apache Kafka';
+}
+
+function isHigherBetter(metric: Figure): boolean {
+  return /(PerSecond|Percent)$/.test(metric);
 }
 
 /** Lists the results in which Samsa's median is more than 10% worse than Kafka's. */
@@ -146,7 +166,7 @@ function losses({ scenarios }: Results): string {
   const rows = measuredWorkloads(scenarios).flatMap(({ name, workload, metrics }) =>
     metrics.flatMap((metric) => {
       const [samsa = 0, kafka = 0] = valuesOf(scenarios[name]!, metric).map((values) => median(values)!);
-      const loses = /(PerSecond|Percent)$/.test(metric) ? samsa < 0.9 * kafka : samsa > 1.1 * kafka;
+      const loses = isHigherBetter(metric) ? samsa < 0.9 * kafka : samsa > 1.1 * kafka;
       return loses ? [[workload, LABELS[metric], number(samsa), number(kafka)]] : [];
     }),
   );
@@ -181,8 +201,8 @@ function valuesOf({ brokers }: ScenarioResult, metric: Figure): number[][] {
   return [brokers.samsa, brokers.kafka].map((runs = []) => runs.flatMap((run) => run[metric] ?? []));
 }
 
-function table(firstColumns: string[], rows: string[][]): string {
-  const header = [...firstColumns, 'Samsa', 'Apache Kafka'];
+function table(firstColumns: string[], rows: string[][], lastColumns: string[] = []): string {
+  const header = [...firstColumns, 'Samsa', 'Apache Kafka', ...lastColumns];
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
