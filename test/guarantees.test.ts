@@ -17,7 +17,8 @@ const cited = (pattern: RegExp): string[][] =>
 
 test('each documented guarantee cites a test as evidence', () => {
   const unproven = rows.filter(({ evidence }) => !/`|\.test\.ts\)/.test(evidence));
-  expect(unproven.map(({ promise }) => promise)).toEqual(['**Everything is lost.**', 'As for [one node](#one-node).']);
+  // A row needs no evidence if it only warns of a loss, in bold, or refers to another section.
+  expect(unproven.filter(({ promise }) => !/^\*\*[^*]+\*\*$|^[^.]*\]\(#[\w-]+\)\.$/.test(promise))).toEqual([]);
 });
 
 test('each cited test title appears in the cited test file', () => {

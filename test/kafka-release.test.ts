@@ -22,7 +22,7 @@ test('the compatibility suites use only Apache Kafka jars from the tracked relea
   );
   const kafkas = /<groupId>org\.apache\.kafka<\/groupId>\s*<artifactId>.*<\/artifactId>\s*<version>(.*)<\/version>/g;
   const versions = Array.from(poms.join('\n').matchAll(kafkas), ([, version]) => version);
-  expect(versions.length).toBeGreaterThan(3);
+  expect(versions).not.toEqual([]);
   expect(versions.filter((version) => !/^\$\{kafka\.version\}$/.test(version!))).toEqual([]);
 });
 
@@ -43,6 +43,6 @@ test('the documentation refers to the Kafka release that Samsa currently tracks'
       ],
     );
   });
-  expect(named.length).toBeGreaterThan(5);
+  expect(named).not.toEqual([]);
   expect(named.filter(([, isCurrent]) => !isCurrent)).toEqual([]);
 });

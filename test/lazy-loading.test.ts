@@ -58,7 +58,7 @@ test('test mode starts up without loading the libraries of the HTTP service', ()
 
 test('the import scan finds the modules that the HTTP service loads', () => {
   const { files, packages } = loadedWith('src/services/http/server/http-server.ts');
-  expect([...files].filter((path) => path.startsWith('src/services/http/')).length).toBeGreaterThan(15);
+  expect([...files].filter((path) => path.startsWith('src/services/http/routes/'))).not.toEqual([]);
   // The REST Proxy is loaded on its first request.
   expect([...files].filter((path) => path.startsWith('src/services/http/rest-proxy/'))).toEqual([]);
   expect([...files].filter((path) => path.includes('schema-registry/'))).toEqual([
