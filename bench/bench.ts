@@ -8,7 +8,7 @@
  *   --json FILE          where the results are saved after every scenario (.cache/bench/results.json)
  *   --check              fails if a guard of bench/guards.ts is violated or was not measured
  *   --from FILE          runs nothing: prints, and with --check checks, saved results
- *   --report             runs nothing: writes docs/performance/results.json into docs/performance.md and the README
+ *   --report             runs nothing: writes docs/concepts/performance/results.json into docs/concepts/performance.md and the README
  *   --folder DIR         parent of the data directories (/dev/shm)
  *   --profile DIR        writes CPU profiles of Samsa there
  *   --list               lists the scenarios
@@ -46,8 +46,8 @@ const scenarios = await loadScenarios(positionals);
 if (options.list) {
   for (const [name, { title }] of scenarios) console.log(`${name.padEnd(20)} ${title}`);
 } else if (options.report) {
-  const results = readResults(join(root, 'docs', 'performance', 'results.json'));
-  for (const document of [join(root, 'README.md'), join(root, 'docs', 'performance.md')]) {
+  const results = readResults(join(root, 'docs', 'concepts', 'performance', 'results.json'));
+  for (const document of [join(root, 'README.md'), join(root, 'docs', 'concepts', 'performance.md')]) {
     writeFileSync(document, withResults(readFileSync(document, 'utf8'), results));
   }
 } else {

@@ -366,7 +366,7 @@ const features: Suites = {
     short: '--seeds 1 --classic-seeds 1 --kills 3 --no-waits',
   },
   queue: {
-    does: 'samsa-kafka/queue scenarios on Samsa and Apache Kafka, and the examples in docs/queues.md',
+    does: 'samsa-kafka/queue scenarios on Samsa and Apache Kafka, and the examples in docs/guides/developing/queues.md',
     tier: 'gate',
     files: ['features/queue/worker.test.ts', 'features/queue/docs.test.ts'],
   },
@@ -530,7 +530,7 @@ const diagnostics: Suites = {
     short: '--short',
   },
   'chaos-guide': {
-    does: 'docs/chaos.md runs as written, with PostgreSQL and Podman',
+    does: 'docs/guides/testing/chaos.md runs as written, with PostgreSQL and Podman',
     tier: 'nightly',
     files: ['diagnostics/chaos/guide.test.ts'],
     setup: 'diagnostics/chaos/guide.setup.ts',
@@ -641,7 +641,7 @@ const packaging: Suites = {
     isAlone: true,
   },
   production: {
-    does: 'the commands of docs/production.md run on machines with systemd, watched by Prometheus; needs root',
+    does: 'the commands of docs/guides/operating/production.md run on machines with systemd, watched by Prometheus; needs root',
     tier: 'nightly',
     files: ['packaging/production/alerts.test.ts', 'packaging/production/guide.test.ts'],
     setup: 'packaging/production/guide.setup.ts',

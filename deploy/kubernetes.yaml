@@ -1,4 +1,4 @@
-# A cluster of three nodes under Kubernetes 1.28 or newer, without Helm. The chart has more (docs/kubernetes.md). A test starts the nodes with
+# A cluster of three nodes under Kubernetes 1.28 or newer, without Helm. The chart has more (docs/guides/operating/kubernetes.md). A test starts the nodes with
 # these variables.
 #   docker build -t REGISTRY/samsa -f deploy/Dockerfile . && docker push REGISTRY/samsa      and name the image below
 #   kubectl apply -f deploy/kubernetes.yaml
@@ -59,7 +59,7 @@ spec:
             # Any id, the same on all nodes.
             - { name: CLUSTER_ID, value: 4L6g3nShT-eMCtK--X86sw }
             - { name: KAFKA_PROCESS_ROLES, value: 'broker,controller' }
-            # Dynamic voters. To update a cluster that has static ones, see docs/kubernetes.md#voters.
+            # Dynamic voters. To update a cluster that has static ones, see docs/guides/operating/kubernetes.md#voters.
             - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
               value: samsa-0.samsa:9093,samsa-1.samsa:9093,samsa-2.samsa:9093
             # A node that lost its volume becomes a voter again once it has caught up.

@@ -16,7 +16,7 @@ const FIX = {
   exitCode: 0,
   next: `examples/node/billing-fixed.ts survives the same crash. To try every fault, which takes a few minutes:
   npx samsa-kafka ${CHAOS} -- ${FIXED_SERVICE}
-To test your own service, read docs/chaos.md.`,
+To test your own service, read docs/guides/testing/chaos.md.`,
 };
 const { command, exitCode, next } = process.argv.includes('--fixed') ? FIX : BUG;
 

@@ -29,7 +29,7 @@ for (const [path, content] of files) {
 cpSync(join(root, 'docs', 'README.md'), join(site, 'contents.txt'));
 const project = { description: manifest.description, repository: repositoryUrl() };
 writeFileSync(join(site, 'project.json'), JSON.stringify(project));
-cpSync(join(root, 'docs', 'console', 'messages.png'), join(site, 'public', 'preview.png'));
+cpSync(join(root, 'docs', 'guides', 'developing', 'console', 'messages.png'), join(site, 'public', 'preview.png'));
 cpSync(join(root, 'console', 'icon.svg'), join(site, 'public', 'icon.svg'));
 cpSync(join(tools, 'mermaid', 'dist', 'mermaid.min.js'), join(site, 'public', 'mermaid.min.js'));
 run(join(tools, 'typedoc', 'bin', 'typedoc'), '--options', apiReference(site));

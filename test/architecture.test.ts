@@ -1,4 +1,6 @@
-/** Checks that every file and function mentioned in `docs/architecture.md` or in a folder's README exists. */
+/**
+ * Checks that every file and function mentioned in `docs/maintainers/architecture.md` or in a folder's README exists.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,7 +13,7 @@ const readmes = [...sourceFolders.map(({ name }) => `src/${name}`), 'protocol', 
 const coreReadmes = ['log', 'replication', 'raft', 'metadata', 'coordinator'].map(
   (folder) => `src/broker/${folder}/README.md`,
 );
-const text = ['docs/architecture.md', 'docs/extensions.md', ...readmes, ...coreReadmes]
+const text = ['docs/maintainers/architecture.md', 'docs/maintainers/extensions.md', ...readmes, ...coreReadmes]
   .map((path) => readFileSync(join(root, path), 'utf8'))
   .join('\n');
 const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((folder) => [

@@ -29,9 +29,9 @@ test('a benchmark check fails if there is no result for its scenario or for Apac
 });
 
 const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), 'utf8');
-const published = () => JSON.parse(read('docs/performance/results.json'));
+const published = () => JSON.parse(read('docs/concepts/performance/results.json'));
 
-test.each(['README.md', 'docs/performance.md'])('%s shows the published results', (path) => {
+test.each(['README.md', 'docs/concepts/performance.md'])('%s shows the published results', (path) => {
   const document = read(path);
   expect(document).toContain('<!-- /bench -->');
   expect(document).toBe(withResults(document, published()));

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 
 const read = (path: string): string => readFileSync(new URL(`../${path}`, import.meta.url), 'utf8');
 
-test('docs/dependencies.md justifies every dependency and lists no other packages', () => {
+test('docs/maintainers/dependencies.md justifies every dependency and lists no other packages', () => {
   const { dependencies, optionalDependencies, devDependencies } = JSON.parse(read('package.json'));
   const packages = Object.keys({ ...dependencies, ...optionalDependencies, ...devDependencies });
-  const firstCells = read('docs/dependencies.md')
+  const firstCells = read('docs/maintainers/dependencies.md')
     .match(/^\| `[^|]+/gm)!
     .join('');
   const named = Array.from(firstCells.matchAll(/`([^`]+)`/g), ([, name]) => name!);

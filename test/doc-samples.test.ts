@@ -10,25 +10,27 @@ const read = (path: string): string => readFileSync(join(import.meta.dirname, '.
 
 test.each([
   ['docs/index.md', 'js', 'README.md'],
-  ['docs/quick-start-python.md', 'python', 'integrations/python/README.md'],
-  ['docs/quick-start-java.md', 'xml', 'integrations/jvm/README.md'],
-  ['docs/quick-start-java.md', 'java', 'integrations/jvm/src/test/java/example/OrderTest.java'],
+  ['docs/getting-started/quick-start-python.md', 'python', 'integrations/python/README.md'],
+  ['docs/getting-started/quick-start-java.md', 'xml', 'integrations/jvm/README.md'],
+  ['docs/getting-started/quick-start-java.md', 'java', 'integrations/jvm/src/test/java/example/OrderTest.java'],
 ])('%s: the %s sample is copied from %s', (page, language, source) => {
   const samples = [...read(page).matchAll(/^```(\w+)\n(.*?)^```$/gms)].filter((match) => match[1] === language);
   expect(samples).toHaveLength(1);
   expect(read(source)).toContain(samples[0]![2]);
 });
 
-test('docs/chaos.md starts with the service, the chaos file and the fix of examples/node', () => {
+test('docs/guides/testing/chaos.md starts with the service, the chaos file and the fix of examples/node', () => {
   const unindented = (path: string): string => read(path).replaceAll(/^ +/gm, '');
-  const samples = [...unindented('docs/chaos.md').matchAll(/^```(?:ts|yaml)\n(.*?)^```$/gms)];
+  const samples = [...unindented('docs/guides/testing/chaos.md').matchAll(/^```(?:ts|yaml)\n(.*?)^```$/gms)];
   for (const [index, file] of ['billing.ts', 'samsa-chaos.yaml', 'billing-fixed.ts'].entries()) {
     expect(unindented(`examples/node/${file}`)).toContain(samples[index]![1]);
   }
 });
 
 test('the installation steps refer to the current Samsa version', () => {
-  const pages = ['quick-start-node', 'quick-start-java', 'installing'].map((page) => read(`docs/${page}.md`));
+  const pages = ['quick-start-node', 'quick-start-java', 'installing'].map((page) =>
+    read(`docs/getting-started/${page}.md`),
+  );
   const versions = pages.join('\n').match(/(?<=samsa-(kafka-|junit-)?|<version>)\d+\.\d+\.\d+/g);
   expect(new Set(versions)).toEqual(new Set([JSON.parse(read('package.json')).version]));
 });

@@ -1,4 +1,4 @@
-/** Checks that the tests and suites that docs/guarantees.md cites as evidence exist. */
+/** Checks that the tests and suites that docs/concepts/guarantees.md cites as evidence exist. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -6,7 +6,7 @@ import { suites } from '../compat-tests/suites.ts';
 
 const root = join(import.meta.dirname, '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
-const rows = read('docs/guarantees.md')
+const rows = read('docs/concepts/guarantees.md')
   .split('| fault | promise | shown by |\n| --- | --- | --- |\n')
   .slice(1)
   .flatMap((rest) => rest.split('\n\n')[0]!.trim().split('\n'))
@@ -22,7 +22,7 @@ test('each documented guarantee cites a test as evidence', () => {
 });
 
 test('each cited test title appears in the cited test file', () => {
-  const links = cited(/\[([^\]]+)\]\(\.\.\/([^)]+)\)/g);
+  const links = cited(/\[([^\]]+)\]\(\.\.\/\.\.\/([^)]+)\)/g);
   expect(links).not.toEqual([]);
   expect(links.filter(([title, file]) => !read(file!).includes(title!))).toEqual([]);
 });

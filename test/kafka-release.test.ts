@@ -1,10 +1,11 @@
 /** `kafkaRelease` in package.json is the Apache Kafka release that Samsa tracks. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import packageJson from '../package.json' with { type: 'json' };
 import { METADATA_VERSION, supportedFeatures } from '../src/broker/metadata/features.ts';
 import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../src/broker/metadata/releases.ts';
+import { guides } from './support/guides.ts';
 
 const root = join(import.meta.dirname, '..');
 const release = packageJson.kafkaRelease;
@@ -27,10 +28,10 @@ test('the compatibility suites use only Apache Kafka jars from the tracked relea
 });
 
 test('the documentation refers to the Kafka release that Samsa currently tracks', () => {
-  const documents = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)]
+  const documents = ['README.md', ...guides()]
     // Skip the performance page, because it refers to the release that was benchmarked rather than the one that Samsa
     // tracks.
-    .filter((path) => path.endsWith('.md') && path !== 'docs/performance.md');
+    .filter((path) => path !== 'docs/concepts/performance.md');
   const named = documents.flatMap((path) => {
     const text = readFileSync(join(root, path), 'utf8');
     return Array.from(

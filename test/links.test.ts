@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import packageJson from '../package.json' with { type: 'json' };
+import { guides } from './support/guides.ts';
 
 const root = join(import.meta.dirname, '..');
 const IGNORED_FOLDERS = /^(\..*|node_modules|dist|release|target|golden|data|samsa-data)$/;
@@ -27,6 +28,9 @@ function anchorsOf(page: string): string[] {
   );
 }
 
+const isDead = (target: string, anchor: string | undefined): boolean =>
+  !existsSync(join(root, target)) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
+
 test('every relative link in the Markdown files points to an existing file or heading', () => {
   const links = filesIn('', /\.md$/).flatMap((page) => {
     const text = proseOf(page).replaceAll(/`[^`\n]*`/g, '');
@@ -37,16 +41,24 @@ test('every relative link in the Markdown files points to an existing file or he
     }));
   });
   expect(links).not.toEqual([]);
-  const dead = links.filter(
-    ({ target, anchor }) =>
-      !existsSync(join(root, target)) || (anchor !== undefined && !anchorsOf(target).includes(anchor)),
-  );
+  const dead = links.filter(({ target, anchor }) => isDead(target, anchor));
   expect(dead.map(({ name }) => name)).toEqual([]);
+});
+
+test('every page that a message, a comment or an alert names exists', () => {
+  const folders = ['src', 'protocol', 'console', 'deploy', 'integrations', 'examples'];
+  const mentions = folders
+    .flatMap((folder) => filesIn(folder, /\.(tsx?|mjs|py|java|yaml|txt|service)$|^Dockerfile$/))
+    .flatMap((file) => [...readFileSync(join(root, file), 'utf8').matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)]);
+  expect(mentions).not.toEqual([]);
+  expect(mentions.filter(([, page, anchor]) => isDead(page!, anchor)).map(([mention]) => mention)).toEqual([]);
 });
 
 test('docs/README.md lists every page', () => {
   const contents = proseOf('docs/README.md');
-  const pages = readdirSync(join(root, 'docs')).filter((name) => /(?<!^README|^index)\.md$/.test(name));
+  const pages = guides()
+    .map((path) => path.slice('docs/'.length))
+    .filter((name) => !/^(README|index)\.md$/.test(name));
   expect(pages.filter((name) => !contents.includes(`](${name})`))).toEqual([]);
 });
 

@@ -48,8 +48,14 @@ test('the check refuses another tag, another repository, and a changelog without
 
 test.skipIf('repository' in packageJson)('the first release replaces the build steps with install commands', () => {
   prepare('7.8.10', { pypi: true, maven: true });
-  const quickStarts = ['node', 'python', 'java', 'docker'].map((name) => `docs/quick-start-${name}.md`);
-  for (const page of ['README.md', 'docs/quick-start.md', 'docs/index.md', 'docs/kubernetes.md', ...quickStarts]) {
+  const quickStarts = ['node', 'python', 'java', 'docker'].map((name) => `docs/getting-started/quick-start-${name}.md`);
+  for (const page of [
+    'README.md',
+    'docs/getting-started/quick-start.md',
+    'docs/index.md',
+    'docs/guides/operating/kubernetes.md',
+    ...quickStarts,
+  ]) {
     expect(read(page), page).not.toMatch(/not published|npm pack |npm run release|docker build|the clone/);
   }
   expect(read('deploy/chart/values.yaml')).toContain('repository: ghcr.io/gregor/samsa\n');
@@ -60,19 +66,22 @@ test.skipIf('repository' in packageJson)('guides and recipes name the published 
   for (const path of guides.filter((name) => /\.(md|yaml|xml|kts)$/.test(name))) {
     expect(read(`docs/${path}`), path).not.toMatch(/\[build the image|image: samsa|docker tag samsa|dev\.samsa[<:]/i);
   }
-  expect(read('docs/quick-start-docker.md')).toMatch(/run -d --name samsa .* ghcr.io\/gregor\/samsa\n/);
+  expect(read('docs/getting-started/quick-start-docker.md')).toMatch(/run -d --name samsa .* ghcr.io\/gregor\/samsa\n/);
   for (const recipe of ['go/greetings_test.go', 'python/test_greetings.py', 'java/src/test/java/GreetingsTest.java']) {
     expect(read(`docs/recipes/testcontainers-${recipe}`)).toContain('"ghcr.io/gregor/samsa"');
   }
-  expect(read('docs/testcontainers.md')).toContain("'ghcr.io/gregor/samsa-testcontainers:8.0.0'");
+  expect(read('docs/getting-started/coming-from/testcontainers.md')).toContain(
+    "'ghcr.io/gregor/samsa-testcontainers:8.0.0'",
+  );
 });
 
 test.skipIf('repository' in packageJson)('a quick start uses an optional registry only once it is enabled', () => {
-  const pages = ['docs/quick-start-python.md', 'integrations/python/README.md'];
-  for (const page of [...pages, 'docs/installing.md']) expect(read(page)).not.toContain('pip install samsa-kafka');
+  const pages = ['docs/getting-started/quick-start-python.md', 'integrations/python/README.md'];
+  for (const page of [...pages, 'docs/getting-started/installing.md'])
+    expect(read(page)).not.toContain('pip install samsa-kafka');
   prepare('7.8.10', { pypi: true });
   for (const page of pages) expect(read(page)).toContain('pip install samsa-kafka');
-  expect(read('docs/quick-start-java.md')).toContain('-Dfile=release/samsa-junit-7.8.10.jar');
+  expect(read('docs/getting-started/quick-start-java.md')).toContain('-Dfile=release/samsa-junit-7.8.10.jar');
 });
 
 test('the release workflow builds every target that package.json does not omit', () => {

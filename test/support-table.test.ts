@@ -7,7 +7,7 @@ import { brokerHandlers, controllerHandlers } from '../src/broker/handlers/table
 import { brokerKeys } from '../src/common/config/catalogue/broker.ts';
 import { IMPLEMENTED_KEYS } from '../src/common/config/catalogue/implemented.ts';
 
-/** The rows that docs/support.md must contain, generated from the message schemas and the handlers. */
+/** The rows that docs/reference/support.md must contain, generated from the message schemas and the handlers. */
 function rows(): string[] {
   const onBrokers = new Map(servedApis(brokerHandlers).map((api) => [api.apiKey, api]));
   const onControllers = new Map(servedApis(controllerHandlers).map((api) => [api.apiKey, api]));
@@ -22,8 +22,8 @@ function rows(): string[] {
   });
 }
 
-describe('docs/support.md', () => {
-  const text = readFileSync(new URL('../docs/support.md', import.meta.url), 'utf8');
+describe('docs/reference/support.md', () => {
+  const text = readFileSync(new URL('../docs/reference/support.md', import.meta.url), 'utf8');
   const kips = text
     .slice(text.indexOf('## KIP by KIP'))
     .split('\n')

@@ -1,4 +1,4 @@
-/** Generates the benchmark tables in docs/performance.md and the README. */
+/** Generates the benchmark tables in docs/concepts/performance.md and the README. */
 
 import type { Results, ScenarioResult } from './results.ts';
 import { median } from './stats.ts';

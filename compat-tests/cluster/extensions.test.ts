@@ -1,4 +1,7 @@
-/** Samsa's own requests (docs/extensions.md) reach only Samsa's brokers, and commands do without them elsewhere. */
+/**
+ * Samsa's own requests (docs/maintainers/extensions.md) reach only Samsa's brokers, and commands do without them
+ * elsewhere.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { exec, outputOf, samsaCommand } from '../harness/commands.ts';

@@ -27,13 +27,13 @@ describe('TypeScript', () => {
 
   fullTest('chaos finds the bug, and passes the fix', async () => {
     const { out, err } = await exec(['sh', '-c', findBug], { cwd });
-    assertShows('docs/quick-start-node.md', 'Find a bug', err + out);
+    assertShows('docs/getting-started/quick-start-node.md', 'Find a bug', err + out);
     await outputOf(['sh', '-c', checkFix], { cwd });
   });
 });
 
 test.concurrent('Python: chaos finds the bug, and passes the fix', () =>
-  checkChaos(copyOf('Python'), 'Python', 'docs/quick-start-python.md'));
+  checkChaos(copyOf('Python'), 'Python', 'docs/getting-started/quick-start-python.md'));
 
 test.concurrent('Payments: chaos finds the double charge, and passes the fix', async () => {
   const [cd = '', findBug = '', checkFix = ''] = blockOf('examples/README.md', 'A double charge', 'sh').split('\n');
@@ -57,7 +57,7 @@ test.concurrent('Spring Boot: the test passes', async () => {
 });
 
 fullTest('Spring Boot: chaos finds the bug, and passes the fix', () =>
-  checkChaos(spring, 'Spring Boot', 'docs/quick-start-java.md'),
+  checkChaos(spring, 'Spring Boot', 'docs/getting-started/quick-start-java.md'),
 );
 
 function commandsOf(heading: string) {

@@ -23,8 +23,8 @@ import { checkConsole, started } from './support.ts';
  */
 const pages = {
   'README.md': ['pass 1', 'en says Hello', '"value":"Hello"'],
-  'docs/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'partition 0, offset 0: Hello, Samsa'],
-  'docs/quick-start-node.md': ['1 passed'],
+  'docs/getting-started/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'partition 0, offset 0: Hello, Samsa'],
+  'docs/getting-started/quick-start-node.md': ['1 passed'],
 };
 /** npm contacts the registry only for packages that are not cached. */
 const quickNpm = { npm_config_audit: 'false', npm_config_fund: 'false', npm_config_prefer_offline: 'true' };
@@ -54,8 +54,8 @@ test('npm run demo finds the bug as the pages show, and the commands that it pri
   const heading = 'It shows you where you lose records';
   const output = await shell(demoUnder(heading));
   assertShows('README.md', heading, output);
-  assertShows('docs/chaos.md', 'Find the bug', output);
-  assertShows('docs/quick-start-node.md', 'Find a bug', output);
+  assertShows('docs/guides/testing/chaos.md', 'Find the bug', output);
+  assertShows('docs/getting-started/quick-start-node.md', 'Find a bug', output);
 
   const [replay, ourFix = ''] = output.match(/(?<=^ {2})np[mx] .*/gm) ?? [];
   const example = join(clone, 'examples', 'node');
@@ -71,7 +71,7 @@ test('npm run demo:console serves the console with live orders, a schema, and th
   const demo = await started(['sh', '-c', demoUnder(heading)], /--to earliest/, options);
   try {
     assertShows('README.md', heading, demo.log());
-    assertShows('docs/quick-start.md', 'Find a mistake', demo.log());
+    assertShows('docs/getting-started/quick-start.md', 'Find a mistake', demo.log());
     const url = /http:[^,]+/.exec(demo.log())![0];
     const get = async (path: string) => (await fetch(url + path)).text();
     await checkConsole(url);
@@ -121,7 +121,7 @@ async function follow(page: string, printed: string[]): Promise<void> {
     if (done.status !== 0) throw new Error(`${done.stdout.slice(-2000)}\n${done.stderr.slice(-4000)}`);
     for (const line of printed) if (!done.stdout.includes(line)) throw new Error(`nothing printed ${line}`);
   };
-  if (page === 'docs/quick-start-node.md') return paste();
+  if (page === 'docs/getting-started/quick-start-node.md') return paste();
   // The README's first code block also contains `npm test`. It is skipped here, because CI runs it anyway.
   const [, , start = ''] = blocks.shift()!;
   const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';

@@ -1,4 +1,4 @@
-# Prometheus alerts for a cluster that is scraped as the job "samsa" (docs/monitoring.md). The chart installs them too.
+# Prometheus alerts for a cluster that is scraped as the job "samsa" (docs/guides/operating/monitoring.md). The chart installs them too.
 # Page someone for `critical`. A rolling restart raises no alert.
 groups:
   - name: samsa
@@ -9,14 +9,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No node responds to Prometheus.
-          runbook_url: docs/troubleshooting.md#the-broker-does-not-start
+          runbook_url: docs/guides/operating/troubleshooting.md#the-broker-does-not-start
       - alert: SamsaNoController
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job="samsa"}) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: There is no active controller. Start a majority of the controllers.
-          runbook_url: docs/cluster.md#when-a-node-fails
+          runbook_url: docs/guides/operating/cluster.md#when-a-node-fails
       - alert: SamsaPartitionsOffline
         expr: >-
           max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="samsa"}) > 0
@@ -25,27 +25,27 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Partitions have no leader, or a missing or damaged log. `samsa cluster` names the fix.
-          runbook_url: docs/troubleshooting.md#accept-a-loss
+          runbook_url: docs/guides/operating/troubleshooting.md#accept-a-loss
       - alert: SamsaWritesRejected
         expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job="samsa"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: Partitions have too few in-sync replicas for acks=all. Start the missing brokers.
-          runbook_url: docs/cluster.md#when-a-node-fails
+          runbook_url: docs/guides/operating/cluster.md#when-a-node-fails
       - alert: SamsaDiskFailed
         expr: kafka_log_logmanager_offlinelogdirectorycount{job="samsa"} > 0
         labels: { severity: critical }
         annotations:
           summary: A log directory on {{ $labels.instance }} is offline.
-          runbook_url: docs/cluster.md#replace-a-lost-disk
+          runbook_url: docs/guides/operating/cluster.md#replace-a-lost-disk
       - alert: SamsaDiskFull
         expr: samsa_disk_usable_bytes{job="samsa"} / samsa_disk_total_bytes{job="samsa"} < 0.1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: A disk on {{ $labels.instance }} is 90% full.
-          runbook_url: docs/troubleshooting.md#the-disk-is-full
+          runbook_url: docs/guides/operating/troubleshooting.md#the-disk-is-full
       - alert: SamsaRecordsLost
         expr: >-
           samsa_log_partitions_with_lost_records{job="samsa"} > 0
@@ -54,13 +54,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Records may be lost. The log of {{ $labels.instance }} names the partition.
-          runbook_url: docs/troubleshooting.md#damaged-files
+          runbook_url: docs/guides/operating/troubleshooting.md#damaged-files
       - alert: SamsaClockJumped
         expr: samsa_clock_jump_seconds{job="samsa"} > 0
         labels: { severity: critical }
         annotations:
           summary: The clock of {{ $labels.instance }} jumped ahead. Correct it before records expire early.
-          runbook_url: docs/operations.md#clock-jumps
+          runbook_url: docs/guides/operating/operations.md#clock-jumps
       - alert: SamsaNodeDown
         expr: >-
           count by (job) (up{job="samsa"} == 0)
@@ -69,35 +69,35 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A node is down. `samsa cluster` names it.
-          runbook_url: docs/production.md#replace-a-machine
+          runbook_url: docs/guides/operating/production.md#replace-a-machine
       - alert: SamsaReplicasBehind
         expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job="samsa"}) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: Replicas are out of sync. Check the disk, CPU and network of the broker that `samsa cluster` names.
-          runbook_url: docs/replication.md
+          runbook_url: docs/concepts/replication.md
       - alert: SamsaDiskFilling
         expr: samsa_disk_usable_bytes{job="samsa"} / samsa_disk_total_bytes{job="samsa"} < 0.2
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A disk on {{ $labels.instance }} is 80% full.
-          runbook_url: docs/troubleshooting.md#the-disk-is-full
+          runbook_url: docs/guides/operating/troubleshooting.md#the-disk-is-full
       - alert: SamsaOverloaded
         expr: nodejs_eventloop_lag_p99_seconds{job="samsa"} > 0.1
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is saturated. Add brokers and rebalance.'
-          runbook_url: docs/cluster.md#balance
+          runbook_url: docs/guides/operating/cluster.md#balance
       - alert: SamsaLimitNear
         expr: samsa_limit_used{job="samsa",limit!~".*-memory|fetch-sessions"} / samsa_limit_max{job="samsa"} > 0.8
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} has used 80% of {{ $labels.limit }}. `/health` names the fix.'
-          runbook_url: docs/network.md#limits
+          runbook_url: docs/reference/network.md#limits
       - alert: SamsaTransactionStuck
         expr: >-
           samsa_coordinator_longest_transaction_seconds{job="samsa"} > 1200
@@ -106,22 +106,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: An open transaction blocks read_committed consumers.
-          runbook_url: docs/monitoring.md#alerts
+          runbook_url: docs/guides/operating/monitoring.md#alerts
       - alert: SamsaDeadLettersDropped
         expr: increase(samsa_share_dropped_dead_letters_total{job="samsa"}[15m]) > 0
         labels: { severity: warning }
         annotations:
           summary: Failed jobs got no dead letter. The log of {{ $labels.instance }} names the fix.
-          runbook_url: docs/queues.md#dead-letters
+          runbook_url: docs/guides/developing/queues.md#dead-letters
       - alert: SamsaBackupOld
         expr: min by (job) (samsa_backup_age_seconds{job="samsa"}) > 2 * 86400
         labels: { severity: warning }
         annotations:
           summary: The last backup is more than two days old.
-          runbook_url: docs/backup.md
+          runbook_url: docs/guides/operating/backup.md
       - alert: SamsaCertificateExpiring
         expr: samsa_certificate_expiration_timestamp_seconds{job="samsa"} - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
           summary: A certificate of {{ $labels.instance }} expires within 14 days.
-          runbook_url: docs/tls.md#renew-a-certificate
+          runbook_url: docs/guides/security/tls.md#renew-a-certificate

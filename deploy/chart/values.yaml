@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to install, grow and secure the cluster.
+# docs/guides/operating/kubernetes.md explains how to install, grow and secure the cluster.
 image:
   repository: samsa
   # The chart's version if empty.
@@ -29,7 +29,7 @@ env: []
 # As in a pod and in its container.
 extraVolumes: []
 extraVolumeMounts: []
-# The path of an init file on one of those volumes, with topics, schemas and ACLs to create (docs/init.md).
+# The path of an init file on one of those volumes, with topics, schemas and ACLs to create (docs/guides/testing/init.md).
 # A first install creates its topics once three brokers are up. With more brokers, run `samsa cluster balance` afterwards.
 initFile: ''
 
@@ -91,7 +91,7 @@ disruptionBudget:
   # With one broker missing, the quorum and min.insync.replicas=2 still hold.
   maxUnavailable: 1
 
-# Enough for 1,000 slow TLS consumers per broker (docs/production.md). For a trial, 512Mi will do.
+# Enough for 1,000 slow TLS consumers per broker (docs/guides/operating/production.md). For a trial, 512Mi will do.
 resources:
   requests: { cpu: 250m, memory: 2Gi }
 

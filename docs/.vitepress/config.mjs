@@ -49,9 +49,9 @@ export default defineConfig({
   themeConfig: {
     logo: { src: '/icon.svg', alt: '' },
     nav: [
-      { text: 'Get started', link: '/quick-start' },
-      { text: 'Guides', link: '/testing' },
-      { text: 'Reference', link: '/configuration' },
+      { text: 'Get started', link: '/getting-started/quick-start' },
+      { text: 'Guides', link: '/guides/testing/testing' },
+      { text: 'Reference', link: '/reference/configuration' },
       { text: 'Changelog', link: '/changelog' },
       ...(repository ? [{ text: 'GitHub', link: repository }] : []),
     ],
@@ -66,7 +66,7 @@ export default defineConfig({
             combineWith: 'AND',
             fuzzy: 0.1,
             // Ranks the guides above the generated references.
-            boostDocument: (url) => (url.includes('/reference/') ? 0.3 : 1),
+            boostDocument: (url) => (/\/reference\/(api|cli|http)\b/.test(url) ? 0.3 : 1),
           },
         },
         _render: (source, page, markdown) =>

@@ -17,7 +17,7 @@ export class CorruptBatchError extends KafkaError {
     super(
       'CORRUPT_MESSAGE',
       `corrupt record batch in ${partition} at offset ${offset}: ${fault}. ` +
-        'Check the log with samsa dump-log, and see "Damaged files" in docs/troubleshooting.md',
+        'Check the log with samsa dump-log, and see "Damaged files" in docs/guides/operating/troubleshooting.md',
     );
     this.offset = offset;
   }

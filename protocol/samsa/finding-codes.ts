@@ -1,4 +1,4 @@
-/** Each code has a section in docs/findings.md. Codes are stable. */
+/** Each code has a section in docs/guides/developing/findings.md. Codes are stable. */
 export const FINDING_CODES = [
   'starts-at-latest',
   'already-consumed',

@@ -70,30 +70,30 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
     ],
     ['README.md', /^(?=npm run demo$)/m, `git clone --depth 1 ${url}\ncd ${name}\n`],
     ['README.md', /(?<=While )`npm start`/, 'the broker'],
-    ['docs/quick-start.md', /In a clone of the repository/, 'In a new directory'],
-    ['docs/quick-start.md', /npm start(?: --(?= ))?/g, START],
-    ['docs/quick-start.md', /, also in the clone/, ''],
+    ['docs/getting-started/quick-start.md', /In a clone of the repository/, 'In a new directory'],
+    ['docs/getting-started/quick-start.md', /npm start(?: --(?= ))?/g, START],
+    ['docs/getting-started/quick-start.md', /, also in the clone/, ''],
     [
-      'docs/quick-start.md',
+      'docs/getting-started/quick-start.md',
       /Save this kafkajs example in the clone/,
       'Run `npm install kafkajs`, and save this example',
     ],
-    ['docs/quick-start.md', /(?<=npm install --global )\./, 'samsa-kafka'],
+    ['docs/getting-started/quick-start.md', /(?<=npm install --global )\./, 'samsa-kafka'],
     ['docs/index.md', /^Samsa is not published yet.*/m, 'With Node 20.19 or later, add Samsa to your project:'],
     ['docs/index.md', /(?<=^ {2}command: ).*(\n {4}.*)+/m, START],
     ['docs/index.md', /git\+REPOSITORY_URL/, 'samsa-kafka'],
-    ['docs/installing.md', /REPOSITORY_URL/, `${url}.git`],
-    ['docs/installing.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],
+    ['docs/getting-started/installing.md', /REPOSITORY_URL/, `${url}.git`],
+    ['docs/getting-started/installing.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],
     ['integrations/python/README.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],
-    ['docs/docker.md', /\[Build the image\]\S+ then run/, 'Run'],
-    ['docs/testcontainers.md', / First \[build the image\]\S+/, ''],
+    ['docs/guides/operating/docker.md', /\[Build the image\]\S+ then run/, 'Run'],
+    ['docs/getting-started/coming-from/testcontainers.md', / First \[build the image\]\S+/, ''],
     [
-      'docs/testcontainers.md',
+      'docs/getting-started/coming-from/testcontainers.md',
       /Give the same image\s+a name .*/,
       'The same image\nis also published under a name that they accept:',
     ],
     [
-      'docs/installing.md',
+      'docs/getting-started/installing.md',
       UNPUBLISHED,
       `| To get | Install |
 | --- | --- |
@@ -107,7 +107,7 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
 You can also start from the source.`,
     ],
     [
-      'docs/quick-start-node.md',
+      'docs/getting-started/quick-start-node.md',
       INSTALL_SECTION,
       `Create a project outside any other, because Vitest also looks for its config in parent directories:
 
@@ -119,20 +119,24 @@ ${shell(
   'npm install --save-dev vitest samsa-kafka',
 )}`,
     ],
-    ['docs/quick-start-docker.md', /^.*\n\n```sh\ndocker build .*/m, '```sh'],
+    ['docs/getting-started/quick-start-docker.md', /^.*\n\n```sh\ndocker build .*/m, '```sh'],
     [
-      'docs/quick-start-docker.md',
+      'docs/getting-started/quick-start-docker.md',
       /:\n\n```sh\ndocker compose -f \S+/,
       '. Save it as `compose.yaml`, and run:\n\n```sh\ndocker compose',
     ],
     ['deploy/kubernetes.yaml', /^# +docker build .*\n/m, ''],
-    ['docs/kubernetes.md', /^docker build .*\n| --set image\.repository=REGISTRY\/samsa/gm, ''],
-    ['docs/kubernetes.md', /\. From a \[clone\].*/, ':'],
-    ['docs/kubernetes.md', /(?<=^helm install samsa )deploy\/chart/gm, chart],
-    ['docs/kubernetes.md', /(?<=^helm upgrade samsa )deploy\/chart/gm, `${chart} --version INSTALLED_VERSION`],
-    ['docs/recipes.md', /PATH\/samsa-kafka-\S+\.tgz/g, 'samsa-kafka'],
-    ['docs/recipes.md', /\[Build\](\S+) the image or package/, '[Install]$1 the package'],
-    ['docs/recipes.md', / Push the image to a registry[^.]*\./, ''],
+    ['docs/guides/operating/kubernetes.md', /^docker build .*\n| --set image\.repository=REGISTRY\/samsa/gm, ''],
+    ['docs/guides/operating/kubernetes.md', /\. From a \[clone\].*/, ':'],
+    ['docs/guides/operating/kubernetes.md', /(?<=^helm install samsa )deploy\/chart/gm, chart],
+    [
+      'docs/guides/operating/kubernetes.md',
+      /(?<=^helm upgrade samsa )deploy\/chart/gm,
+      `${chart} --version INSTALLED_VERSION`,
+    ],
+    ['docs/guides/testing/recipes.md', /PATH\/samsa-kafka-\S+\.tgz/g, 'samsa-kafka'],
+    ['docs/guides/testing/recipes.md', /\[Build\](\S+) the image or package/, '[Install]$1 the package'],
+    ['docs/guides/testing/recipes.md', / Push the image to a registry[^.]*\./, ''],
     ['docs/recipes/github-actions.yaml', /# Where you have pushed.*\n.*/, `image: ${image}:latest`],
   ];
 }
@@ -156,14 +160,14 @@ ${shell(`git clone --depth 1 ${url}`, `cd ${name}`)}`;
   const edits = [];
   if (pypi) {
     edits.push(
-      ['docs/quick-start-python.md', INSTALL_SECTION, python],
+      ['docs/getting-started/quick-start-python.md', INSTALL_SECTION, python],
       ['integrations/python/README.md', /^To install it, .*/m, 'To install it, run `pip install samsa-kafka`.'],
     );
   }
   if (maven) {
     edits.push(
-      ['docs/quick-start-java.md', INSTALL_SECTION, java],
-      ['docs/quick-start-java.md', /(?<=mavenCentral\(\))(\s+mavenLocal\(\))?/, ''],
+      ['docs/getting-started/quick-start-java.md', INSTALL_SECTION, java],
+      ['docs/getting-started/quick-start-java.md', /(?<=mavenCentral\(\))(\s+mavenLocal\(\))?/, ''],
     );
   }
   return edits;

@@ -38,7 +38,7 @@ export function collectPages() {
   const files = new Set(listing.split('\0'));
   // Linked files are added to this set while it is being iterated. That works because a Set's iterator also visits
   // entries added during the iteration.
-  const sources = new Set([...files].filter((path) => /^docs\/(adr\/)?[^/]+\.md$/.test(path)));
+  const sources = new Set([...files].filter((path) => /^docs\/(?!recipes\/).+\.md$/.test(path)));
   sources.add('CHANGELOG.md').add('CONTRIBUTING.md');
   /** @type {[path: string, content: string | Buffer][]} */
   const pages = [];

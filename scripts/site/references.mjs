@@ -17,7 +17,7 @@ const dist = join(root, 'dist');
  */
 export async function cliReference() {
   const intro =
-    'The output of `--help` for every command. For an introduction, see [the command line guide](../cli.md).';
+    'The output of `--help` for every command. For an introduction, see [the command line guide](../guides/developing/cli.md).';
   return [['reference/cli.md', `# CLI reference\n\n${intro}\n\n${await helpOf([])}`]];
 }
 
@@ -49,7 +49,7 @@ export async function httpReference() {
       return `## \`${operation}\`\n\n${raw(before)}\n\n\`\`\`sh\n${unescaped(curl)}\n\`\`\`\n\n${raw(tables)}\n`;
     });
     const intro =
-      'Generated from the OpenAPI document, which a broker serves at `/openapi.json`. For an introduction, see [the HTTP guide](../http.md).';
+      'Generated from the OpenAPI document, which a broker serves at `/openapi.json`. For an introduction, see [the HTTP guide](../guides/developing/http.md).';
     return [
       ['reference/http.md', `# HTTP API reference\n\n${intro}\n\n${operations.join('\n')}`],
       ['public/openapi.json', await get('/openapi.json')],

@@ -60,8 +60,8 @@ test('samsa start --help shows examples, even though samsa start does not load t
   expect(helpOf(commands[0]!)).toContain('\nExamples:\n  samsa start ');
 });
 
-test('all example commands in docs/cli.md are accepted by the CLI parser', async () => {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/cli.md'), 'utf8');
+test('all example commands in docs/guides/developing/cli.md are accepted by the CLI parser', async () => {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/guides/developing/cli.md'), 'utf8');
   const blocks = [...page.matchAll(/```sh\n(.*?)```/gs)].map(([, block]) => block!);
   const lines = blocks.flatMap((block) => block.split('\n')).filter((line) => /(^| )samsa( |$)/.test(line));
   expect(lines.length).toBeGreaterThan(20);

@@ -1,10 +1,10 @@
-/** Runs the commands from docs/mirroring.md against two brokers. */
+/** Runs the commands from docs/guides/operating/mirroring.md against two brokers. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { startTestBroker } from '../support/test-broker.ts';
 import { samsa } from './mirror-support.ts';
 
-const guide = readFileSync(new URL('../../docs/mirroring.md', import.meta.url), 'utf8');
+const guide = readFileSync(new URL('../../docs/guides/operating/mirroring.md', import.meta.url), 'utf8');
 const [start, status, promote, force] = guide.match(/^samsa mirror .*$/gm)!;
 
 it.each([

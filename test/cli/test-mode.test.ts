@@ -350,9 +350,11 @@ describe('the test mode process', () => {
   });
 });
 
-test('docs/test-mode.md lists every control route and its fields, and no others', async () => {
+test('docs/guides/testing/test-mode.md lists every control route and its fields, and no others', async () => {
   await using target = await startBroker();
-  const rows = readFileSync(join(ROOT, 'docs', 'test-mode.md'), 'utf8').matchAll(/^\| `([A-Z]+ \/.*?)` \|(.*?)\|/gm);
+  const rows = readFileSync(join(ROOT, 'docs', 'guides', 'testing', 'test-mode.md'), 'utf8').matchAll(
+    /^\| `([A-Z]+ \/.*?)` \|(.*?)\|/gm,
+  );
   const documented = new Map(
     Array.from(rows, ([, operation, fields]) => [operation, fields!.match(/(?<=`)\w+(?=`)/g)]),
   );

@@ -159,7 +159,7 @@ export async function judge(disk: Disk, damage: Damage): Promise<{ outcome: Outc
   let lost = await lostOffsets(broker.localClient());
   if (unserved.length + lost.length > 0 && path.endsWith('.log')) {
     // Segments are not validated after a clean shutdown. Force validation by deleting the index, as
-    // docs/troubleshooting.md advises.
+    // docs/guides/operating/troubleshooting.md advises.
     await broker.stop();
     await fs.remove(join(PLACE, path.replace('.log', '.index')));
     broker = await startOn(fs, settings);

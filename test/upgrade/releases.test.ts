@@ -1,6 +1,6 @@
 /**
- * Opens the data directory and the backup that each release has written, as docs/versions.md promises. If a test here
- * fails, users could not upgrade: change the code, and not the recording.
+ * Opens the data directory and the backup that each release has written, as docs/reference/versions.md promises. If a
+ * test here fails, users could not upgrade: change the code, and not the recording.
  */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Clients with default settings over a link with a 500 ms round trip. Covers the timing-related differences from Apache
- * Kafka (docs/differences.md). Each case starts a new broker, so its clients are also the first users of the
+ * Kafka (docs/reference/differences.md). Each case starts a new broker, so its clients are also the first users of the
  * coordinators.
  *
  *   --short          runs only librdkafka

@@ -12,9 +12,9 @@ interface KnownDifference {
   readonly why: string;
 }
 
-/** The keys of the APIs that docs/support.md lists as not yet supported. */
+/** The keys of the APIs that docs/reference/support.md lists as not yet supported. */
 const notYet = new Set(
-  [...readFileSync(`${root}/docs/support.md`, 'utf8').matchAll(/^\| (\d+) \| \w+ \| not yet \|/gm)].map(
+  [...readFileSync(`${root}/docs/reference/support.md`, 'utf8').matchAll(/^\| (\d+) \| \w+ \| not yet \|/gm)].map(
     ([, key]) => key,
   ),
 );
@@ -91,7 +91,7 @@ export const knownDifferences: KnownDifference[] = [
             ', DEFAULT_CONFIG:process.roles=broker,controller}',
           ),
       ),
-    why: 'the defaults that docs/configuration.md lists as other than Kafka’s; all else is the same, key by key.',
+    why: 'the defaults that docs/reference/configuration.md lists as other than Kafka’s; all else is the same, key by key.',
   },
   {
     command: /--add-config listener\.name\.ssl/,
@@ -110,6 +110,6 @@ export const knownDifferences: KnownDifference[] = [
         const [, api, key, comma = ''] = /^(\s+\w+\((\d+)\)): .*?(,)?$/.exec(line) ?? [];
         return notYet.has(key) ? `${api}: UNSUPPORTED${comma}` : line;
       }),
-    why: 'What docs/support.md says is not served yet.',
+    why: 'What docs/reference/support.md says is not served yet.',
   },
 ];

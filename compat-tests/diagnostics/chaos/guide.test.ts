@@ -1,6 +1,6 @@
 /**
- * Runs docs/chaos.md as written, with PostgreSQL and Podman. Each of its files finds a bug, and passes the corrected twin.
- * The `first-steps` suite runs the guide's first service.
+ * Runs docs/guides/testing/chaos.md as written, with PostgreSQL and Podman. Each of its files finds a bug, and passes
+ * the corrected twin. The `first-steps` suite runs the guide's first service.
  *
  *   --targeted   injects only the fault that exposes each bug, instead of all
  */
@@ -58,7 +58,7 @@ describe.each([
   ['A container, or Gradle', 'container', 'kill:after-commit:1', 'lost', /committed before the work/],
   ['Compose', 'compose', 'kill:after-commit:1', 'lost', /committed before the work/],
 ])('%s: %s', (heading, design, fault, problem, cause) => {
-  const config = blockOf('docs/chaos.md', heading, 'yaml');
+  const config = blockOf('docs/guides/testing/chaos.md', heading, 'yaml');
 
   async function judge(version: Version): Promise<Result> {
     const project = new Project(withPodman(config), ENV);

@@ -197,7 +197,7 @@ const crashLoop: Drills = {
       await site.node.kill();
       await site.node.start();
     }
-    // Samsa's first startup rewrites the unflushed records (docs/storage.md), but the second must not.
+    // Samsa's first startup rewrites the unflushed records (docs/maintainers/storage.md), but the second must not.
     const writtenBytes = Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${site.node.pid}/io`, 'utf8'))![1]);
     assert.ok(writtenBytes < (site.written.size * 1000) / 2, `startup wrote ${writtenBytes} bytes`);
     await site.expect('intact');

@@ -1,6 +1,6 @@
 /**
  * Moves a log to a real ext4 file system whose thin-provisioned disk is briefly full, so that a flush fails. Linux then
- * keeps the records readable, but never writes them (docs/storage.md). Needs root and loop devices.
+ * keeps the records readable, but never writes them (docs/maintainers/storage.md). Needs root and loop devices.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';

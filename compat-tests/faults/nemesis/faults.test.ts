@@ -1,6 +1,6 @@
 /**
  * Runs Java and librdkafka clients against real brokers while faults are injected, in the manner of Jepsen's Kafka
- * workload: `npm run test:compat -- faults --full`. See FINDINGS.md and docs/guarantees.md.
+ * workload: `npm run test:compat -- faults --full`. See FINDINGS.md and docs/concepts/guarantees.md.
  *
  *   --kind KIND      `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
  *   --nodes N        3, or 1

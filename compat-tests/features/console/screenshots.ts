@@ -1,4 +1,7 @@
-/** Regenerates the screenshots in docs/console.md and the README. Run it with `node scripts/run.mjs FILE`. */
+/**
+ * Regenerates the screenshots in docs/guides/developing/console.md and the README. Run it with `node scripts/run.mjs
+ * FILE`.
+ */
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +14,7 @@ import { fill, largeTopic } from './data.ts';
 import { startQueue } from './queue.ts';
 import { registerSchemas, subject } from './schemas.ts';
 
-const folder = join(root, 'docs', 'console');
+const folder = join(root, 'docs', 'guides', 'developing', 'console');
 
 aptInstall('fonts-inter', 'fonts-jetbrains-mono', 'pngquant');
 const broker = await startBroker({ http: true });

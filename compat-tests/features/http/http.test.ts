@@ -1,6 +1,6 @@
 /**
- * Runs the curl commands of docs/http.md and README.md verbatim, and two loads of `--seconds N` each: batches from
- * autocannon, and single records at a steady rate.
+ * Runs the curl commands of docs/guides/developing/http.md and README.md verbatim, and two loads of `--seconds N` each:
+ * batches from autocannon, and single records at a steady rate.
  */
 
 import assert from 'node:assert/strict';
@@ -21,7 +21,7 @@ const loadS = Number(suiteOptions({ seconds: { type: 'string', default: '8' } })
 const broker = await useBroker({ http: true });
 const { url } = broker;
 
-for (const document of ['docs/http.md', 'README.md']) {
+for (const document of ['docs/guides/developing/http.md', 'README.md']) {
   for (const line of curlLines(document)) {
     test(`${document}: ${line}`, async () => {
       const command = line.replace(/localhost:8082/, new URL(url).host).replace(/^curl/, 'curl -sS --fail-with-body');

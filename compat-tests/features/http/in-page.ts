@@ -170,7 +170,7 @@ export function openBoth() {
   return Promise.all([events, socket]);
 }
 
-/** Logs in as described in docs/http.md. */
+/** Logs in as described in docs/guides/developing/http.md. */
 export function logIn(): Promise<void> {
   return new Promise((resolve) => {
     const login = new XMLHttpRequest();

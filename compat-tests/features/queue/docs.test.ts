@@ -1,6 +1,7 @@
 /**
- * Runs each `js` and `sh` block of docs/queues.md, in order, in a project that has the package installed. If a `text`
- * block follows, the program must print its lines. A program that keeps running after that gets SIGTERM.
+ * Runs each `js` and `sh` block of docs/guides/developing/queues.md, in order, in a project that has the package
+ * installed. If a `text` block follows, the program must print its lines. A program that keeps running after that gets
+ * SIGTERM.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -19,7 +20,9 @@ beforeAll(() => {
   if (!existsSync('/usr/bin/jq')) aptInstall('jq');
 });
 
-const blocks = [...readFileSync(join(root, 'docs', 'queues.md'), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms)];
+const blocks = [
+  ...readFileSync(join(root, 'docs', 'guides', 'developing', 'queues.md'), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms),
+];
 const project = temporaryDirectory('queue-docs');
 mkdirSync(join(project, 'node_modules'));
 symlinkSync(root, join(project, 'node_modules', 'samsa-kafka'));

@@ -14,7 +14,10 @@ export const options = suiteOptions({
   'abandon-ms': { type: 'string', default: '2000' },
 });
 
-/** The threat model rules out stalls of several seconds, but not delays of a second or two (docs/security.md). */
+/**
+ * The threat model rules out stalls of several seconds, but not delays of a second or two
+ * (docs/guides/security/security.md).
+ */
 export const waitLimitMs = 2000;
 /** How much one attack on a feature may add to the memory of a new broker: 500 MB. */
 export const growthLimitMib = 476;

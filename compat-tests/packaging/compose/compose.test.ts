@@ -51,7 +51,7 @@ for (const file of given ?? readdirSync(projects).map((name) => join(projects, n
 
 if (given === undefined) {
   test("the guide's replacement for Redpanda", async () => {
-    const guide = readFileSync(join(root, 'docs', 'docker.md'), 'utf8');
+    const guide = readFileSync(join(root, 'docs', 'guides', 'operating', 'docker.md'), 'utf8');
     const services: unknown = parse(/# Coming from Redpanda.*?```yaml\n(.*?)```/s.exec(guide)![1]!);
     const file = join(home, 'guide.yaml');
     writeFileSync(

@@ -1,8 +1,8 @@
 /**
  * `npm run test:compat -- embedded`: tests the published package. The `npm pack` tarball is installed into an empty
- * project without running scripts. The examples of docs/quick-start-node.md and docs/testing.md then run verbatim,
- * along with the tests in `project/`: vitest, jest, node:test, TypeScript, `npx samsa-kafka`. Node 22 and 24 each get a fresh
- * install.
+ * project without running scripts. The examples of docs/getting-started/quick-start-node.md and
+ * docs/guides/testing/testing.md then run verbatim, along with the tests in `project/`: vitest, jest, node:test,
+ * TypeScript, `npx samsa-kafka`. Node 22 and 24 each get a fresh install.
  *
  *   --short    leaves out Node 22, the oldest module resolution, and half of the suites of 100 tests
  */
@@ -40,27 +40,28 @@ test('npm pack: the tarball has the expected contents and size', pack);
 
 test('npm install: succeeds in an empty project with install scripts disabled and the engines check enabled', install);
 
-test('docs/quick-start-node.md: the example passes with vitest', () =>
-  runExample('docs/quick-start-node.md', 'greetings.test.mjs', vitest));
+test('docs/getting-started/quick-start-node.md: the example passes with vitest', () =>
+  runExample('docs/getting-started/quick-start-node.md', 'greetings.test.mjs', vitest));
 
-test('docs/testing.md: greetings.test.js passes with jest', () =>
-  runExample('docs/testing.md', 'greetings.test.js', jest));
+test('docs/guides/testing/testing.md: greetings.test.js passes with jest', () =>
+  runExample('docs/guides/testing/testing.md', 'greetings.test.js', jest));
 
-test('docs/testing.md: billing.test.mjs passes with vitest', () =>
-  runExample('docs/testing.md', 'billing.test.mjs', vitest));
+test('docs/guides/testing/testing.md: billing.test.mjs passes with vitest', () =>
+  runExample('docs/guides/testing/testing.md', 'billing.test.mjs', vitest));
 for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs', 'failover.test.mjs']) {
-  test(`docs/testing.md: ${file} passes with node:test`, () => runExample('docs/testing.md', file, nodeTest));
+  test(`docs/guides/testing/testing.md: ${file} passes with node:test`, () =>
+    runExample('docs/guides/testing/testing.md', file, nodeTest));
 }
 for (const [runner, runIt, files] of [
   ['vitest', vitest, ['vitest.config.mjs', 'kafka-setup.mjs']],
   ['jest', jest, ['jest.config.cjs', 'kafka-setup.cjs', 'kafka-teardown.cjs']],
 ] as const) {
-  test(`docs/testing.md: a test with a hard-coded address passes with ${runner}'s globalSetup`, async () => {
+  test(`docs/guides/testing/testing.md: a test with a hard-coded address passes with ${runner}'s globalSetup`, async () => {
     const directory = join(project, `global-setup-${runner}`);
     mkdirSync(directory);
     const port = String(await freePort());
     const save = (file: string, text: string) => writeFileSync(join(directory, file), text.replaceAll('9092', port));
-    for (const file of files) save(file, codeBlock('docs/testing.md', 'js', `// ${file}`));
+    for (const file of files) save(file, codeBlock('docs/guides/testing/testing.md', 'js', `// ${file}`));
     const imports = runner === 'vitest' ? "import { expect, test } from 'vitest';\n" : '';
     save('fixed-port.test.js', imports + readFileSync(join(project, 'jest', 'fixed-port.test.js'), 'utf8'));
     const { stdout, stderr } = runIt('fixed-port.test.js', directory);

@@ -186,7 +186,7 @@ test.each(isShort ? ['3.0.13'] : ['3.0.13', '2.7.18'])('Spring Boot %s fails wit
 
 test.each(isShort ? ['build.gradle'] : ['build.gradle', 'build.gradle.kts'])('Gradle: %s passes', async (file) => {
   installProgram('gradle');
-  const page = 'docs/quick-start-java.md';
+  const page = 'docs/getting-started/quick-start-java.md';
   const cwd = join(home, `project-${file}`);
   const tests = join(cwd, 'src', 'test', 'java');
   mkdirSync(tests, { recursive: true });

@@ -1,6 +1,6 @@
 /**
- * Runs the commands of docs/production.md, section by section, against machines with systemd. An application writes
- * and Prometheus watches meanwhile.
+ * Runs the commands of docs/guides/operating/production.md, section by section, against machines with systemd. An
+ * application writes and Prometheus watches meanwhile.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -23,7 +23,7 @@ const read = (...path: string[]) => readFileSync(folder('..', ...path), 'utf8');
 
 /** The commands of each section that has some, by heading. */
 const sections = new Map(
-  read('docs', 'production.md')
+  read('docs', 'guides', 'operating', 'production.md')
     .split(/^## /m)
     .map(
       (text) => [text.split('\n')[0], Array.from(text.matchAll(/^```sh\n(.*?)^```$/gms), ([, code]) => code)] as const,

@@ -46,7 +46,7 @@ beforeAll(async () => {
 });
 afterEach(() => removeContainers());
 
-/** Runs a command from `docs/recipes.md`, and expects what it prints when the recipe's test passes. */
+/** Runs a command from `docs/guides/testing/recipes.md`, and expects what it prints when the recipe's test passes. */
 async function passes(recipe: string, command: string, printed: RegExp): Promise<void> {
   assert.match(await outputOf(['sh', '-c', command], { cwd: join(directory, recipe) }), printed);
 }
@@ -69,9 +69,12 @@ fullTest('testcontainers-python with KRaft', () =>
 test.each([
   ['start server.properties', 'host.docker.internal'],
   ['start server.properties --test', 'host.containers.internal'],
-])('docs/docker.md: a container reaches `samsa %s` as %s', async (start, host) => {
+])('docs/guides/operating/docker.md: a container reaches `samsa %s` as %s', async (start, host) => {
   const block = (language: string) =>
-    codeBlock('docs/docker.md', language, 'host.docker.internal').replaceAll('host.docker.internal', host);
+    codeBlock('docs/guides/operating/docker.md', language, 'host.docker.internal').replaceAll(
+      'host.docker.internal',
+      host,
+    );
   const cwd = temporaryDirectory('host');
   writeFileSync(join(cwd, 'server.properties'), block('properties'));
   const broker = await started(['samsa', ...start.split(' ')], /localhost:9092/, { cwd });

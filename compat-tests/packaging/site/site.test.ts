@@ -30,26 +30,26 @@ const WORKFLOW = {
 };
 /** Maps each search query to the page that should appear among its top results. */
 const SEARCHES = {
-  'graceful shutdown': 'operations',
-  'consumer lag': 'monitoring',
-  reassignment: 'cluster-changes',
-  mTLS: 'tls',
-  'dead letter': 'queues',
-  backup: 'backup',
-  'exactly once': 'guarantees',
-  'consumer not receiving messages': 'findings',
-  'max.poll.interval': 'findings',
-  'poison pill': 'findings',
-  ProducerFenced: 'findings',
+  'graceful shutdown': 'guides/operating/operations',
+  'consumer lag': 'guides/operating/monitoring',
+  reassignment: 'guides/operating/cluster-changes',
+  mTLS: 'guides/security/tls',
+  'dead letter': 'guides/developing/queues',
+  backup: 'guides/operating/backup',
+  'exactly once': 'concepts/guarantees',
+  'consumer not receiving messages': 'guides/developing/findings',
+  'max.poll.interval': 'guides/developing/findings',
+  'poison pill': 'guides/developing/findings',
+  ProducerFenced: 'guides/developing/findings',
 };
 /** The pages that get an accessibility audit: one of each kind. Links and page width are checked on all pages. */
 const AUDITED = [
   'index',
-  'quick-start-python',
-  'queues',
-  'architecture',
-  'replication',
-  'consumer-groups',
+  'getting-started/quick-start-python',
+  'guides/developing/queues',
+  'maintainers/architecture',
+  'concepts/replication',
+  'concepts/consumer-groups',
   'reference/api/samsa-kafka/functions/startBroker',
   'reference/http',
   'adr/index',
@@ -131,7 +131,7 @@ test('every guide fits a screen of 400 px, and its diagrams render', () =>
   onPage(
     url,
     async (page) => {
-      for (const name of pages.filter((path) => /^(reference\/)?[^/]+$/.test(path) && path !== '404.html')) {
+      for (const name of pages.filter((path) => !/^(adr|source|reference\/api)\//.test(path) && path !== '404.html')) {
         await page.goto(`${url}/${name}`);
         await fitsWindow(await rendered(page), `site 400 ${name}`);
       }

@@ -157,7 +157,7 @@ function storagePluginWarning(keys: readonly string[], { originals }: Settings):
     ...Object.entries(AIVEN_KEYS).flatMap(([theirs, ours]) => (stored(theirs) && !originals.has(ours) ? [ours] : [])),
   ];
   const advice = replacements.length > 0 ? `Set ${replacements.join(', ')} instead` : 'samsa.remote.storage applies';
-  return `Samsa does not load remote storage plugins, so it ignores ${[...keys].sort().join(', ')}. ${advice}; see docs/tiered-storage.md.`;
+  return `Samsa does not load remote storage plugins, so it ignores ${[...keys].sort().join(', ')}. ${advice}; see docs/guides/operating/tiered-storage.md.`;
 }
 
 function isAuthorizerKey(key: string): boolean {

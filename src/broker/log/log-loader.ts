@@ -81,7 +81,7 @@ export async function loadLog(options: LogOptions): Promise<LoadedLog> {
   return new LogLoader(options).load();
 }
 
-const ADVICE = 'see "Damaged files" in docs/troubleshooting.md';
+const ADVICE = 'see "Damaged files" in docs/guides/operating/troubleshooting.md';
 const INDEX_SUFFIXES = ['.index', '.timeindex', '.txnindex'] as const;
 
 function offsetsOf(names: readonly string[], suffix: SegmentSuffix): number[] {

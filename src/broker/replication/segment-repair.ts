@@ -166,7 +166,7 @@ export class SegmentRepair {
     const offsets = parts.map(({ offset, nextOffset }) => `${offset} to ${nextOffset - 1}`);
     this.#options.logger.error(
       { partition: partition.name, segment: sealed.segment.path('.log'), offsets, reason },
-      'found corrupt records but no intact copy to repair them from; will retry. See "Damaged files" in docs/troubleshooting.md',
+      'found corrupt records but no intact copy to repair them from; will retry. See "Damaged files" in docs/guides/operating/troubleshooting.md',
     );
     return 'corrupt';
   }

@@ -1,4 +1,7 @@
-/** A broker in test mode, which `samsa chaos` reaches only through the control interface (docs/test-mode.md). */
+/**
+ * A broker in test mode, which `samsa chaos` reaches only through the control interface
+ * (docs/guides/testing/test-mode.md).
+ */
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';

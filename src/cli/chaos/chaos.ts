@@ -1,4 +1,7 @@
-/** `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/chaos.md, ADR 0210). */
+/**
+ * `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/guides/testing/chaos.md,
+ * ADR 0210).
+ */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { Campaign, NO_RESULTS } from '../../chaos/campaign.ts';

@@ -1,4 +1,6 @@
-/** The routes of the control interface (docs/test-mode.md). Each one calls a method of the embedded API. */
+/**
+ * The routes of the control interface (docs/guides/testing/test-mode.md). Each one calls a method of the embedded API.
+ */
 
 import { codec, decodeWhole } from '../../../protocol/codec.ts';
 import { KafkaError } from '../../../protocol/errors.ts';

@@ -1,4 +1,7 @@
-/** `samsa start --test`: runs `startBroker` or `startCluster` behind the control interface (docs/test-mode.md). */
+/**
+ * `samsa start --test`: runs `startBroker` or `startCluster` behind the control interface
+ * (docs/guides/testing/test-mode.md).
+ */
 import packageJson from '../../../package.json' with { type: 'json' };
 import { givenProperties } from '../../broker/config/load-broker-config.ts';
 import { rejectUnknownKeys } from '../../broker/config/warnings.ts';

@@ -1,4 +1,7 @@
-/** `samsa-kafka/queue`: work queues on any Kafka cluster that supports share groups. See docs/queues.md. */
+/**
+ * `samsa-kafka/queue`: work queues on any Kafka cluster that supports share groups. See
+ * docs/guides/developing/queues.md.
+ */
 
 import { SystemClock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';

@@ -1,6 +1,6 @@
 /**
  * The limits that a growing workload can reach. This list generates their metrics, their health warnings and the table
- * in docs/network.md. The component that enforces a limit reports its usage with `Limits.watch`.
+ * in docs/reference/network.md. The component that enforces a limit reports its usage with `Limits.watch`.
  */
 import { gauge, type MetricFamily } from './metric-family.ts';
 

@@ -43,9 +43,9 @@ export async function startNode(options: Parameters<typeof startBroker>[0] = {})
   /** The committed records as `partition:offset:value`, sorted. */
   const read = async (topic: string) =>
     (await broker.records(topic)).map(({ partition, offset, value }) => `${partition}:${offset}:${value}`).sort();
-  /** Runs the commands of a section of docs/backup.md, with the example values replaced. */
+  /** Runs the commands of a section of docs/guides/operating/backup.md, with the example values replaced. */
   const runbook = async (heading: string, values: Record<string, string>) => {
-    const text = readFileSync(join(import.meta.dirname, '../../../docs/backup.md'), 'utf8');
+    const text = readFileSync(join(import.meta.dirname, '../../../docs/guides/operating/backup.md'), 'utf8');
     const commands = /```sh\n([^`]+)\n```/.exec(text.slice(text.indexOf(`# ${heading}\n`)))![1]!;
     for (const line of commands.split('\n')) {
       const result = await run(

@@ -1,6 +1,6 @@
 /**
- * Runs the certificate and inter-node TLS instructions in docs/tls.md verbatim. Only hosts, ports and directories
- * differ.
+ * Runs the certificate and inter-node TLS instructions in docs/guides/security/tls.md verbatim. Only hosts, ports and
+ * directories differ.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/tls.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../docs/guides/security/tls.md'), 'utf8');
 const blockWith = (language: string, text: string): string => {
   const blocks = [...page.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)].filter(([, each]) => each === language);
   return blocks.find(([, , block]) => block!.includes(text))![2]!;

@@ -97,13 +97,13 @@ describe('the start command', () => {
   });
 
   test("points to the guide for Redpanda's command", () => {
-    expect(readFileSync(join(project, 'docs/docker.md'), 'utf8')).toContain('# Coming from Redpanda');
+    expect(readFileSync(join(project, 'docs/guides/operating/docker.md'), 'utf8')).toContain('# Coming from Redpanda');
     for (const args of [
       ['redpanda', 'start'],
       ['redpanda start', '--smp 1'],
       ['start', '--kafka-addr=0.0.0.0:9092'],
     ]) {
-      expect(() => refuseRedpanda(args)).toThrow('"Coming from Redpanda" in docs/docker.md');
+      expect(() => refuseRedpanda(args)).toThrow('"Coming from Redpanda" in docs/guides/operating/docker.md');
     }
     expect(() => refuseRedpanda(['topic', 'list', '-b', 'redpanda:9092'])).not.toThrow();
   });

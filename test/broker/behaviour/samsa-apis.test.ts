@@ -124,8 +124,8 @@ test("another broker's times are converted to this broker's clock, but its durat
   ]);
 });
 
-test('docs/extensions.md lists every API with its key and versions', () => {
-  const page = readFileSync(new URL('../../../docs/extensions.md', import.meta.url), 'utf8');
+test('docs/maintainers/extensions.md lists every API with its key and versions', () => {
+  const page = readFileSync(new URL('../../../docs/maintainers/extensions.md', import.meta.url), 'utf8');
   const rows = samsaApis.map(
     ({ request }) => `| ${request.apiKey} | ${request.name.replace(/Request$/, '')} | ${request.versions}`,
   );

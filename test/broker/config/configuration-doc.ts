@@ -1,4 +1,4 @@
-/** Generates docs/configuration.md from the broker's own config tables. */
+/** Generates docs/reference/configuration.md from the broker's own config tables. */
 
 import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
 import { IMPLEMENTED_KEYS, IMPLEMENTED_TOPIC_KEYS } from '../../../src/common/config/catalogue/implemented.ts';
@@ -30,7 +30,7 @@ ${table(
   ]),
 )}
 
-While \`default.replication.factor\` is unset, new topics get one replica per broker, up to three. See [Setting up a cluster](cluster.md).
+While \`default.replication.factor\` is unset, new topics get one replica per broker, up to three. See [Setting up a cluster](../guides/operating/cluster.md).
 
 Internal topics also adapt to the cluster size. While the following keys are unset, Kafka's default is capped at the number of live brokers, and the topics
 gain replicas as brokers join:
@@ -106,7 +106,7 @@ In a listener, port 0 picks a free port and advertises it. \`--durable\` is shor
 
 ## Environment variables
 
-Samsa always reads its own \`SAMSA_*\` variables, and \`KAFKA_OPTS\`. It reads the others only in its [image](docker.md), with \`--from-env\`, or with
+Samsa always reads its own \`SAMSA_*\` variables, and \`KAFKA_OPTS\`. It reads the others only in its [image](../guides/operating/docker.md), with \`--from-env\`, or with
 \`SAMSA_KAFKA_ENV=true\`, because your application may use the same names.
 
 | Variable | Sets |

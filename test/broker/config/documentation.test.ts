@@ -8,14 +8,15 @@ import { IMPLEMENTED_KEYS, IMPLEMENTED_TOPIC_KEYS } from '../../../src/common/co
 import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
 import { findBrokerKey } from '../../../src/common/config/settings.ts';
 import { findTopicKey } from '../../../src/common/config/topic-keys.ts';
+import { guides } from '../../support/guides.ts';
 import { configurationDoc } from './configuration-doc.ts';
 
-test('docs/configuration.md matches the code (regenerate with vitest -u)', async () => {
-  await expect(configurationDoc()).toMatchFileSnapshot('../../../docs/configuration.md');
+test('docs/reference/configuration.md matches the code (regenerate with vitest -u)', async () => {
+  await expect(configurationDoc()).toMatchFileSnapshot('../../../docs/reference/configuration.md');
 });
 
-test("docs/differences.md lists every default that differs from Kafka's", () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/differences.md'), 'utf8');
+test("docs/reference/differences.md lists every default that differs from Kafka's", () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/reference/differences.md'), 'utf8');
   const keys = [...Object.keys(samsaDefaults), ...CAPPED_WHILE_UNSET];
   expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
 });
@@ -40,11 +41,7 @@ test('every config key that is listed as implemented is read somewhere in the so
 
 test('every SAMSA_ variable in the docs sets a config key or belongs to a CLI command', () => {
   const root = join(import.meta.dirname, '../../..');
-  const files = [join(root, 'README.md'), ...readdirSync(join(root, 'docs')).map((name) => join(root, 'docs', name))];
-  const text = files
-    .filter((path) => path.endsWith('.md'))
-    .map((path) => readFileSync(path, 'utf8'))
-    .join('\n');
+  const text = ['README.md', ...guides()].map((path) => readFileSync(join(root, path), 'utf8')).join('\n');
   const names = [...new Set(text.match(/\bSAMSA_[A-Z_]+/g))];
   expect(names).toContain('SAMSA_HTTP_LISTENERS');
   const keys = names.flatMap((name) => [...propertiesFromEnvironment({ [name]: 'x' }).keys()]);

@@ -67,8 +67,8 @@ describe('validateGroupConfigs', () => {
   });
 });
 
-test('docs/streams-groups.md lists the correct config defaults', () => {
-  const doc = readFileSync(new URL('../../../docs/streams-groups.md', import.meta.url), 'utf8');
+test('docs/guides/developing/streams-groups.md lists the correct config defaults', () => {
+  const doc = readFileSync(new URL('../../../docs/guides/developing/streams-groups.md', import.meta.url), 'utf8');
   const listed = Array.from(doc.matchAll(/^\| `(streams\.\S+)` \| (\w+)/gm), ([, name, value]) => [name!, value]);
   const settings = settingsWith();
   expect(listed).toHaveLength(6);

@@ -505,7 +505,7 @@ test.each<[string, Changes]>([
 
 test('every code has a case above and a section in the docs', () => {
   expect(new Set(MISTAKES.map(([, , finding]) => finding.split(' ')[1]))).toEqual(new Set(FINDING_CODES));
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/findings.md'), 'utf8');
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/guides/developing/findings.md'), 'utf8');
   expect(page.match(/(?<=^### )\S+/gm)).toEqual(FINDING_CODES);
 });
 

@@ -1,4 +1,4 @@
-/** Tests the manifest, holes and the other rules of `docs/storage.md` on a `LogManager`. */
+/** Tests the manifest, holes and the other rules of `docs/maintainers/storage.md` on a `LogManager`. */
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
@@ -639,8 +639,8 @@ describe('a log directory stays online', () => {
   });
 });
 
-it('recovery follows the table in docs/storage.md', () => {
-  const text = readFileSync(new URL('../../../docs/storage.md', import.meta.url), 'utf8');
+it('recovery follows the table in docs/maintainers/storage.md', () => {
+  const text = readFileSync(new URL('../../../docs/maintainers/storage.md', import.meta.url), 'utf8');
   const rows = [...text.matchAll(/^\| ([a-z ]+) \| (hole|truncate) \| (hole|truncate) \|/gm)];
   expect(rows).toHaveLength(6);
   for (const [, fault, ...remedies] of rows) {

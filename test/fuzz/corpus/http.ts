@@ -143,7 +143,7 @@ const consumerFrames = {
   ],
 };
 
-/** WebSocket frames as described in docs/http.md. */
+/** WebSocket frames as described in docs/guides/developing/http.md. */
 export const SOCKETS = [
   {
     path: '/topics/NAME/produce/ws',

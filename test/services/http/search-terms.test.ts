@@ -1,4 +1,4 @@
-/** Tests the search query language that is described in docs/http.md. */
+/** Tests the search query language that is described in docs/guides/developing/http.md. */
 import { expect, test } from 'vitest';
 import { batchFilterOf, filterOf } from '../../../src/services/http/search/filter.ts';
 import { contentOf } from '../../../src/services/http/search/searched-message.ts';

@@ -62,7 +62,7 @@ async function configOf({ client }: EmbeddedBroker, resourceType: number, resour
 describe('a broker', () => {
   test("has the state that the documentation's example init file declares, both at startup and after a reset", async () => {
     const [, example] = /```yaml\n(.*?)```/s.exec(
-      readFileSync(new URL('../../../docs/init.md', import.meta.url), 'utf8'),
+      readFileSync(new URL('../../../docs/guides/testing/init.md', import.meta.url), 'utf8'),
     )!;
     const broker = await start({ init: join(directory({ 'init.yaml': example! }), 'init.yaml') });
     for (let round = 0; round < 2; round++) {

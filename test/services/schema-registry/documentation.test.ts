@@ -1,16 +1,16 @@
-/** Runs the examples in docs/schemas.md. `…` in a response matches any text. */
+/** Runs the examples in docs/guides/developing/schemas.md. `…` in a response matches any text. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
 
-const text = readFileSync(new URL('../../../docs/schemas.md', import.meta.url), 'utf8');
+const text = readFileSync(new URL('../../../docs/guides/developing/schemas.md', import.meta.url), 'utf8');
 const blocksOf = (kind: string): string[] =>
   [...text.matchAll(new RegExp(`\`\`\`${kind}\n([^\`]|\`(?!\`))*`, 'g'))].map(([block]) =>
     block.slice(kind.length + 4),
   );
 
-test('the commands in docs/schemas.md produce the documented output', async () => {
+test('the commands in docs/guides/developing/schemas.md produce the documented output', async () => {
   const broker = await startBroker({ schemaRegistry: true, configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   onTestFinished(() => broker.close());
   const run = async (command: string): Promise<string> => {

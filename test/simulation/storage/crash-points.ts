@@ -478,7 +478,7 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
     for (const { partition, path, isActive, batchCount } of segmentFiles(state.disk)) {
       for (const damage of DAMAGES) {
         // Nothing records where the log of a killed broker ended, and after a reboot, a corrupt last batch may be a torn
-        // write (docs/storage.md).
+        // write (docs/maintainers/storage.md).
         if (state !== shutdown && isActive && !damage.includes('flip')) continue;
         if (state === reboot && (!damage.includes('flip') || batchCount === 1)) continue;
         // Startup chooses between the copies without reading them.

@@ -1,4 +1,4 @@
-/** An operator frees disk space by deleting the oldest segments by hand (docs/storage.md). */
+/** An operator frees disk space by deleting the oldest segments by hand (docs/maintainers/storage.md). */
 import { describe, expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { planManualReassignments } from '../../../src/admin/manual-reassignments.ts';

@@ -140,7 +140,8 @@ async function flipRedundant({ world, disk, directory, model }: StoppedReplica):
   if (at < 0) return;
   world.tell(`change byte ${at} of ${path}`);
   if (path === journal) {
-    // The batch is now only in the page cache, so a power failure may lose it and later ones (docs/guarantees.md).
+    // The batch is now only in the page cache, so a power failure may lose it and later ones
+    // (docs/concepts/guarantees.md).
     const [value] = /^value \d*/.exec(bytes.toString('latin1', at, at + 16)) ?? ['value'];
     const batch = model.batches.find((each) => each.bytes.includes(value));
     model.flushedTo = Math.min(model.flushedTo, batch?.baseOffset ?? model.end);
@@ -153,7 +154,7 @@ async function flipRedundant({ world, disk, directory, model }: StoppedReplica):
 async function loseManifest(replica: StoppedReplica): Promise<void> {
   const { world, disk, directory, model } = replica;
   model.leastStart = Math.min(model.leastStart, model.exportedStart);
-  // Just after a change to compaction, nothing else tells a lost write from a gap (docs/guarantees.md).
+  // Just after a change to compaction, nothing else tells a lost write from a gap (docs/concepts/guarantees.md).
   if (model.isCompacted && manifestOf(replica).includes('"mayHaveGaps":false')) {
     for (const path of segmentPaths(disk, directory).slice(0, -1)) {
       const file = await disk.open(path);
@@ -242,7 +243,7 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
   // In the same way, startup validates all of the active segment only if it has no checkpoint.
   if (next === undefined && damage !== 'lose' && damage !== 'shorten')
     await disk.remove(`${directory}/.samsa-checkpoint`);
-  // The limits are those of docs/storage.md.
+  // The limits are those of docs/maintainers/storage.md.
   const baseOffset = Number.parseInt(name, 10);
   const isFlushed = !isRebooted || (next !== undefined && isListedAsFlushed(replica, baseOffset));
   // An upload first flushes the producer snapshot at the segment's end.

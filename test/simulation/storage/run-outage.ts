@@ -85,7 +85,7 @@ class Outage extends BrokerCluster {
     return this.until(`broker ${id} is fenced`, () => imageOf(this.nodes[0]!).brokers.get(id)!.fenced, SOON_MS);
   }
 
-  /** Damages one replica in a way that its startup must notice (docs/storage.md). */
+  /** Damages one replica in a way that its startup must notice (docs/maintainers/storage.md). */
   async damage(id: number, how: Stop, isWholeLog: boolean): Promise<void> {
     const { disk } = this.machine(id);
     const files = segmentFiles(disk);

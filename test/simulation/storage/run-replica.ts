@@ -126,7 +126,7 @@ class Replica extends World {
     const keptWrites = isGraceful || (!losesPower && this.#fault === 'crash');
     this.#isSound &&= keptWrites;
     if (isGraceful) this.#model.mayHaveOldCopy = false;
-    // Damage may now look like a lost write (docs/storage.md).
+    // Damage may now look like a lost write (docs/maintainers/storage.md).
     if (!keptWrites && this.#damaged !== undefined)
       this.#damaged = { ...this.#damaged, to: this.#model.end, isReported: false };
     if (this.#isSound && this.#reset === undefined && this.#assigned !== undefined) {

@@ -169,7 +169,8 @@ export class Workload {
     const { topic, partition } = place;
     const { topicId } = this.#ledger.topics.get(topic)!;
     const isById = offset % 2 === 0 && topicId !== undefined;
-    // As docs/guarantees.md says, a commit by name can go to the topic's predecessor while a broker still knows that.
+    // As docs/concepts/guarantees.md says, a commit by name can go to the topic's predecessor while a broker still
+    // knows that.
     const mayBeLost =
       !isById &&
       topicId !== undefined &&

@@ -1,5 +1,5 @@
 # Samsa does not emulate Redpanda's command. The suite also runs the replacement from the guide.
-x-test: { refusal: '"Coming from Redpanda" in docs/docker.md' }
+x-test: { refusal: '"Coming from Redpanda" in docs/guides/operating/docker.md' }
 services:
   redpanda:
     image: samsa

@@ -11,7 +11,7 @@ import (
 )
 
 // franz-go joins and heartbeats on different connections, unlike the other clients. It also refuses a topic whose ID
-// has changed, so docs/recipes.md recommends protocol versions that have no topic IDs.
+// has changed, so docs/guides/testing/recipes.md recommends protocol versions that have no topic IDs.
 func TestAConnectedConsumerReceivesEachRecordOnceAfterAReset(t *testing.T) {
 	samsa := Samsa(t)
 	samsa.Post(t, "/topics", Fields{"name": "orders"}, nil)

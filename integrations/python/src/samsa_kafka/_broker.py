@@ -1,4 +1,4 @@
-"""Brokers and clusters. Each method is a request to the control interface (docs/test-mode.md)."""
+"""Brokers and clusters. Each method is a request to the control interface (docs/guides/testing/test-mode.md)."""
 
 import os
 import time

@@ -1,4 +1,4 @@
-"""What the broker has observed of an application (docs/findings.md)."""
+"""What the broker has observed of an application (docs/guides/developing/findings.md)."""
 
 import re
 from dataclasses import dataclass, field, fields

@@ -1,4 +1,4 @@
-"""The `samsa start --test` process and its control interface (docs/test-mode.md)."""
+"""The `samsa start --test` process and its control interface (docs/guides/testing/test-mode.md)."""
 
 import json
 import os

@@ -197,7 +197,7 @@ export class LogDiscovery {
     }
     logger.warn(
       { directory },
-      'a log was set aside and is not used; see "Logs set aside" in docs/troubleshooting.md before you delete it',
+      'a log was set aside and is not used; see "Logs set aside" in docs/guides/operating/troubleshooting.md before you delete it',
     );
   }
 

@@ -1,4 +1,4 @@
-/** The table that decides what recovery does about each fault in a log. `docs/storage.md` explains it. */
+/** The table that decides what recovery does about each fault in a log. `docs/maintainers/storage.md` explains it. */
 
 export type LogFault =
   /** An invalid batch that is followed by valid ones. */

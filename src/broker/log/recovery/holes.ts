@@ -140,7 +140,7 @@ export async function recordHole({ fs, directory }: LogStorage, offset: number):
 export function lostIn(name: string, { file, from, to }: Hole): KafkaError {
   const what = from === offsetOfHole(file) ? 'were' : 'have transactions whose outcome was';
   const lost = `offsets ${from} to ${to - 1} of ${name} ${what} lost to disk damage`;
-  return new KafkaError('CORRUPT_MESSAGE', `${lost}; see "Damaged files" in docs/troubleshooting.md`);
+  return new KafkaError('CORRUPT_MESSAGE', `${lost}; see "Damaged files" in docs/guides/operating/troubleshooting.md`);
 }
 
 async function endOfHole(segment: Segment, from: number): Promise<number> {

@@ -56,7 +56,7 @@ export class Copier {
     const { damagedFrom = Number.POSITIVE_INFINITY } = log;
     if (damagedFrom < local.nextOffset) {
       throw new Error(
-        `the log is damaged at offset ${damagedFrom}, so it is not uploaded: start the brokers of its other replicas, or see "Damaged files" in docs/troubleshooting.md`,
+        `the log is damaged at offset ${damagedFrom}, so it is not uploaded: start the brokers of its other replicas, or see "Damaged files" in docs/guides/operating/troubleshooting.md`,
       );
     }
     if (!(await this.#isDue(log, local, tiering))) return false;
@@ -144,7 +144,7 @@ export class Copier {
     if (verdict === 'changed') throw new Error('the log changed during the copy');
     throw new Error(
       `the segment of ${partition.name} at offset ${local.segment.baseOffset} is corrupt, and is not uploaded until ` +
-        'it is repaired: start the brokers of its other replicas, or see "Damaged files" in docs/troubleshooting.md',
+        'it is repaired: start the brokers of its other replicas, or see "Damaged files" in docs/guides/operating/troubleshooting.md',
     );
   }
 

@@ -23,7 +23,7 @@ export interface ConfigKey {
   readonly update?: 'per-broker' | 'cluster-wide';
   /** Set for Kafka's keys that Samsa validates but does not implement. */
   readonly ignored?: true;
-  /** A short description for the HTTP API, the console and docs/configuration.md. */
+  /** A short description for the HTTP API, the console and docs/reference/configuration.md. */
   readonly description?: string;
 }
 

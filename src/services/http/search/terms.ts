@@ -1,6 +1,6 @@
 /**
- * The search query language (docs/http.md). The web console also uses it to highlight matches, so this module must not
- * import any other module.
+ * The search query language (docs/guides/developing/http.md). The web console also uses it to highlight matches, so
+ * this module must not import any other module.
  */
 
 export type Wanted =

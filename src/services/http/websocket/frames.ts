@@ -1,4 +1,4 @@
-/** The frames of the WebSocket API. Each one is a JSON object; docs/http.md describes them. */
+/** The frames of the WebSocket API. Each one is a JSON object; docs/guides/developing/http.md describes them. */
 
 import type { WebSocket } from 'ws';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';

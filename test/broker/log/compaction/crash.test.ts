@@ -48,7 +48,8 @@ describe('an interrupted compaction', () => {
       last[bit >> 3]! ^= 1 << (bit % 8);
       await fs.writeFile(`${segmentAt(0)}.swap`, swap);
       const again = await reopen({ keptWrites: true });
-      // No checksum covers a base offset, so one that moves into a sealed segment looks right (docs/guarantees.md).
+      // No checksum covers a base offset, so one that moves into a sealed segment looks right
+      // (docs/concepts/guarantees.md).
       const intact = last.readBigInt64BE(0) === 3n ? [4, 5] : [2, 3, 4, 5];
       expect(await readAll(again, intact[0]), `bit ${bit}`).toEqual(intact.map((offset) => [offset, String(offset)]));
       await again.abandon();

@@ -18,7 +18,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeoutException;
 
-/** A {@code samsa start --test} process and its control interface (docs/test-mode.md). */
+/** A {@code samsa start --test} process and its control interface (docs/guides/testing/test-mode.md). */
 final class SamsaProcess {
   private static final int CONTROL_VERSION = 1;
   /** The timeout for startup, shutdown and each request, in case the process hangs. */
