@@ -11,7 +11,7 @@ const checks = {
   'format and lint': ['@biomejs/biome/bin/biome', 'check', '--error-on-warnings'],
   types: ['typescript/bin/tsc'],
   'types of the console': ['typescript/bin/tsc', '-p', 'console'],
-  'layers and cycles': ['vitest/vitest.mjs', 'run', '--reporter=dot', 'test/layering.test.ts'],
+  'layers and cycles': ['vitest/vitest.mjs', 'run', '--reporter=dot', 'test/repository/layering.test.ts'],
   'dead code': ['knip/bin/knip.js'],
 };
 

@@ -32,7 +32,7 @@ const tests = [
   'test/common/platform/tls-front.test.ts',
   'test/broker/peers/node-connections.test.ts',
   'test/protocol/records/frame-options.test.ts',
-  'test/startup.test.ts',
+  'test/packaging/startup.test.ts',
 ];
 
 const args = [join(root, 'scripts', 'test.mjs'), ...tests];

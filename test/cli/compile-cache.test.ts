@@ -1,4 +1,4 @@
-/** Where the CLI lets Node keep compiled code (ADR 0242). `test/startup.test.ts` runs the real cache. */
+/** Where the CLI lets Node keep compiled code (ADR 0242). `test/packaging/startup.test.ts` runs the real cache. */
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-const read = (path: string): string => readFileSync(new URL(`../${path}`, import.meta.url), 'utf8');
+const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
 test('docs/maintainers/dependencies.md justifies every dependency and lists no other packages', () => {
   const { dependencies, optionalDependencies, devDependencies } = JSON.parse(read('package.json'));

@@ -1,9 +1,9 @@
 /** Tests the logic of `npm run bench -- --check` and `--report` without running any benchmark. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { checkGuards } from '../bench/support/check.ts';
-import { withResults } from '../bench/support/report.ts';
-import type { Figures } from '../bench/support/table.ts';
+import { checkGuards } from '../../bench/support/check.ts';
+import { withResults } from '../../bench/support/report.ts';
+import type { Figures } from '../../bench/support/table.ts';
 
 function verdicts(name: string, samsa: Figures[], kafka: Figures[] = []): boolean[] {
   return checkGuards({ [name]: { title: name, brokers: { samsa, kafka } } }, [name]).map(({ passed }) => passed);
@@ -28,7 +28,7 @@ test('a benchmark check fails if there is no result for its scenario or for Apac
   expect(checkGuards({}, ['pace-100k']).map(({ passed }) => passed)).toEqual([false, false]);
 });
 
-const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), 'utf8');
+const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const published = () => JSON.parse(read('docs/concepts/performance/results.json'));
 
 test.each(['README.md', 'docs/concepts/performance.md'])('%s shows the published results', (path) => {

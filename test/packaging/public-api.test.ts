@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 const MAX_BYTES = 80_000;
 const MAX_BYTES_WITH_SHARED = 95_000;
 /** The timeout is long because the build tools are installed the first time that the declarations are built. */

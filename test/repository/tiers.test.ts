@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { suites } from '../compat-tests/suites.ts';
-import { inShard, tiers } from '../scripts/tiers.mjs';
+import { suites } from '../../compat-tests/suites.ts';
+import { inShard, tiers } from '../../scripts/tiers.mjs';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 const jobs = tiers.nightly.jobs.map(({ name }) => name);

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { TYPESCRIPT } from '../compat-tests/harness/commands.ts';
-import { freePort } from '../compat-tests/harness/ports.ts';
+import { TYPESCRIPT } from '../../compat-tests/harness/commands.ts';
+import { freePort } from '../../compat-tests/harness/ports.ts';
 
-const MODULE = new URL('../compat-tests/harness/ports.ts', import.meta.url).href;
+const MODULE = new URL('../../compat-tests/harness/ports.ts', import.meta.url).href;
 
 const only = (port: number) => ({ from: port, below: port + 1 });
 

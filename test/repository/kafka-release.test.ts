@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import packageJson from '../package.json' with { type: 'json' };
-import { METADATA_VERSION, supportedFeatures } from '../src/broker/metadata/features.ts';
-import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../src/broker/metadata/releases.ts';
-import { guides } from './support/guides.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { METADATA_VERSION, supportedFeatures } from '../../src/broker/metadata/features.ts';
+import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../../src/broker/metadata/releases.ts';
+import { guides } from '../support/guides.ts';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 const release = packageJson.kafkaRelease;
 const minor = release.replace(/\.\d+$/, '');
 

@@ -2,10 +2,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import packageJson from '../package.json' with { type: 'json' };
-import { guides } from './support/guides.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { guides } from '../support/guides.ts';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 const IGNORED_FOLDERS = /^(\..*|node_modules|dist|release|target|golden|data|samsa-data)$/;
 
 function filesIn(folder: string, pattern: RegExp): string[] {

@@ -7,7 +7,7 @@ import { join, posix } from 'node:path';
 import { parseSync } from 'oxc-parser';
 import { describe, expect, test } from 'vitest';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 /**
  * Matches the libraries that must be loaded lazily: those for HTTP, metrics, tracing, regular expressions, S3 and init
  * files.

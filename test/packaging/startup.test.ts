@@ -45,7 +45,7 @@ let reports: Record<'testMode' | 'library', Report>;
 beforeAll(async () => {
   installed = realpathSync(mkdtempSync(join(tmpdir(), 'samsa-startup-')));
   for (const path of ['dist', 'package.json']) {
-    cpSync(join(import.meta.dirname, '..', path), join(installed, path), { recursive: true });
+    cpSync(join(import.meta.dirname, '../..', path), join(installed, path), { recursive: true });
   }
   reports = { testMode: await run(TEST_MODE), library: await run(LIBRARY) };
   return () => rmSync(installed, { recursive: true });

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { apis } from '../protocol/schema/requests.ts';
-import { SASL_MECHANISMS } from '../src/broker/config/security/sasl-config.ts';
-import { servedApis } from '../src/broker/dispatch/dispatcher.ts';
-import { brokerHandlers, controllerHandlers } from '../src/broker/handlers/table.ts';
-import { brokerKeys } from '../src/common/config/catalogue/broker.ts';
-import { IMPLEMENTED_KEYS } from '../src/common/config/catalogue/implemented.ts';
+import { apis } from '../../protocol/schema/requests.ts';
+import { SASL_MECHANISMS } from '../../src/broker/config/security/sasl-config.ts';
+import { servedApis } from '../../src/broker/dispatch/dispatcher.ts';
+import { brokerHandlers, controllerHandlers } from '../../src/broker/handlers/table.ts';
+import { brokerKeys } from '../../src/common/config/catalogue/broker.ts';
+import { IMPLEMENTED_KEYS } from '../../src/common/config/catalogue/implemented.ts';
 
 /** The rows that docs/reference/support.md must contain, generated from the message schemas and the handlers. */
 function rows(): string[] {
@@ -23,7 +23,7 @@ function rows(): string[] {
 }
 
 describe('docs/reference/support.md', () => {
-  const text = readFileSync(new URL('../docs/reference/support.md', import.meta.url), 'utf8');
+  const text = readFileSync(new URL('../../docs/reference/support.md', import.meta.url), 'utf8');
   const kips = text
     .slice(text.indexOf('## KIP by KIP'))
     .split('\n')

@@ -17,7 +17,7 @@ function launch(cache: string, prelude = '') {
       getRawAsset: () => require('node:zlib').brotliCompressSync(contents),
     });
     ${prelude}
-    require(${JSON.stringify(join(import.meta.dirname, '../scripts/release/launcher.cjs'))});`;
+    require(${JSON.stringify(join(import.meta.dirname, '../../scripts/release/launcher.cjs'))});`;
   const env = { ...process.env, SAMSA_CACHE_DIR: cache };
   const { stdout, stderr } = spawnSync(process.execPath, ['-e', script], { env, encoding: 'utf8' });
   return stdout + stderr;

@@ -4,9 +4,9 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import packageJson from '../package.json' with { type: 'json' };
+import packageJson from '../../package.json' with { type: 'json' };
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 let cwd: string;
 const read = (path: string): string => readFileSync(join(cwd, path), 'utf8');
 const writeChangelog = (heading: string): void => writeFileSync(join(cwd, 'CHANGELOG.md'), `# Changes\n\n${heading}\n`);

@@ -9,7 +9,7 @@ import { join, posix } from 'node:path';
 import { parseSync, visitorKeys } from 'oxc-parser';
 import { describe, expect, test } from 'vitest';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 
 /**
  * What each folder may import, besides itself. Paths are relative to `src/`, except `protocol`, and include their

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { suites } from '../compat-tests/suites.ts';
+import { suites } from '../../compat-tests/suites.ts';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const rows = read('docs/concepts/guarantees.md')
   .split('| fault | promise | shown by |\n| --- | --- | --- |\n')

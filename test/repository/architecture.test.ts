@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { expect, test } from 'vitest';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 const sourceFolders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
 const readmes = [...sourceFolders.map(({ name }) => `src/${name}`), 'protocol', 'console', 'deploy', 'test'].map(
   (folder) => `${folder}/README.md`,
