@@ -48,7 +48,7 @@ export default defineConfig({
       ...(process.env.FUZZ_SECONDS === undefined ? ['test/fuzz/broker.fuzz.test.ts'] : []),
     ],
     // Worker threads run the built code, even when everything else runs from source.
-    globalSetup: ['scripts/ensure-built.mjs'],
+    globalSetup: ['scripts/test/ensure-built.mjs'],
     setupFiles: [
       'test/support/property-seed.ts',
       ...(process.env.SAMSA_TEST_DISK ? ['test/support/disk-profiles/setup.ts'] : []),

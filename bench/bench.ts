@@ -17,7 +17,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../scripts/project.mjs';
+import { root } from '../scripts/common/project.mjs';
 import { checkGuards } from './support/check.ts';
 import { withResults } from './support/report.ts';
 import { describeRun, type Results, readResults, type ScenarioResult, writeResults } from './support/results.ts';

@@ -2,7 +2,7 @@
  * Builds `dist/` if it is out of date. `--types` adds type declarations for both module formats. `--assets` builds only
  * the files that Samsa loads when it runs from source.
  */
-import { ensureBuilt, ensureInstalled } from './bootstrap.mjs';
+import { ensureBuilt, ensureInstalled } from './common/bootstrap.mjs';
 
 ensureInstalled();
 await ensureBuilt({ assetsOnly: process.argv.includes('--assets') });

@@ -3,8 +3,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { ensureInstalled, root } from './bootstrap.mjs';
-import { refreshIndexes } from './indexes.mjs';
+import { refreshIndexes } from './build/indexes.mjs';
+import { ensureInstalled, root } from './common/bootstrap.mjs';
 
 /** @type {Record<string, [bin: string, ...args: string[]]>} */
 const checks = {
@@ -16,7 +16,7 @@ const checks = {
 };
 
 ensureInstalled();
-await import('./typescript.mjs');
+await import('./common/typescript.mjs');
 const { npmInstall } = await import('../compat-tests/harness/install.ts');
 // The suites and benchmarks are checked against the types of their own libraries.
 for (const path of ['.', '../bench/bullmq']) npmInstall(path);

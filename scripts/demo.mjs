@@ -1,7 +1,7 @@
 /** `npm run demo` runs `samsa chaos` on examples/node. With `--fixed`, it replays the failure on the corrected service. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled, root } from './bootstrap.mjs';
+import { ensureBuilt, ensureInstalled, root } from './common/bootstrap.mjs';
 
 const CHAOS = 'chaos --config examples/node/samsa-chaos.yaml';
 const FIXED_SERVICE = 'node --import tsx billing-fixed.ts';

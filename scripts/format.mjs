@@ -1,7 +1,7 @@
 /** `npm run format`: formats the code, sorts imports and applies the linter's safe fixes. Arguments select files. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { ensureInstalled, root } from './bootstrap.mjs';
+import { ensureInstalled, root } from './common/bootstrap.mjs';
 
 ensureInstalled();
 const args = [join(root, 'node_modules/@biomejs/biome/bin/biome'), 'check', '--write', ...process.argv.slice(2)];

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled, root } from './bootstrap.mjs';
+import { ensureBuilt, ensureInstalled, root } from './common/bootstrap.mjs';
 
 ensureInstalled();
 const args = process.argv.slice(2);

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { ensureInstalled, root } from './bootstrap.mjs';
+import { ensureInstalled, root } from './common/bootstrap.mjs';
 
 /** Small test files, each covering a part of Node that has changed or may change between versions. */
 const tests = [
@@ -37,7 +37,7 @@ const tests = [
 
 const args = [join(root, 'scripts', 'test.mjs'), ...tests];
 ensureInstalled();
-await import('./typescript.mjs');
+await import('./common/typescript.mjs');
 const { installNode } = await import('../compat-tests/harness/install.ts');
 const { status } = spawnSync(installNode('newest'), args, { cwd: root, stdio: 'inherit' });
 process.exitCode = status ?? 1;

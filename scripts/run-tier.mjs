@@ -1,5 +1,5 @@
 /**
- * `npm run test:release` and `npm run test:nightly`: runs the jobs of a tier (`tiers.mjs`), each with its own log in
+ * `npm run test:release` and `npm run test:nightly`: runs the jobs of a tier (`test/tiers.mjs`), each with its own log in
  * `.cache/tiers/`. Ends with `N passed, N failed, N skipped`, which counts jobs. The release tier does not repeat a job
  * that has passed on the same code, so running it again resumes it.
  *
@@ -17,12 +17,12 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statS
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { root, stop } from './project.mjs';
-import { inShard, tiers } from './tiers.mjs';
+import { root, stop } from './common/project.mjs';
+import { inShard, tiers } from './test/tiers.mjs';
 
 /** @typedef {'passed' | 'failed' | 'skipped'} Outcome */
 
-/** @import { Job } from './tiers.mjs' */
+/** @import { Job } from './test/tiers.mjs' */
 
 /** Changes to these files keep earlier results valid. The recipes are programs, so they count as code. */
 const DOCS = /\.md$|^docs\/(?!recipes\/)/;

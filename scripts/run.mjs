@@ -1,11 +1,11 @@
 /** `node scripts/run.mjs FILE [ARGUMENT…]`: installs, builds, and runs a program that needs TypeScript. */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ensureBuilt, ensureInstalled } from './bootstrap.mjs';
+import { ensureBuilt, ensureInstalled } from './common/bootstrap.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-await import('./typescript.mjs');
+await import('./common/typescript.mjs');
 const program = resolve(process.argv[2] ?? '');
 process.argv.splice(1, 2, program);
 await import(pathToFileURL(program).href);

@@ -11,9 +11,9 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensureInstalled, root } from './bootstrap.mjs';
-import { reportCoverage } from './recovery-coverage.mjs';
-import { simulations } from './simulations.mjs';
+import { ensureInstalled, root } from './common/bootstrap.mjs';
+import { simulations } from './simulation/catalogue.mjs';
+import { reportCoverage } from './simulation/recovery-coverage.mjs';
 
 /**
  * The range from which new seeds are picked at random. Seeds below it are used by the tests, and seeds of 2^30 and
@@ -39,7 +39,7 @@ if (!Object.hasOwn(simulations, kind)) {
   process.exit(1);
 }
 ensureInstalled();
-await import('./typescript.mjs');
+await import('./common/typescript.mjs');
 const { installNode } = await import('../compat-tests/harness/install.ts');
 const { build } = await import('esbuild');
 const directory = join(root, '.cache', 'simulation');

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ensureInstalled, root } from './bootstrap.mjs';
+import { ensureInstalled, root } from './common/bootstrap.mjs';
 import { installed } from './release/install.mjs';
 import { manifest, repositoryUrl } from './release/manifest.mjs';
 import { collectPages } from './site/pages.mjs';

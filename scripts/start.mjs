@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ensureBuilt, ensureInstalled, root } from './bootstrap.mjs';
+import { ensureBuilt, ensureInstalled, root } from './common/bootstrap.mjs';
 
 /** How often a broker started by npm checks that npm's shell is still running. */
 const parentCheckMs = 250;

@@ -14,8 +14,8 @@ import { randomInt } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { ensureInstalled, root } from './bootstrap.mjs';
-import { runVitest } from './vitest.mjs';
+import { ensureInstalled, root } from './common/bootstrap.mjs';
+import { runVitest } from './test/vitest.mjs';
 
 ensureInstalled();
 
@@ -33,7 +33,7 @@ if (args[0] === '--properties') {
   process.env.PROPERTY_SEED ??= String(randomInt(2 ** 31));
 }
 const temporary = process.platform === 'win32' ? { TEMP: folder } : { TMPDIR: folder };
-runVitest([`--reporter=${join(root, 'scripts', 'quiet-reporter.mjs')}`, ...args], {
+runVitest([`--reporter=${join(root, 'scripts', 'test', 'quiet-reporter.mjs')}`, ...args], {
   ...temporary,
   ...(isLong ? { SAMSA_TEST_LONG: '1' } : {}),
   SAMSA_TEST_FILES: isSlow ? 'slow' : namesTests() ? 'all' : 'fast',

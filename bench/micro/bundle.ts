@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 
 export type Internals = typeof import('./internals.ts');
 

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 import { dirname } from 'node:path';
 import { kafkaRelease } from '../../compat-tests/harness/install.ts';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 import type { Timing } from './scenarios.ts';
 import type { Figures } from './table.ts';
 

@@ -2,12 +2,12 @@
 import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 
 export type Command = [program: string, ...args: string[]];
 
 /** The Node options with which a process or worker thread can run TypeScript. */
-export const TYPESCRIPT = ['--import', pathToFileURL(join(root, 'scripts', 'typescript.mjs')).href];
+export const TYPESCRIPT = ['--import', pathToFileURL(join(root, 'scripts', 'common', 'typescript.mjs')).href];
 
 /** The command that runs a TypeScript program. */
 export const typescript = (file: string, ...args: string[]): Command => [

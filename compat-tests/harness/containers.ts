@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, inject } from 'vitest';
 import type { TestProject } from 'vitest/node';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 import { onExit, temporaryDirectory } from './cleanup.ts';
 import { exec, outputOf } from './commands.ts';
 import { aptInstall, run } from './install.ts';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 
 export const cache = join(root, '.cache', 'compat');
 /** Resolves a path in `compat-tests/`. The other functions here take such paths too. */

@@ -7,7 +7,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, test } from 'vitest';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 import { killGroup, onExit, removeDirectory, temporaryDirectory } from '../harness/cleanup.ts';
 import { outputOf } from '../harness/commands.ts';
 import { run } from '../harness/install.ts';

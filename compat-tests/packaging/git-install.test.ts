@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { test } from 'vitest';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 import { temporaryDirectory } from '../harness/cleanup.ts';
 import { run } from '../harness/install.ts';
 import { blockOf } from './sample-output.ts';

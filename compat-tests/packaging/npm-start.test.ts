@@ -1,7 +1,7 @@
 /** Runs `npm start` the way a user would, but on a free port and with a temporary data directory. */
 import { spawn } from 'node:child_process';
 import { test } from 'vitest';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 import { respondsToApiVersions } from '../harness/broker-process.ts';
 import { killGroup, onExit, temporaryDirectory } from '../harness/cleanup.ts';
 import { freePort } from '../harness/ports.ts';

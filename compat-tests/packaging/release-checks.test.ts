@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { onTestFinished, test } from 'vitest';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 import { version } from '../../scripts/release/program.mjs';
 import { temporaryDirectory } from '../harness/cleanup.ts';
 import { outputOf } from '../harness/commands.ts';

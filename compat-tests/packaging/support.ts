@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../scripts/project.mjs';
+import { root } from '../../scripts/common/project.mjs';
 import { runClient } from '../clients/clients.ts';
 import { onExit } from '../harness/cleanup.ts';
 import type { Command } from '../harness/commands.ts';

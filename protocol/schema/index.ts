@@ -1,4 +1,4 @@
-// Written by scripts/indexes.mjs from the names of the files.
+// Written by scripts/build/indexes.mjs from the names of the files.
 export * from './00-produce.ts';
 export * from './01-fetch.ts';
 export * from './02-list-offsets.ts';

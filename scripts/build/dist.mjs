@@ -8,9 +8,9 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildConsole } from '../build-console.mjs';
-import { refreshIndexes } from '../indexes.mjs';
-import { root } from '../project.mjs';
+import { root } from '../common/project.mjs';
+import { buildConsole } from './console.mjs';
+import { refreshIndexes } from './indexes.mjs';
 import { withLibraries } from './libraries.mjs';
 import { packagesOf, writeNotices } from './packages.mjs';
 

@@ -11,7 +11,7 @@ import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cached, root } from '../project.mjs';
+import { cached, root } from '../common/project.mjs';
 import { packagesOf } from './packages.mjs';
 
 /** @typedef {{ name: string, file: string, isModule?: boolean }} Module a file of a package */

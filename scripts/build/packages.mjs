@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../project.mjs';
+import { root } from '../common/project.mjs';
 
 /**
  * Returns the packages that the given build inputs belong to. Each package is identified by its path in the lock file,

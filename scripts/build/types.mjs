@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { cached, root } from '../project.mjs';
+import { cached, root } from '../common/project.mjs';
 import { releaseTools } from '../release/install.mjs';
 
 /** @param {Record<string, string>} entries maps each entry point's path in `dist/`, without an extension, to its source file */

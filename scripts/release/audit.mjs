@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { npm, root } from '../project.mjs';
+import { npm, root } from '../common/project.mjs';
 import { componentsOfPackage } from './sbom.mjs';
 
 const project = mkdtempSync(join(tmpdir(), 'samsa-audit-'));

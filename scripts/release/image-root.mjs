@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
-import { root } from '../bootstrap.mjs';
+import { root } from '../common/bootstrap.mjs';
 
 /** The Dockerfile's `SAMSA_CACHE_DIR`. The program is pre-extracted there, so the root file system can be read-only. */
 const CACHE = '/usr/local/lib/samsa';

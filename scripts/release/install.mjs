@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cached, npm, root } from '../project.mjs';
+import { cached, npm, root } from '../common/project.mjs';
 
 /**
  * Runs `npm ci` in a cache directory, and returns that directory.

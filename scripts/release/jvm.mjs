@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../bootstrap.mjs';
+import { root } from '../common/bootstrap.mjs';
 import { manifest, repositoryUrl } from './manifest.mjs';
 import { fileNameOf, releasedTargets } from './targets.mjs';
 

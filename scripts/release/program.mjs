@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
-import { root } from '../bootstrap.mjs';
+import { root } from '../common/bootstrap.mjs';
 import { installed } from './install.mjs';
 import { manifest } from './manifest.mjs';
 import { targetNamed } from './targets.mjs';

@@ -1,8 +1,8 @@
 /** The software bill of materials of an artefact, in CycloneDX 1.6. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../bootstrap.mjs';
 import { packagesOf } from '../build/packages.mjs';
+import { root } from '../common/bootstrap.mjs';
 import { version } from './program.mjs';
 
 /** @param {string[]} path */

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { npm, stop } from '../project.mjs';
+import { npm, stop } from '../common/project.mjs';
 
 const RESTART = `
 import assert from 'node:assert/strict';

@@ -7,7 +7,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { stop } from '../project.mjs';
+import { stop } from '../common/project.mjs';
 import { firstReleaseEdits, optionalRegistryEdits, UNPUBLISHED, withPublishedNames } from './first-release.mjs';
 import { fileNameOf, releasedTargets, targetNamed } from './targets.mjs';
 

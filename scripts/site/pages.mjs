@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { root } from '../bootstrap.mjs';
+import { root } from '../common/bootstrap.mjs';
 
 const IMAGE = /\.(png|svg)$/;
 /** Matches either code or a Markdown link. Code is tried first, so that text inside code is not mistaken for a link. */

@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { root } from '../bootstrap.mjs';
+import { root } from '../common/bootstrap.mjs';
 import { subcommandsIn } from './subcommands.mjs';
 
 const dist = join(root, 'dist');

@@ -338,7 +338,7 @@ describe('layering', () => {
   test('there are no import cycles', () => expect(cycles(graph)).toEqual([]));
   test('there are no import cycles in scripts/', () => {
     const scripts = importsOf(sourcesIn('scripts'), (path) => readFileSync(join(root, path), 'utf8'));
-    expect(scripts.get('scripts/bootstrap.mjs')).toContain('scripts/build/dist.mjs');
+    expect(scripts.get('scripts/common/bootstrap.mjs')).toContain('scripts/build/dist.mjs');
     expect(cycles(scripts)).toEqual([]);
   });
   test('files, sockets and timers are accessed only through the platform interfaces', () =>

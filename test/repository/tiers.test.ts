@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { suites } from '../../compat-tests/suites.ts';
-import { inShard, tiers } from '../../scripts/tiers.mjs';
+import { inShard, tiers } from '../../scripts/test/tiers.mjs';
 
 const root = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');

@@ -1,7 +1,7 @@
 /** Runs Samsa on a directory written by Apache Kafka. Clients must see the same data from both. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { startBroker } from '../../harness/broker.ts';
 import { run } from '../../harness/install.ts';
 import { compare } from './compare.ts';

@@ -11,7 +11,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { dumpLogFiles } from '../../../src/cli/dump-log/dump-log.ts';
 import { startBroker } from '../../harness/broker.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { bundleTools } from '../../../scripts/release/image-root.mjs';
 import type { Broker } from '../../harness/broker.ts';
 import { type Command, exec } from '../../harness/commands.ts';

@@ -3,7 +3,7 @@
  * names a command and describes the output expected with Samsa.
  */
 import { readFileSync } from 'node:fs';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 
 interface KnownDifference {
   readonly command: RegExp;

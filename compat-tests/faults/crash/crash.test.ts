@@ -11,8 +11,8 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { onTestFinished, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
-import { vitest } from '../../../scripts/vitest.mjs';
+import { root } from '../../../scripts/common/project.mjs';
+import { vitest } from '../../../scripts/test/vitest.mjs';
 import { type Broker, startBroker } from '../../harness/broker.ts';
 import { respondsToApiVersions } from '../../harness/broker-process.ts';
 import { outputOf } from '../../harness/commands.ts';

@@ -5,7 +5,7 @@
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { startBroker } from '../../harness/broker.ts';
 import { launchChromium } from '../../harness/chromium.ts';
 import type { BodyOf } from '../../harness/http.ts';

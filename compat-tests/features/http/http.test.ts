@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import autocannon from 'autocannon';
 import { test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { outputOf } from '../../harness/commands.ts';
 import { suiteOptions, useBroker } from '../../harness/suite.ts';
 import { HANG_MS } from '../../harness/wait.ts';

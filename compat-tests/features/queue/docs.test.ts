@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import type { Command } from '../../harness/commands.ts';
 import { aptInstall } from '../../harness/install.ts';

@@ -19,7 +19,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { type Broker, startBroker } from '../../harness/broker.ts';
 import { outputOf, samsaCommand } from '../../harness/commands.ts';
 import { compileJava, startJavaService } from '../../harness/java/jvm.ts';

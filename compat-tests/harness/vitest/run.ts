@@ -3,8 +3,8 @@
  * Options other than `--short`, `--full` and `--scenarios` are vitest's. See compat-tests/README.md.
  */
 import { spawnSync } from 'node:child_process';
-import { stop } from '../../../scripts/project.mjs';
-import { runVitest, vitest } from '../../../scripts/vitest.mjs';
+import { stop } from '../../../scripts/common/project.mjs';
+import { runVitest, vitest } from '../../../scripts/test/vitest.mjs';
 import { suites } from '../../suites.ts';
 import { folder, npmInstall } from '../install.ts';
 import type { Selection } from './config.ts';

@@ -9,7 +9,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { beforeAll, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { outputOf, TYPESCRIPT } from '../../harness/commands.ts';
 import {
   IMAGE,

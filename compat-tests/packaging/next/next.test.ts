@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { folder, npmInstall, run } from '../../harness/install.ts';
 import { freePort } from '../../harness/ports.ts';

@@ -1,6 +1,6 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { installed } from '../../../scripts/release/install.mjs';
 
 /**

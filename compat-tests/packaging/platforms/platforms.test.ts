@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { nodeOf } from '../../../scripts/release/program.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { outputOf, typescript } from '../../harness/commands.ts';

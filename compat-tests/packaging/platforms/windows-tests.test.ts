@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, cpSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { beforeAll, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { installed } from '../../../scripts/release/install.mjs';
 import { nodeOf } from '../../../scripts/release/program.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { type Command, outputOf } from '../../harness/commands.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { outputOf, samsaScript } from '../../harness/commands.ts';
 import { folder } from '../../harness/install.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeAll, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { fileNameOf, ownTarget } from '../../../scripts/release/targets.mjs';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { type Command, outputOf, typescript } from '../../harness/commands.ts';

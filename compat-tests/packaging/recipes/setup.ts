@@ -1,7 +1,7 @@
 /** Copies the recipes, and installs their dependencies. With `-t`, it installs only recipes whose name matches. */
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { containerSetup } from '../../harness/containers.ts';
 import { folder, run } from '../../harness/install.ts';
 import { installProgram } from '../../harness/programs.ts';

@@ -10,7 +10,7 @@ import type { AddressInfo } from 'node:net';
 import { extname, join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, test } from 'vitest';
-import { root } from '../../../scripts/project.mjs';
+import { root } from '../../../scripts/common/project.mjs';
 import { closeBrowser, fitsWindow, onPage, seriousOn } from '../../features/console/browser.ts';
 import { run } from '../../harness/install.ts';
 import { suiteOptions } from '../../harness/suite.ts';

@@ -1,4 +1,4 @@
-// Written by scripts/indexes.mjs from the names of the files.
+// Written by scripts/build/indexes.mjs from the names of the files.
 export * from './aborted-txn.ts';
 export * from './cluster-metadata.ts';
 export * from './consumer-group.ts';

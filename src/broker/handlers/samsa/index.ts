@@ -1,4 +1,4 @@
-// Written by scripts/indexes.mjs from the names of the files.
+// Written by scripts/build/indexes.mjs from the names of the files.
 export * from './accept-loss.ts';
 export * from './describe-broker-status.ts';
 export * from './describe-clients.ts';

@@ -1,4 +1,4 @@
-/** Serves the web console on the HTTP listener. `scripts/build-console.mjs` builds its files. */
+/** Serves the web console on the HTTP listener. `scripts/build/console.mjs` builds its files. */
 import { createHash } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply } from 'fastify';

@@ -17,7 +17,7 @@ export default class QuietReporter extends MinimalReporter {
   }
 
   /**
-   * Replaces vitest's totals, which count the tests of other tiers as skipped. scripts/vitest.mjs prints ours.
+   * Replaces vitest's totals, which count the tests of other tiers as skipped. scripts/test/vitest.mjs prints ours.
    * @override
    */
   reportTestSummary() {

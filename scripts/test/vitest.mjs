@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from './project.mjs';
+import { root } from '../common/project.mjs';
 
 export const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
 
@@ -18,7 +18,7 @@ export function runVitest(args, env) {
   setTimeout(() => setImmediate(() => {}));
   const folder = mkdtempSync(join(tmpdir(), 'samsa-counts-'));
   const file = join(folder, 'counts.json');
-  const reporter = `--reporter=${join(root, 'scripts', 'counts-reporter.mjs')}`;
+  const reporter = `--reporter=${join(root, 'scripts', 'test', 'counts-reporter.mjs')}`;
   const { status } = spawnSync(process.execPath, [vitest, 'run', reporter, ...args], {
     cwd: root,
     stdio: ['ignore', 'inherit', 'inherit'],

@@ -1,4 +1,6 @@
-/** A vitest reporter that writes the test counts to the file named by SAMSA_TEST_COUNTS, for scripts/vitest.mjs. */
+/**
+ * A vitest reporter that writes the test counts to the file named by SAMSA_TEST_COUNTS, for scripts/test/vitest.mjs.
+ */
 import { writeFileSync } from 'node:fs';
 
 export default class CountsReporter {

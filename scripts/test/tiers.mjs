@@ -1,6 +1,6 @@
 /** The jobs of `npm run test:release` and `npm run test:nightly` (ADR 0148). */
-import { suites } from '../compat-tests/suites.ts';
-import { simulations } from './simulations.mjs';
+import { suites } from '../../compat-tests/suites.ts';
+import { simulations } from '../simulation/catalogue.mjs';
 
 /** @typedef {{ name: string, command: string, needs: string | undefined, isAlone: boolean }} Job */
 

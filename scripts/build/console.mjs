@@ -9,8 +9,8 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
-import { licensesOf, packagesOf } from './build/packages.mjs';
-import { cached, root } from './project.mjs';
+import { cached, root } from '../common/project.mjs';
+import { licensesOf, packagesOf } from './packages.mjs';
 
 /** The limit for the total gzipped size of all files. */
 const MAX_COMPRESSED_BYTES = 350_000;
@@ -18,7 +18,7 @@ const MAX_COMPRESSED_BYTES = 350_000;
 const OTHER_INPUTS = [
   'console/index.html',
   'package-lock.json',
-  'scripts/build-console.mjs',
+  'scripts/build/console.mjs',
   'scripts/build/packages.mjs',
 ];
 

@@ -4,9 +4,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-
-const root = fileURLToPath(new URL('..', import.meta.url));
+import { root } from '../common/project.mjs';
 
 /** The folders to index, each with the pattern of files to include. */
 const folders = {
@@ -23,7 +21,7 @@ export function refreshIndexes() {
     // Sort the names after removing the extension, to get the order that the linter expects.
     const names = files.map((name) => name.slice(0, -'.ts'.length)).sort();
     const exported = names.map((name) => `export * from './${name}.ts';\n`);
-    const text = `// Written by scripts/indexes.mjs from the names of the files.\n${exported.join('')}`;
+    const text = `// Written by scripts/build/indexes.mjs from the names of the files.\n${exported.join('')}`;
     const path = join(folder, 'index.ts');
     if (readIfThere(join(root, path)) === text) return [];
     writeFileSync(join(root, path), text);

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 /** @param {import('vitest/node').TestProject} project */
 export function setup({ vitest }) {
   const args = usesPackage(vitest.state.getPaths()) ? [] : ['--assets'];
-  execFileSync(process.execPath, [join(import.meta.dirname, 'build.mjs'), ...args], { stdio: 'inherit' });
+  execFileSync(process.execPath, [join(import.meta.dirname, '..', 'build.mjs'), ...args], { stdio: 'inherit' });
 }
 
 /**

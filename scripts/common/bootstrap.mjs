@@ -5,22 +5,13 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { refreshIndexes } from './indexes.mjs';
+import { refreshIndexes } from '../build/indexes.mjs';
 import { npm, root, stop } from './project.mjs';
 
 export { root };
 
 /** The inputs of the `dist/` build. */
-const sources = [
-  'protocol',
-  'src',
-  'console',
-  'package.json',
-  'package-lock.json',
-  'tsconfig.json',
-  'scripts/build',
-  'scripts/build-console.mjs',
-];
+const sources = ['protocol', 'src', 'console', 'package.json', 'package-lock.json', 'tsconfig.json', 'scripts/build'];
 
 /** Runs `npm ci` if node_modules is missing or does not match package-lock.json. */
 export function ensureInstalled() {
@@ -40,7 +31,7 @@ export async function ensureBuilt({ assetsOnly = false } = {}) {
   const whole = hashOfSources();
   const wanted = assetsOnly ? `assets of ${whole}` : whole;
   if (existsSync(stamp) && [whole, wanted].includes(readFileSync(stamp, 'utf8'))) return;
-  const { build } = await import('./build/dist.mjs');
+  const { build } = await import('../build/dist.mjs');
   await build({ assetsOnly });
   writeFileSync(stamp, wanted);
 }
