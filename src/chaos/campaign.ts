@@ -132,22 +132,25 @@ export class Campaign {
   async #judge(outcome: Outcome, initial: Reference) {
     let reference = initial;
     const setup = this.#setup;
-    const result = (outputs = reference.outputs) => resultOf(outcome, outputs, setup.flags);
-    const differences = ({ missing, unexpected, question }: ReturnType<typeof result>): number =>
+    const against = (outputs: Reference['outputs']) => resultOf(outcome, outputs, setup.flags);
+    let result = against(reference.outputs);
+    const differences = ({ missing, unexpected, question }: typeof result): number =>
       missing.length + unexpected.length + Number(question !== null);
-    if (differences(result(reference.outputs.map(assumingSequences))) < differences(result())) {
+    if (differences(against(reference.outputs.map(assumingSequences))) < differences(result)) {
       setup.onProgress('Running without faults again, to find out which IDs come from a sequence');
       reference = this.#adopt(await findSequences(setup, reference));
+      result = against(reference.outputs);
     }
-    const { missing, unexpected, properties } = result();
+    const { missing, unexpected, properties } = result;
     const hasChanges =
       (missing.length > 0 && unexpected.length > 0) ||
       properties.some(({ question }) => question?.problem === 'changed');
-    if (hasChanges && preventsPass(result())) {
+    if (hasChanges && preventsPass(result)) {
       setup.onProgress('Running without faults again, to find out whether values change by themselves');
       reference = this.#adopt(await confirmReference(setup, reference));
+      result = against(reference.outputs);
     }
-    return result();
+    return result;
   }
 
   #adopt(reference: Reference): Reference {

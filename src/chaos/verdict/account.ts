@@ -136,6 +136,7 @@ function hasStartedOver(path: string, expected: Expected, actual: readonly Item[
 }
 
 function excuseDeadLetters(account: Account, evidence: Evidence): Account {
+  if (account.missing.length === 0) return account;
   const { expected } = account;
   const written = [...evidence.writtenTopics];
   const declared = written.filter((topic) => isDeadLetterTopic(topic, evidence));
