@@ -1,6 +1,6 @@
 import type { Clock } from '../common/platform/clock.ts';
 import type { InitState } from '../services/init/init-state.ts';
-import type { TestBroker } from './run/test-broker.ts';
+import type { TestBroker } from './test-broker.ts';
 
 export const CONFIG_FILE = 'samsa-chaos.yaml';
 export const LOGS_DIRECTORY = 'samsa-chaos-logs';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { checkTrialId, inShard, type Profile, plan, replay, trialOf } from '../../src/chaos/faults/plan.ts';
+import { checkTrialId, inShard, plan, replay, trialOf } from '../../src/chaos/faults/plan.ts';
+import type { Profile } from '../../src/chaos/reference/profile.ts';
 
 const fetch = { step: 'fetch', api: 'Fetch', topic: 'in', count: 1 } as const;
 const produce = { step: 'produce', api: 'Produce', topic: 'out', count: 10 } as const;

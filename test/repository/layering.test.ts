@@ -31,6 +31,23 @@ const withHandlers = [
 const clusterClient = [...shared, ...withHandlers, 'client', 'broker/ports.ts', 'broker/peers'];
 const belowEntryPoints = [...shared, 'client', 'admin', 'broker', 'services'];
 
+/** The parts of `chaos/`, from the lowest layer to the highest. */
+const chaosLayers = [
+  'test-broker.ts',
+  'journal.ts',
+  'options.ts',
+  'processes',
+  'input',
+  'outputs',
+  'run',
+  'reference',
+  'faults',
+  'verdict',
+  'trial.ts',
+  'report',
+  'campaign.ts',
+].map((name) => `chaos/${name}`);
+
 /** Import rules between top-level folders. */
 const topLevelRules: ImportRules = {
   protocol: [],
@@ -120,6 +137,10 @@ const folderRules: ImportRules = {
   'services/schema-registry': [...configured, 'common/metrics', 'client'],
   'services/init': [...shared, 'client', 'admin', 'broker', 'services'],
   'services/http': [...shared, 'client', 'admin', 'broker', 'services/schema-registry'],
+
+  ...Object.fromEntries(
+    chaosLayers.map((layer, index) => [layer, [...shared, 'services/init', ...chaosLayers.slice(0, index)]]),
+  ),
 };
 
 /**
@@ -127,18 +148,18 @@ const folderRules: ImportRules = {
  * runs in a simulation. Fastify opens the HTTP listeners itself.
  */
 const restrictedModules: Readonly<Record<string, readonly string[]>> = {
-  fs: ['common/platform', 'cli', 'chaos/run', 'broker/config', 'common/security/keystore.ts'],
+  fs: ['common/platform', 'cli', 'chaos/processes', 'broker/config', 'common/security/keystore.ts'],
   'fs/promises': ['common/platform', 'cli', 'broker/config', 'common/security/keystore.ts'],
   net: ['common/platform'],
   tls: ['common/platform'],
   dns: ['common/platform'],
   'dns/promises': ['common/platform'],
   dgram: [],
-  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'chaos/run'],
+  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'chaos/test-broker.ts', 'chaos/run'],
   https: ['services/http', 'common/platform'],
   http2: [],
   worker_threads: ['common/platform'],
-  child_process: ['cli', 'chaos/run'],
+  child_process: ['cli', 'chaos/processes'],
   cluster: [],
   timers: ['common/platform'],
   'timers/promises': ['common/platform'],
@@ -443,6 +464,8 @@ describe('layering', () => {
     ['services/http/context.ts', 'broker/node/create-facade.ts'],
     ['services/schema-registry/registry.ts', 'services/http/context.ts'],
     ['embedded/serve-http.ts', 'cli/main.ts'],
+    ['chaos/reference/sample.ts', 'chaos/faults/plan.ts'],
+    ['chaos/faults/faults.ts', 'chaos/verdict/account.ts'],
   ])('%s may not import %s', (from, to) => {
     expect(forbiddenImports(new Map([[`src/${from}`, [`src/${to}`]]]))).toEqual([`src/${from} imports src/${to}`]);
   });

@@ -2,9 +2,9 @@
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import type { Journal } from '../journal.ts';
 import type { ChaosFlags } from '../options.ts';
-import type { Journal } from '../run/journal.ts';
-import { route, type TestBroker } from '../run/test-broker.ts';
+import { route, type TestBroker } from '../test-broker.ts';
 import { byTopic, describeRecord, type InputRecord, inWaves } from './records.ts';
 import type { Requests } from './requests.ts';
 

@@ -5,7 +5,7 @@ import { partitionName, type TopicPartition } from '../../../protocol/topic-part
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { InitState, InitTopic } from '../../services/init/init-state.ts';
 import type { Setup } from '../options.ts';
-import { route, type TestBroker } from '../run/test-broker.ts';
+import { route, type TestBroker } from '../test-broker.ts';
 
 /** An input with this many records is large. Ordinary runs then use only the first few of each topic. */
 export const BACKLOG_RECORDS = 100;

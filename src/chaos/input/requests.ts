@@ -1,7 +1,7 @@
 /** Runs `--drive` once per request, one at a time and in the background. */
 import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { ProcessTree } from '../run/process-tree.ts';
+import type { ProcessTree } from '../processes/process-tree.ts';
 
 /** curl's exit code if it could not connect. Then the request has certainly had no effect. */
 const NOT_CONNECTED = 7;

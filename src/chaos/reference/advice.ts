@@ -1,8 +1,8 @@
 /** Explains why an application cannot be tested, and suggests configuration based on its observed behaviour. */
 import { roughly } from '../../common/config/units.ts';
 import { type Config, linesToAdd, UntestableError } from '../options.ts';
-import { endOf } from '../run/application.ts';
-import { portsOf } from '../run/descendants.ts';
+import { endOf } from '../processes/application.ts';
+import { portsOf } from '../processes/descendants.ts';
 import { failureOf, type Run } from '../run/run.ts';
 import type { Ending } from '../run/timing.ts';
 

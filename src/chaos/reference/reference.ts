@@ -1,16 +1,17 @@
 /** The reference is the specification: what the application does and writes in runs without faults. */
-import type { Profile } from '../faults/plan.ts';
+
 import { evenWaves, laterRequests, type Wave, wavesOf } from '../input/input.ts';
 import { FEW_RECORDS, type InputRecord, isJsonObject, loadWorkload } from '../input/records.ts';
 import { linesToAdd, type Setup, UntestableError } from '../options.ts';
 import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
 import { type Expected, exactly, maskableIn } from '../outputs/expected.ts';
 import { isRecord, isRow, nameOf, type Outputs } from '../outputs/item.ts';
+import { HAS_SIGNALS } from '../processes/process-tree.ts';
 import type { Trait } from '../run/history.ts';
-import { HAS_SIGNALS } from '../run/process-tree.ts';
 import type { Expectation } from '../run/run.ts';
 import { RESET_ADVICE } from './advice.ts';
 import { agree, agreeWithout, attribute } from './agreement.ts';
+import type { Profile } from './profile.ts';
 import { type Sample, takeSample } from './sample.ts';
 import { suspectedSequences, withProvenSequences } from './sequences.ts';
 

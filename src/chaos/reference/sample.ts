@@ -3,16 +3,16 @@ import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { InitTopic } from '../../services/init/init-state.ts';
-import type { DependencyProfile } from '../faults/plan.ts';
 import type { Wave } from '../input/input.ts';
 import { type Setup, UntestableError } from '../options.ts';
 import { isRecord, type Outputs } from '../outputs/item.ts';
-import { type Reading, readOutputs, readWrites } from '../outputs/read.ts';
 import type { History, StepCount } from '../run/history.ts';
+import { type Reading, readOutputs, readWrites } from '../run/read-outputs.ts';
 import { type Expectation, failureOf, Run } from '../run/run.ts';
-import { route } from '../run/test-broker.ts';
 import type { Ending, Outstanding } from '../run/timing.ts';
+import { route } from '../test-broker.ts';
 import { CRASH_ADVICE, noOutput, notWorking, RESET_ADVICE, watchStart } from './advice.ts';
+import type { DependencyProfile } from './profile.ts';
 
 /** Kafka Streams keeps its state in such topics, prefixed with its group ID. Their content depends on timing. */
 const STREAMS_TOPIC = /-(changelog|repartition)$|-subscription-(registration|response)(-\d+)?-topic$/;

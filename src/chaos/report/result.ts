@@ -3,8 +3,8 @@ import { type ChaosFlags, hasDatabase, linesToAdd, type Problem } from '../optio
 import type { Difference, Reordering } from '../outputs/compare.ts';
 import type { Expected } from '../outputs/expected.ts';
 import { countItems, type Item } from '../outputs/item.ts';
+import { shellLine } from '../processes/process-tree.ts';
 import type { Entry } from '../run/history.ts';
-import { shellLine } from '../run/process-tree.ts';
 import { seconds } from '../run/timing.ts';
 import type { Outcome } from '../trial.ts';
 import { accountFor } from '../verdict/account.ts';

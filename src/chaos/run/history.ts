@@ -4,7 +4,7 @@ import { partitionName, type TopicPartition } from '../../../protocol/topic-part
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { Journal } from './journal.ts';
+import type { Journal } from '../journal.ts';
 
 /** The kinds of requests that decide whether records are lost or repeated. */
 export type Step = 'fetch' | 'produce' | 'commit' | 'transaction';

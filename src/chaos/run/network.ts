@@ -6,8 +6,8 @@ import { findFreePort, TcpProxy } from '../../common/platform/network/tcp-proxy.
 import { systemRandom } from '../../common/platform/random.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { type Setup, UntestableError } from '../options.ts';
+import type { TestBroker } from '../test-broker.ts';
 import { HttpApi } from './http-api.ts';
-import type { TestBroker } from './test-broker.ts';
 
 const LOOPBACK = '127.0.0.1';
 const STABLE_PORTS = { first: 10_000, count: 8000 };

@@ -7,13 +7,13 @@ import { codeOf } from '../../common/platform/failure.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { Input, type Wave } from '../input/input.ts';
 import { Requests } from '../input/requests.ts';
+import { Journal } from '../journal.ts';
 import { type CommandLine, type Setup, UntestableError } from '../options.ts';
-import { Application, ErrorLog, endOf } from './application.ts';
+import { Application, ErrorLog, endOf } from '../processes/application.ts';
+import { type Host, ProcessTree } from '../processes/process-tree.ts';
+import { route, type TestBroker, tolerate } from '../test-broker.ts';
 import { type GroupPartition, History, type OpenTransaction, type Trait } from './history.ts';
-import { Journal } from './journal.ts';
 import { Network } from './network.ts';
-import { type Host, ProcessTree } from './process-tree.ts';
-import { route, type TestBroker, tolerate } from './test-broker.ts';
 import { type Ending, type Mode, type Signs, Timing } from './timing.ts';
 
 const POLL_MS = 100;

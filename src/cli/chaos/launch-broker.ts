@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type Setup, UntestableError } from '../../chaos/options.ts';
-import { TestBroker } from '../../chaos/run/test-broker.ts';
+import { TestBroker } from '../../chaos/test-broker.ts';
 import { runTestMode } from '../test-mode/test-mode.ts';
 
 /** Test mode ends an idle fetch after 50 ms. Runs are mostly idle, so a longer wait saves much of their CPU time. */

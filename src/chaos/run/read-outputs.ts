@@ -1,10 +1,10 @@
 /** Reads the outputs of a run: its committed records, the rows of `--state`, and its calls to APIs. */
 import type { Json } from '../../../protocol/json.ts';
 import { stateCommands } from '../options.ts';
-import type { ProcessTree } from '../run/process-tree.ts';
-import type { Run } from '../run/run.ts';
-import { route } from '../run/test-broker.ts';
-import { type Item, type Outputs, rowsOf } from './item.ts';
+import { type Item, type Outputs, rowsOf } from '../outputs/item.ts';
+import type { ProcessTree } from '../processes/process-tree.ts';
+import { route } from '../test-broker.ts';
+import type { Run } from './run.ts';
 
 export interface Reading {
   /** Every topic that the application has read or written, and the state. */

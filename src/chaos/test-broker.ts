@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { type ErrorName, KafkaError } from '../../protocol/errors.ts';
 
 interface ReadyLine {
   readonly controlUrl: string;

@@ -1,7 +1,7 @@
 /** Everything that happens in one run, by time: input, requests, faults, and the log of every instance. */
 import { stripVTControlCharacters } from 'node:util';
-import type { Clock } from '../../common/platform/clock.ts';
-import { printableLine } from '../../common/platform/printable.ts';
+import type { Clock } from '../common/platform/clock.ts';
+import { printableLine } from '../common/platform/printable.ts';
 
 /** Each source has its own limit, so that a log in a retry loop does not displace the others. */
 const MAX_LINES_PER_SOURCE = 20_000;

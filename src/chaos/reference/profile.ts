@@ -1,0 +1,28 @@
+/** What the runs without faults show about an application. The plan follows from it. */
+import type { StepCount } from '../run/history.ts';
+
+/** What the application does, and what the platform can do to it. */
+export interface Profile {
+  readonly steps: readonly StepCount[];
+  /** Whether processes can be paused or shut down gracefully. False on Windows. */
+  readonly signals: boolean;
+  readonly group: boolean;
+  readonly commits: boolean;
+  /** Whether its input includes records, and driven requests. */
+  readonly records: boolean;
+  readonly requests: boolean;
+  /** Whether its input has JSON objects, and whether it is large. */
+  readonly json: boolean;
+  readonly backlog: boolean;
+  readonly cluster: boolean;
+  readonly dependencies: readonly DependencyProfile[];
+}
+
+export interface DependencyProfile {
+  readonly port: number;
+  readonly isApi: boolean;
+  /** Whether the application's writes to it are an output. */
+  readonly hasWrites: boolean;
+  /** The number of writes to an API per input. Each may be made by different code. */
+  readonly writesPerInput: number;
+}
