@@ -18,6 +18,7 @@ export interface BenchBroker {
   readonly pid: number;
   readonly address: string;
   readonly folder: string;
+  readonly logDirectory: string;
   readonly readyMs: number;
   readonly topics: Topics;
   /** The properties file with which a Java client connects. */
@@ -58,13 +59,13 @@ export async function startBroker(
     settings: [...settings, ...more],
     listeners,
   });
-  const { pid, address, home, readyMs } = broker;
+  const { pid, address, home, data, readyMs } = broker;
   const topics = await Topics.connect(address);
   const stop = () => {
     topics.close();
     return broker.close();
   };
-  return { pid, address, folder: home, readyMs, topics, stop };
+  return { pid, address, folder: home, logDirectory: data, readyMs, topics, stop };
 }
 
 /** Starts a cluster of combined broker and controller nodes. */

@@ -22,6 +22,12 @@ export interface BatchShape {
   readonly values?: 'random' | 'similar';
 }
 
+/** A batch that a real client has built. It is in Base64, because load generators receive their options as JSON. */
+export interface CapturedBatch {
+  readonly batchBase64: string;
+  readonly records: number;
+}
+
 /** Builds a batch of keyless records. */
 export function batchOf({
   recordBytes,

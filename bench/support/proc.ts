@@ -1,4 +1,5 @@
 /** Process statistics from /proc. */
+import { execFileSync } from 'node:child_process';
 import { cpuMsOf, memoryBytes } from '../../compat-tests/harness/proc.ts';
 
 /**
@@ -7,6 +8,13 @@ import { cpuMsOf, memoryBytes } from '../../compat-tests/harness/proc.ts';
  */
 export function cpuSeconds(pids: number | number[]): number {
   return sum(pids, cpuMsOf) / 1000;
+}
+
+/** The part of `cpuSeconds` that a JVM's compiler threads have used. Zero for other processes. */
+export function jitCpuSeconds(pid: number): number {
+  const threads = execFileSync('ps', ['-L', '-o', 'tid,comm', '-p', `${pid}`], { encoding: 'utf8' });
+  const threadIds = Array.from(threads.matchAll(/(\d+) C[12] Compiler/g), (match) => Number(match[1]));
+  return sum(threadIds, (threadId) => cpuMsOf(pid, threadId)) / 1000;
 }
 
 /**

@@ -4,21 +4,28 @@
  */
 
 import { Histogram } from '../../compat-tests/harness/histogram.ts';
-import { type BatchShape, batchOf } from './frames.ts';
+import { type BatchShape, batchOf, type CapturedBatch } from './frames.ts';
 import { serveLoad } from './load-process.ts';
 import { ProduceConnection } from './produce-connection.ts';
 
-export interface ProduceLoad extends BatchShape {
+export type ProduceLoad = (BatchShape | CapturedBatch) & {
   readonly address: string;
   readonly topicId: string;
   readonly partitions: number[];
   readonly connections?: number;
   readonly inFlight: number;
+};
+
+function batchToSend(source: BatchShape | CapturedBatch) {
+  if ('batchBase64' in source) {
+    return { batch: Buffer.from(source.batchBase64, 'base64'), records: source.records };
+  }
+  return batchOf(source);
 }
 
 serveLoad(async (options: ProduceLoad) => {
   const { address, partitions, connections: count = 1 } = options;
-  const { batch, records } = batchOf(options);
+  const { batch, records } = batchToSend(options);
   const latencies = new Histogram();
   const connections: ProduceConnection[] = [];
   for (let i = 0; i < count; i++) {

@@ -1,9 +1,10 @@
 /** Scenarios whose load generator sends raw protocol requests instead of using a client library. */
 import { until } from '../../compat-tests/harness/wait.ts';
-import type { BatchShape } from './frames.ts';
+import type { BenchBroker } from './brokers.ts';
+import type { BatchShape, CapturedBatch } from './frames.ts';
 import { holdMemory } from './held-memory.ts';
 import { figuresOf, runLoads } from './load.ts';
-import type { Scenario } from './scenarios.ts';
+import type { Scenario, Timing } from './scenarios.ts';
 import type { Topic } from './topics.ts';
 
 interface Options extends BatchShape {
@@ -12,21 +13,36 @@ interface Options extends BatchShape {
   readonly inFlight: number;
 }
 
+interface Concurrency extends Pick<Options, 'inFlight'> {
+  readonly partitions: number;
+  readonly connections?: number;
+}
+
 /** Defines a scenario that sends Produce requests containing one batch each. */
-export function produceScenario({ title, ...load }: Options & { partitions: number; connections?: number }): Scenario {
+export function produceScenario({ title, ...load }: Options & Concurrency): Scenario {
   return {
     title,
-    async run(broker, timing, { folder }) {
+    run(broker, timing, { folder }) {
       holdMemory(folder);
-      const topic = await broker.topics.create(load.partitions);
-      const partitions = Array.from({ length: load.partitions }, (_, index) => index);
-      const options = { ...load, partitions, address: broker.address, topicId: topic.topicId };
-      const run = await runLoads(broker, [['produce', options]], timing);
-      await verifyAll(topic, run.stopped);
-      await topic.delete();
-      return figuresOf(run);
+      return runProduceLoad(broker, load, timing);
     },
   };
+}
+
+/** Sends one batch repeatedly to a new topic, at full speed. */
+export async function runProduceLoad(
+  broker: BenchBroker,
+  load: Concurrency & (BatchShape | CapturedBatch),
+  timing: Timing,
+) {
+  const topic = await broker.topics.create(load.partitions);
+  const partitions = Array.from({ length: load.partitions }, (_, index) => index);
+  const options = { ...load, partitions, address: broker.address, topicId: topic.topicId };
+  const run = await runLoads(broker, [['produce', options]], timing);
+
+  await verifyAll(topic, run.stopped);
+  await topic.delete();
+  return figuresOf(run);
 }
 
 /** Defines a scenario with one producer and one consumer that tails the same partition. */

@@ -31,6 +31,22 @@ const LABELS = {
   lz4P99Ms: 'p99 latency beside lz4 batches, ms',
   zstdP99Ms: 'p99 latency beside zstd batches, ms',
   gzipP99Ms: 'p99 latency beside gzip batches, ms',
+  brokerCores: 'CPU cores',
+  afterBurstP50Ms: 'p50 latency after a burst, ms',
+  zstdCores: 'CPU cores, zstd',
+  lz4Cores: 'CPU cores, lz4',
+  zstdBatch100PerSecond: 'messages/s, zstd, batches of 100',
+  gzipBatch100PerSecond: 'messages/s, gzip, batches of 100',
+  lz4Batch100PerSecond: 'messages/s, lz4, batches of 100',
+  snappyBatch100PerSecond: 'messages/s, snappy, batches of 100',
+  zstdBatch2500PerSecond: 'messages/s, zstd, batches of 2,500',
+  gzipBatch2500PerSecond: 'messages/s, gzip, batches of 2,500',
+  lz4Batch2500PerSecond: 'messages/s, lz4, batches of 2,500',
+  snappyBatch2500PerSecond: 'messages/s, snappy, batches of 2,500',
+  noneSeconds: 'seconds, uncompressed',
+  zstdSeconds: 'seconds, zstd',
+  gzipSeconds: 'seconds, gzip',
+  lz4Seconds: 'seconds, lz4',
   alonePerSecond: 'requests/s alone',
   besideFloodPerSecond: 'requests/s beside the flood, without quotas',
   floodPerSecond: 'requests/s of the flood, without quotas',
@@ -61,6 +77,14 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
     'p99Ms',
     'p999Ms',
   ],
+  'json-100p-zstd': [
+    'Java client: 5,000 keyed JSON records per second to 100 partitions, with zstd, end to end',
+    'p50Ms',
+    'p99Ms',
+    'brokerCores',
+    'afterBurstP50Ms',
+  ],
+  'json-30k': ['Java client: 30,000 compressed JSON records per second, end to end', 'zstdCores', 'lz4Cores'],
   'transactions-100': ['Java client: transactions of 100 records', 'p50Ms', 'p99Ms'],
   'queue-drain': ['Java client: 8 share consumers drain a queue', 'messagesPerSecond', 'cpuPerMillion'],
   'produce-12p-1k': [
@@ -70,6 +94,17 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
     'residentMb',
   ],
   'produce-small-16': ['Load generator: produce 3 records per request', 'requestsPerSecond', 'p99Ms'],
+  'json-produce': [
+    'Load generator: produce compressed JSON records of 270 bytes',
+    'zstdBatch100PerSecond',
+    'gzipBatch100PerSecond',
+    'lz4Batch100PerSecond',
+    'snappyBatch100PerSecond',
+    'zstdBatch2500PerSecond',
+    'gzipBatch2500PerSecond',
+    'lz4Batch2500PerSecond',
+    'snappyBatch2500PerSecond',
+  ],
   'peak-rate': ['Load generator: produce and consume 1 MB lz4 batches', 'messagesPerSecond', 'cpuPerMillion'],
   'consume-4-readers': [
     'Load generator: 4 consumers read 1 KB records from the page cache',
@@ -95,6 +130,13 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
   failover: ['The longest pause in writes to three nodes', 'brokerKilledMs', 'controllerKilledMs', 'nodeStoppedMs'],
   'group-settle': ['A consumer group (KIP-848) finishes rebalancing', 'thirdJoinsMs', 'thousandJoinMs'],
   'partitions-10k': ['One broker with 10,000 partitions', 'restartSeconds', 'idleMb'],
+  'json-compaction': [
+    'Compact 40,000 batches of three JSON records',
+    'noneSeconds',
+    'zstdSeconds',
+    'gzipSeconds',
+    'lz4Seconds',
+  ],
   'backfill-neighbour': [
     'Java client: 1,000 records per second, while another producer backfills at full speed',
     'noneP99Ms',
@@ -118,6 +160,8 @@ const SUMMARY: [label: string, scenario: string, metric: Figure, unit: string][]
   ['Idle memory, without HTTP', 'start', 'idleMb', 'MB'],
   ['Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'],
   ['Produce with a load generator', 'produce-12p-1k', 'mbPerSecond', 'MB/s'],
+  ['Produce JSON with zstd, in batches of 100', 'json-produce', 'zstdBatch100PerSecond', 'messages/s'],
+  ['Produce JSON with lz4, in batches of 100', 'json-produce', 'lz4Batch100PerSecond', 'messages/s'],
   ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
   ['Consume with a load generator', 'consume-4-readers', 'mbPerSecond', 'MB/s'],
   ['End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'],
@@ -140,7 +184,8 @@ export function withResults(document: string, results: Results): string {
 }
 
 function summary({ scenarios }: Results): string {
-  const rows = SUMMARY.map(([label, name, metric, unit]) => [
+  const measured = SUMMARY.filter(([, name]) => name in scenarios);
+  const rows = measured.map(([label, name, metric, unit]) => [
     label,
     ...valuesOf(scenarios[name]!, metric).map((values) => `${number(median(values))} ${unit}`),
     winnerOf(scenarios[name]!, metric),

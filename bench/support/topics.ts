@@ -4,6 +4,8 @@ import { until } from '../../compat-tests/harness/wait.ts';
 
 const INVALID_REPLICATION_FACTOR = 38;
 const NOT_CONTROLLER = 41;
+const TOPIC_RESOURCE = 2;
+const SET_OPERATION = 0;
 let made = 0;
 
 export type Topic = Awaited<ReturnType<Topics['create']>>;
@@ -40,6 +42,7 @@ export class Topics {
       topicId,
       produce: (batch: Buffer) => this.#produce(topicId, batch),
       endOffsets: () => this.#endOffsets(name, partitions),
+      setConfig: (key: string, value: string) => this.#setConfig(name, key, value),
       delete: () => this.#delete(name),
     };
   }
@@ -117,6 +120,18 @@ export class Topics {
       topics: [{ name, partitions: wanted }],
     });
     return topics[0]!.partitions;
+  }
+
+  async #setConfig(name: string, key: string, value: string) {
+    const configs = [{ name: key, configOperation: SET_OPERATION, value }];
+    const { responses } = await this.#raw.request('IncrementalAlterConfigs', 1, {
+      resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configs }],
+    });
+
+    const { errorCode } = responses[0]!;
+    if (errorCode !== 0) {
+      throw new Error(`${key} of topic ${name} was not set: error ${errorCode}`);
+    }
   }
 
   async #delete(name: string) {

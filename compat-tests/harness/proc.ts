@@ -4,9 +4,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 /** Linux counts CPU time for /proc in hundredths of a second on every architecture (USER_HZ). */
 const MS_PER_TICK = 10;
 
-/** The user and system CPU time of all threads so far. */
-export function cpuMsOf(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+/** The user and system CPU time so far, of all threads or of the given one. */
+export function cpuMsOf(pid: number, threadId?: number): number {
+  const directory = threadId === undefined ? `/proc/${pid}` : `/proc/${pid}/task/${threadId}`;
+  const stat = readFileSync(`${directory}/stat`, 'utf8');
   // Fields are counted after the command name, which may contain spaces.
   const [user, system] = stat
     .slice(stat.lastIndexOf(')') + 2)

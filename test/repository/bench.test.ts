@@ -70,3 +70,15 @@ test.each([
   expect(report).toContain(` MB | ${ofMemory} |`);
   expect(/Produce with a load generator.*/.exec(report)?.[0]).toContain(`| ${ofRate} |`);
 });
+
+test('the summary shows compressed JSON if the run has measured it', () => {
+  const section = '<!-- bench:summary --><!-- /bench -->';
+  const results = published();
+  const brokers = { samsa: [{ zstdBatch100PerSecond: 100 }], kafka: [{ zstdBatch100PerSecond: 200 }] };
+
+  results.scenarios['json-produce'] = { brokers };
+  expect(withResults(section, results)).toMatch(/JSON with zstd.* 100 messages.* 200 messages.* Apache Kafka/);
+
+  delete results.scenarios['json-produce'];
+  expect(withResults(section, results)).not.toContain('JSON with zstd');
+});
