@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ChaosFlags } from '../../src/chaos/options.ts';
@@ -49,6 +52,18 @@ test.each([
   const { call, values } = await start({}, (await start({ apiResponse })).port);
   expect(await call({ body: 'tea' })).toBe(apiResponse);
   expect(values()).toEqual(effects);
+});
+
+test('an offer to upgrade to HTTP/2 does not reach the mock', async () => {
+  const mock = createServer((incoming, response) => response.end(JSON.stringify(incoming.headers)));
+  await once(mock.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void mock.close());
+  const { port } = await start({}, Object(mock.address()).port);
+
+  const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAEAAEAA', tenant: '7' };
+  const [response] = await once(request({ host: '127.0.0.1', port, headers, agent: false }).end(), 'response');
+
+  expect(await json(response)).toEqual({ host: `127.0.0.1:${port}`, connection: 'close', tenant: '7' });
 });
 
 test('a failed call never reaches the mock, and one whose response is lost does', async () => {

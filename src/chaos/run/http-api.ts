@@ -11,6 +11,7 @@ import { callsOf, type Item } from '../outputs/item.ts';
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 /** By RFC 9110, repeating such a request has no further effect. */
 const IDEMPOTENT_METHODS = ['PUT', 'DELETE'];
+const UPGRADE_HEADERS = ['connection', 'upgrade', 'http2-settings'];
 const SHOWN_BYTES = 80;
 const JSON_TYPE = { 'content-type': 'application/json' };
 
@@ -86,8 +87,11 @@ export class HttpApi {
       const [, status = 200, text = ''] = /^(\d{3}\b)? ?(.*)/s.exec(this.#flags.apiResponse ?? '{}')!;
       return [Number(status), JSON_TYPE, text];
     }
+
+    // Java's HttpClient offers HTTP/2 by default. A mock that accepted would switch to a protocol that this proxy lacks.
+    const forwarded = Object.fromEntries(Object.entries(headers).filter(([name]) => !UPGRADE_HEADERS.includes(name)));
     const [response] = await once(
-      request({ ...this.#mock, method, path, headers, agent: false }).end(body),
+      request({ ...this.#mock, method, path, headers: forwarded, agent: false }).end(body),
       'response',
     );
     return [response.statusCode, response.headers, await buffer(response)];
