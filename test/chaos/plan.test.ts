@@ -17,13 +17,19 @@ const pipeline: Profile = {
   cluster: false,
   dependencies: [],
 };
+const NO_CALLS = { calls: [], routeNames: [], unreachedCalls: [] };
+const calls = [
+  { route: 'GET /customers/*', occurrence: 1, isWrite: false },
+  { route: 'POST /reservations', occurrence: 1, isWrite: true },
+  { route: 'POST /charges', occurrence: 1, isWrite: true },
+];
 const service: Profile = {
   ...pipeline,
   json: true,
   backlog: true,
   dependencies: [
-    { port: 15432, isApi: false, hasWrites: true, writesPerInput: 0 },
-    { port: 18080, isApi: true, hasWrites: true, writesPerInput: 2 },
+    { port: 15432, isApi: false, hasWrites: true, ...NO_CALLS },
+    { port: 18080, isApi: true, hasWrites: true, ...NO_CALLS, calls },
   ],
 };
 const idsOf = (profile: Profile, flags = {}): string[] => plan(profile, flags).map(({ id }) => id);
@@ -36,17 +42,26 @@ test('a plan has only the moments that the application has', () => {
   expect(idsOf(pipeline).join()).not.toMatch(/call|empty-object|whole-input/);
 });
 
-test('each dependency fails separately, and so does each call that one input causes', () => {
-  expect(
-    idsOf(service)
-      .filter((id) => /^(dependency-down|fail-call)/.test(id))
-      .sort(),
-  ).toEqual([
-    'dependency-down:mid-input:1:15432',
-    'dependency-down:mid-input:1:18080',
-    'fail-call:at-call:1:18080',
-    'fail-call:at-call:2:18080',
-  ]);
+test.each([
+  ['dependency-down:mid-input:', ['1:15432', '1:18080']],
+  ['fail-call:at-call:', ['1:18080', '2:18080', '3:18080']],
+  ['hang-call:at-call:', ['1:18080', '2:18080', '3:18080']],
+  ['hold-call:at-call:', ['1:15432', '1:18080', '2:18080', '3:18080']],
+  ['lose-call-response:at-call:', ['1:15432', '2:18080', '3:18080']],
+  ['kill:after-call:', ['2:18080', '3:18080']],
+])('%s reaches each dependency and call to which it applies', (kind, targets) => {
+  const ids = targets.map((target) => kind + target);
+  const isOfKind = (id: string): boolean => id.startsWith(kind);
+
+  expect(idsOf(service).filter(isOfKind)).toEqual(ids);
+  expect([...new Set(idsOf(service, { runs: 200 }).filter(isOfKind))]).toEqual(ids);
+});
+
+test('a call number beyond the first input refers to a later one', () => {
+  expect(trialOf(service, 'kill:after-call:6')).toMatchObject({
+    description: 'kill it after call 6 (POST /charges) is applied, on port 18080',
+    call: { route: 'POST /charges', occurrence: 2 },
+  });
 });
 
 test('redundant kinds run only with --runs, and skipped faults never do', () => {

@@ -3,6 +3,7 @@
  * blocked on one would never call the others.
  */
 import { stateCommands } from '../options.ts';
+import { routeOf } from '../reference/calls.ts';
 import type { Reference } from '../reference/reference.ts';
 import type { Call, CallFault } from '../run/http-api.ts';
 import type { Dependency } from '../run/network.ts';
@@ -51,16 +52,22 @@ function atCall(arm: Arm, strike: Strike): Inject {
   };
 }
 
-/** Injects the fault into the nth write to an API or, if the application only reads from it, into the nth read. */
-function nthCall(fault: CallFault, hitsRetries = false): Arm {
-  return async (_run, { api }, { nth, dependency }) => {
-    let [seen, victim]: [number, Call | undefined] = [0, undefined];
+/** Injects the fault into the trial's API call. */
+function onCall(fault: CallFault, hitsRetries = false): Arm {
+  return async (_run, { api }, trial) => {
+    const { route, occurrence } = trial.call!;
+    const { routeNames } = trial.dependency!;
+    let seen = 0;
+    let victim: Call | undefined;
+
     api!.inject = (call) => {
-      if ((call.isWrite || !dependency?.hasWrites) && ++seen === nth) victim = call;
+      if (routeOf(call.line, routeNames) === route && ++seen === occurrence) {
+        victim = call;
+      }
       const isRetry = call.line === victim?.line && call.body.equals(victim.body);
       return call === victim || (hitsRetries && isRetry) ? fault : undefined;
     };
-    return () => victim !== undefined;
+    return () => api!.hasInjected;
   };
 }
 
@@ -111,13 +118,20 @@ async function heal({ api, proxy }: Dependency): Promise<void> {
   await proxy.open();
 }
 
-const killWhileHanging: Strike = async (run, dependency, reference) => {
-  await endure(run, holdMs(run, reference), reference);
+const killAndHeal: Strike = async (run, dependency) => {
   await run.app.kill();
   await run.act('SIGKILL');
   await heal(dependency);
   await restart(run);
 };
+
+const killWhileHanging: Strike = async (run, dependency, reference) => {
+  await endure(run, holdMs(run, reference), reference);
+  await killAndHeal(run, dependency, reference);
+};
+
+/** Kills the application when the API has applied a call, before the application can record that. */
+export const killAfterCall = atCall(onCall('response withheld'), killAndHeal);
 
 export const DEPENDENCY_FAULTS = {
   'dependency-down': amidInput(async (run, { proxy }, reference) => {
@@ -134,14 +148,14 @@ export const DEPENDENCY_FAULTS = {
     await killWhileHanging(run, dependency, reference);
   }),
 
-  'hold-call': atCall(byKind(nthCall('hangs', true), hangOneConnection), async (run, ...rest) => {
+  'hold-call': atCall(byKind(onCall('hangs', true), hangOneConnection), async (run, ...rest) => {
     await run.act('one call hangs, while others succeed');
     // Release all input. The application can commit past the blocked record only if its partition has a later one.
     while (run.input.hasMore) await run.input.release();
     await killWhileHanging(run, ...rest);
   }),
 
-  'hang-call': atCall(nthCall('hangs'), async (run, dependency) => {
+  'hang-call': atCall(onCall('hangs'), async (run, dependency) => {
     await run.act('one call hangs');
     await run.input.releaseDuringFault();
     const limitMs = run.setup.flags.timeout ?? run.timing.timeoutMs + MARGIN_MS;
@@ -151,12 +165,12 @@ export const DEPENDENCY_FAULTS = {
     await heal(dependency);
   }),
 
-  'fail-call': atCall(nthCall('HTTP 500'), async (run) => {
+  'fail-call': atCall(onCall('HTTP 500'), async (run) => {
     await run.act('one call has failed', 'call-failed');
     await run.input.releaseDuringFault();
   }),
 
-  'lose-call-response': atCall(byKind(nthCall('response lost'), loseCommitResponse), async (run) => {
+  'lose-call-response': atCall(byKind(onCall('response lost'), loseCommitResponse), async (run) => {
     await run.act('one call was applied, and its response was lost', 'call-unconfirmed');
     await run.input.releaseDuringFault();
   }),

@@ -11,7 +11,7 @@ import { HAS_SIGNALS } from '../processes/process-tree.ts';
 import type { Reference } from '../reference/reference.ts';
 import { GRACE_MS, type Run } from '../run/run.ts';
 import { route, tolerate } from '../test-broker.ts';
-import { DEPENDENCY_FAULTS } from './dependency-faults.ts';
+import { DEPENDENCY_FAULTS, killAfterCall } from './dependency-faults.ts';
 import { type FaultName, MOMENTS, type Trial } from './plan.ts';
 import { endure, feedUntil, holdMs, type Inject, MAX_HOLD_MS, NOT_REACHED, restart } from './steps.ts';
 import { FOREVER, Trap } from './trap.ts';
@@ -159,8 +159,12 @@ const moveLeaderOfOneBroker = atMoment({ error: 'NOT_LEADER_OR_FOLLOWER' }, asyn
 });
 
 export const INJECT: Readonly<Record<FaultName, Inject>> = {
-  kill: (run, trial, reference) =>
-    (trial.moment === 'after-commit' && HAS_SIGNALS ? killAfterCommit : kill)(run, trial, reference),
+  kill: (run, trial, reference) => {
+    if (trial.moment === 'after-call') {
+      return killAfterCall(run, trial, reference);
+    }
+    return (trial.moment === 'after-commit' && HAS_SIGNALS ? killAfterCommit : kill)(run, trial, reference);
+  },
 
   terminate: atMoment(HOLD_ALL, async (run, trap) => {
     await run.act('SIGTERM', 'terminated');

@@ -1,6 +1,7 @@
 /** Chooses the faults to try, from the requests that the application sent in the reference runs. */
 
 import { type ChaosFlags, UntestableError } from '../options.ts';
+import { type DistinctCall, nthCall } from '../reference/calls.ts';
 import type { DependencyProfile, Profile } from '../reference/profile.ts';
 import type { Step, StepCount } from '../run/history.ts';
 
@@ -26,6 +27,7 @@ export const MOMENTS = {
   'mid-batch': { steps: ['produce', 'fetch'], isAfter: false, text: 'while it processes batch #' },
   'at-start': { steps: [], isAfter: false, text: 'when it starts' },
   'at-call': { steps: [], isAfter: false, text: 'at call #' },
+  'after-call': { steps: [], isAfter: true, text: 'after call # is applied' },
   'whole-input': { steps: [], isAfter: false, text: 'using the whole input' },
   'mid-input': { steps: [], isAfter: false, text: 'in the middle of its input' },
 } as const satisfies Record<string, Moment>;
@@ -78,6 +80,7 @@ const WITHOUT_PRODUCE = (profile: Profile) => !takes(profile, 'produce');
 const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Profile) => boolean])[] = [
   ['kill', 'after-commit'],
   ['kill', 'before-commit'],
+  ['kill', 'after-call'],
   ['fail-call', 'at-call'],
   ['lose-call-response', 'at-call'],
   ['hold-output', 'before-produce'],
@@ -133,12 +136,14 @@ export interface Trial {
   /** The requests that can trigger the fault. It fires as soon as one of them occurs for the nth time. */
   readonly targets: readonly StepCount[];
   readonly dependency: DependencyProfile | undefined;
+  /** The API call that triggers the fault. */
+  readonly call?: DistinctCall | undefined;
 }
 
 /**
  * Plans the runs. By default, each fault is injected at the first matching request, which occurs however the client
- * batches its records. Further runs target later topics and API calls, and kill the application in the middle of its
- * work. With `runs`, the plan continues with the non-default faults, and then with later requests.
+ * batches its records, or at each distinct API call. Further runs target later topics, and kill the application in the
+ * middle of its work. With `runs`, the plan continues with the non-default faults, and then with later requests.
  */
 export function plan(profile: Profile, { runs, skip = [] }: Pick<ChaosFlags, 'runs' | 'skip'> = {}): Trial[] {
   const round = (isDefault: boolean): Trial[] =>
@@ -152,21 +157,13 @@ export function plan(profile: Profile, { runs, skip = [] }: Pick<ChaosFlags, 'ru
   const laterTopics = first
     .filter(({ fault }) => fault === 'hold-output' || fault === 'refuse-writes')
     .flatMap((trial) => trial.targets.slice(1).map(({ topic }) => at(trial, 1, topic)));
-  const laterCalls = first
-    .filter(({ fault }) => fault === 'fail-call')
-    .flatMap((trial) => [2, 3].filter((nth) => nth <= trial.dependency!.writesPerInput).map((nth) => at(trial, nth)));
-  const trials = [
-    ...first,
-    ...laterTopics,
-    ...laterCalls,
-    ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1)),
-  ];
+  const trials = [...first, ...laterTopics, ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1))];
   if (runs === undefined) return trials;
   trials.push(...others);
   for (let index = 1; trials.length > 0 && trials.length < runs; index++) {
     // Multiples of the golden ratio fill an interval evenly.
     const share = (index * 0.618034) % 1;
-    trials.push(...[...first, ...others].map((trial) => at(trial, Math.floor(share * countOf(trial)) + 1)));
+    trials.push(...[...first, ...others].map((trial) => at(trial, Math.floor(share * countOf(trial)) + trial.nth)));
   }
   return trials.slice(0, runs);
 }
@@ -225,23 +222,56 @@ export function trialOf(profile: Profile, id: string): Trial {
 function firstRound(profile: Profile, kinds = KINDS): Trial[] {
   return kinds.flatMap(([fault, moment]) => {
     const { steps }: Moment = MOMENTS[moment];
-    const { needs, affects }: Fault = FAULTS[fault];
+    const { needs }: Fault = FAULTS[fault];
     const step = steps.find((each) => takes(profile, each));
     if ((step === undefined && steps.length > 0) || !needs.every((need) => profile[need])) return [];
     const targets = profile.steps.filter((taken) => taken.step === step);
-    const dependencies = affects === undefined ? [undefined] : profile.dependencies.filter(affects);
-    return dependencies.map((dependency) => at({ fault, moment, targets, dependency }, 1));
+    return dependenciesFor(fault, moment, profile).flatMap((dependency) =>
+      firstTrialsOf({ fault, moment, targets, dependency }),
+    );
   });
 }
 
-function at(kind: Pick<Trial, 'fault' | 'moment' | 'targets' | 'dependency'>, nth: number, topic?: string): Trial {
+function dependenciesFor(fault: FaultName, moment: MomentName, { dependencies }: Profile): Trial['dependency'][] {
+  if (moment === 'after-call') {
+    return dependencies.filter(({ isApi }) => isApi);
+  }
+
+  const { affects }: Fault = FAULTS[fault];
+  return affects === undefined ? [undefined] : dependencies.filter(affects);
+}
+
+type Kind = Pick<Trial, 'fault' | 'moment' | 'targets' | 'dependency'>;
+
+/** Undefined unless the fault is triggered by an API call. */
+function callsFor({ moment, dependency }: Kind): readonly DistinctCall[] | undefined {
+  const isAtCall = moment === 'at-call' || moment === 'after-call';
+  return isAtCall && dependency?.isApi ? dependency.calls : undefined;
+}
+
+function firstTrialsOf(kind: Kind): Trial[] {
+  const calls = callsFor(kind);
+  if (calls === undefined) {
+    return [at(kind, 1)];
+  }
+
+  // These faults test what happens after an effect, and a read has none.
+  const needsWrite = kind.moment === 'after-call' || kind.fault === 'lose-call-response';
+  return calls.flatMap(({ isWrite }, index) => (isWrite || !needsWrite ? at(kind, index + 1) : []));
+}
+
+function at(kind: Kind, nth: number, topic?: string): Trial {
   const { fault, moment, targets, dependency } = kind;
-  const when = MOMENTS[moment].text.replace('#', topic ? `${nth} to ${topic}` : `${nth}`);
+  const call = nthCall(callsFor(kind) ?? [], nth);
+  const which = [nth, topic && `to ${topic}`, call && `(${call.route})`].filter(Boolean).join(' ');
+  const when = MOMENTS[moment].text.replace('#', () => which);
+
   return {
     ...kind,
     id: [fault, moment, nth, topic ?? dependency?.port].filter(Boolean).join(':'),
     description: `${FAULTS[fault].text} ${when}${dependency ? `, on port ${dependency.port}` : ''}`,
     nth,
+    call,
     targets: targets.filter((target) => topic === undefined || target.topic === topic),
   };
 }

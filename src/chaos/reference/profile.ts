@@ -1,5 +1,6 @@
 /** What the runs without faults show about an application. The plan follows from it. */
 import type { StepCount } from '../run/history.ts';
+import type { CallProfile } from './calls.ts';
 
 /** What the application does, and what the platform can do to it. */
 export interface Profile {
@@ -18,11 +19,10 @@ export interface Profile {
   readonly dependencies: readonly DependencyProfile[];
 }
 
-export interface DependencyProfile {
+/** A database has no distinct calls, because its protocol is not parsed. */
+export interface DependencyProfile extends CallProfile {
   readonly port: number;
   readonly isApi: boolean;
   /** Whether the application's writes to it are an output. */
   readonly hasWrites: boolean;
-  /** The number of writes to an API per input. Each may be made by different code. */
-  readonly writesPerInput: number;
 }

@@ -11,7 +11,8 @@ import type { Trait } from '../run/history.ts';
 import type { Expectation } from '../run/run.ts';
 import { RESET_ADVICE } from './advice.ts';
 import { agree, agreeWithout, attribute } from './agreement.ts';
-import type { Profile } from './profile.ts';
+import { profileCalls } from './calls.ts';
+import type { DependencyProfile, Profile } from './profile.ts';
 import { type Sample, takeSample } from './sample.ts';
 import { suspectedSequences, withProvenSequences } from './sequences.ts';
 
@@ -94,7 +95,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
       json: records.some(isJsonObject),
       backlog: backlog.length > 0,
       cluster: setup.flags.brokers !== undefined,
-      dependencies: second.dependencies,
+      dependencies: dependenciesOf(setup, first, second),
     },
     traits,
     waves,
@@ -211,6 +212,17 @@ function profileOf(first: Sample, second: Sample): Pick<Profile, 'steps' | 'sign
     group: second.history.joinedGroups.size > 0,
     commits: second.groups.length > 0,
   };
+}
+
+function dependenciesOf({ flags }: Setup, first: Sample, second: Sample): DependencyProfile[] {
+  const input = [...second.history.readTopics].flatMap((topic) => second.topics.get(topic) ?? []);
+
+  return second.dependencies.map((dependency, index) => {
+    const { port, isApi } = dependency;
+    const profile = profileCalls(first.dependencies[index]!, dependency, input);
+    const hasWrites = isApi ? profile.calls.some(({ isWrite }) => isWrite) : flags.state !== undefined;
+    return { ...profile, port, isApi, hasWrites };
+  });
 }
 
 /**

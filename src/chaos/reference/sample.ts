@@ -12,7 +12,7 @@ import { type Expectation, failureOf, Run } from '../run/run.ts';
 import type { Ending, Outstanding } from '../run/timing.ts';
 import { route } from '../test-broker.ts';
 import { CRASH_ADVICE, noOutput, notWorking, RESET_ADVICE, watchStart } from './advice.ts';
-import type { DependencyProfile } from './profile.ts';
+import type { CallLog } from './calls.ts';
 
 /** Kafka Streams keeps its state in such topics, prefixed with its group ID. Their content depends on timing. */
 const STREAMS_TOPIC = /-(changelog|repartition)$|-subscription-(registration|response)(-\d+)?-topic$/;
@@ -37,10 +37,15 @@ export interface Sample {
   /** The outputs before each wave. */
   readonly snapshots: readonly Outputs[];
   readonly compactedTopics: readonly string[];
-  readonly dependencies: readonly DependencyProfile[];
+  readonly dependencies: readonly DependencySample[];
   /** The total number of round trips to databases and APIs. */
   readonly roundTrips: number;
   readonly findings: readonly ApplicationFinding[];
+}
+
+interface DependencySample extends CallLog {
+  readonly port: number;
+  readonly isApi: boolean;
 }
 
 export interface Sampling {
@@ -63,6 +68,7 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     const snapshots: Outputs[] = input.isUpfront ? [(await readOutputs(run)).outputs] : [];
     const isUp = await run.warmUp(watch);
     if (!input.isUpfront) history.steps.clear();
+    const readDependencies = watchDependencies(run);
     const isReady = (): boolean => {
       watch();
       return run.isReady;
@@ -80,12 +86,28 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     // the next run waits until it fetches them.
     if (expectation.partitions === undefined && history.traits.has('skipped-input')) return learn(run, expectation);
     const workMs = setup.clock.monotonic() - run.timing.stalledMs - startedMs;
-    return { ...(await conclude(run, expectation, isRepeated)), history, exits, workMs, snapshots };
+    const dependencies = readDependencies();
+    return { ...(await conclude(run, expectation, isRepeated)), dependencies, history, exits, workMs, snapshots };
   });
   if ('outputs' in result) return result;
   const sample = await takeSample(setup, { ...sampling, expectation: result });
   if (!result.isBatch) sample.history.traits.add('lists-latest');
   return sample;
+}
+
+/** Call this when the application has started, and the returned function before it shuts down. */
+function watchDependencies({ network, input, requests }: Run): () => DependencySample[] {
+  const startupCalls = network.dependencies.map(({ api }) => api?.lines.length);
+  const startupRequests = requests.outcomes.size;
+
+  return () =>
+    network.dependencies.map(({ proxy, api }, index) => ({
+      port: proxy.port,
+      isApi: api !== undefined,
+      all: api?.lines ?? [],
+      ofInput: api?.lines.slice(startupCalls[index]) ?? [],
+      inputCount: input.recordCount + requests.outcomes.size - startupRequests,
+    }));
 }
 
 /** Releases all input, and waits until the application has finished. */
@@ -157,12 +179,6 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
     outputs: new Map(all.filter(([topic]) => !isRecord({ topic }) || topics.includes(topic))),
     topics: new Map(all),
     compactedTopics: await compactedTopics(run, topics),
-    dependencies: run.network.dependencies.map(({ proxy: { port }, api }) => ({
-      port,
-      isApi: api !== undefined,
-      hasWrites: api === undefined ? setup.flags.state !== undefined : api.writes > 0,
-      writesPerInput: Math.ceil((api?.writes ?? 0) / Math.max(1, run.input.recordCount + run.requests.outcomes.size)),
-    })),
     roundTrips: run.network.dependencies.reduce((sum, { proxy }) => sum + proxy.requests, 0),
     findings,
   };

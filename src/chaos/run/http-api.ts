@@ -19,18 +19,25 @@ export interface Call {
   /** For example `POST /charges`. */
   readonly line: string;
   readonly body: Buffer;
-  readonly isWrite: boolean;
 }
 
-export type CallFault = 'HTTP 500' | 'response lost' | 'hangs';
+/** The API applies a call whose response is lost or withheld. The other faults keep the call from reaching it. */
+export type CallFault = 'HTTP 500' | 'hangs' | 'response lost' | 'response withheld';
+
+/** @param line starts with the method */
+export function isWrite(line: string): boolean {
+  return !SAFE_METHODS.some((method) => line.startsWith(`${method} `));
+}
 
 export class HttpApi {
   /** The name of its output. */
   readonly name: string;
   /** The writes that have succeeded. Those with the same idempotency key count once. */
   readonly items: Item[] = [];
-  /** The number of writes, including repeated ones. */
-  writes = 0;
+  /** The method and URL of every call, including reads and failed calls. */
+  readonly lines: string[] = [];
+  /** Whether a fault has taken effect. For a fault that affects the response, the mock has handled the call by then. */
+  hasInjected = false;
   /** Whether the application has given up on a call that hung. */
   hasAbandonedCall = false;
   inject: ((call: Call) => CallFault | undefined) | undefined;
@@ -64,19 +71,34 @@ export class HttpApi {
   }
 
   async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { method = '', url } = incoming;
-    const call = { line: `${method} ${url}`, body: await buffer(incoming), isWrite: !SAFE_METHODS.includes(method) };
+    const call = { line: `${incoming.method} ${incoming.url}`, body: await buffer(incoming) };
     const text = `${call.line} ${call.body.toString('utf8', 0, SHOWN_BYTES).replace(/\s+/g, ' ')}`.trim();
+    this.lines.push(call.line);
+
     const fault = this.inject?.(call);
-    if (fault === 'hangs') response.on('close', () => (this.hasAbandonedCall = true));
-    if (fault === 'HTTP 500') response.writeHead(500, JSON_TYPE).end('{"error":"injected by samsa chaos"}');
-    if (fault === 'hangs' || fault === 'HTTP 500') return this.onCall(`${text} (${fault})`, false);
+    if (fault === 'hangs') {
+      response.on('close', () => (this.hasAbandonedCall = true));
+    } else if (fault === 'HTTP 500') {
+      response.writeHead(500, JSON_TYPE).end('{"error":"injected by samsa chaos"}');
+    }
+    if (fault === 'hangs' || fault === 'HTTP 500') {
+      this.hasInjected = true;
+      return this.onCall(`${text} (${fault})`, false);
+    }
+
     const [status, headers, body] = await this.#respond(incoming, call.body);
-    const isApplied = call.isWrite && status < 400;
-    if (isApplied) this.#record(call, incoming);
+    const isApplied = isWrite(call.line) && status < 400;
+    if (isApplied) {
+      this.#record(call, incoming);
+    }
+    this.hasInjected ||= fault !== undefined;
     this.onCall(`${text} (${fault ?? status})`, isApplied);
-    if (fault === 'response lost') response.destroy();
-    else response.writeHead(status, headers).end(body);
+
+    if (fault === 'response lost') {
+      response.destroy();
+    } else if (fault !== 'response withheld') {
+      response.writeHead(status, headers).end(body);
+    }
   }
 
   async #respond(
@@ -102,7 +124,6 @@ export class HttpApi {
     const key =
       headers[idempotencyHeader.toLowerCase()] ||
       (IDEMPOTENT_METHODS.includes(method) ? body.toString('base64') : undefined);
-    this.writes++;
     if (key !== undefined && this.#applied.has(`${line} ${key}`)) return;
     if (key !== undefined) this.#applied.add(`${line} ${key}`);
     const bytes = headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body;
