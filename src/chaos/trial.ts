@@ -113,7 +113,8 @@ class Recovery {
       if (ending === 'done' || (ending === 'exited' && (await this.#hasCompleted()))) return true;
       const isStalled = ending === 'stalled' || ending === 'busy';
       const event = await this.#describe(ending);
-      await run.act(event);
+      const isRetryLoop = isStalled && run.timing.retriedCall !== undefined;
+      await run.act(event, isRetryLoop ? 'retry-loop' : undefined);
       const backoff = RESTART_BACKOFF[restarts];
       // A stalled application is restarted once, so that its output can still be judged.
       const givesUp =
@@ -142,7 +143,9 @@ class Recovery {
     const { current } = run.requests;
     const left = current === undefined ? await run.backlog() : `request ${current} keeps failing`;
     const what = ending === 'busy' ? 'kept retrying' : `made no progress for ${seconds(run.timing.stalledMs)}`;
-    return `the application ${what} (${left ?? 'it does not fetch'})`;
+    const { retriedCall } = run.timing;
+    const symptoms = [retriedCall && `it repeats ${retriedCall}`, left].filter(Boolean);
+    return `the application ${what} (${symptoms.join('; ') || 'it does not fetch'})`;
   }
 
   /** Whether an exit was the end of the work. A service is restarted whatever its exit code. */

@@ -7,6 +7,9 @@ interface Scenario extends Partial<Signs>, Partial<Pick<TimingHost, 'flags' | 's
   /** For how many seconds the application makes progress, and sends requests that fail. */
   readonly worksFor?: number;
   readonly retriesFor?: number;
+  /** The seconds at which it repeats an API call. */
+  readonly repeatsAt?: (second: number) => boolean;
+  readonly isRejected?: boolean;
 }
 
 /** By default, the application has finished. */
@@ -18,6 +21,9 @@ async function finish({ mode = 'fault', worksFor = 0, retriesFor = 0, ...scenari
     elapsed += 0.25;
     if (elapsed <= worksFor) timing.noteProgress();
     if (elapsed <= retriesFor) timing.noteActivity();
+    if (scenario.repeatsAt?.(elapsed)) {
+      timing.noteRetry('PUT /orders/1', scenario.isRejected ?? false);
+    }
   };
   const host = { clock, poll, flags: {}, startupMs: () => 0, longestSilenceMs: 0, hasExited: () => false };
   const timing = new Timing({ ...host, ...scenario });
@@ -46,6 +52,20 @@ test.each<[string, string, Scenario]>([
   ['20 s of work', 'done after 21 s', { worksFor: 20 }],
   ['endless work', 'busy after 60 s', { worksFor: 999 }],
   ['endless retries', 'stalled after 60 s', { ...BACKLOG, retriesFor: 999 }],
+  ['a call that is repeated forever', 'stalled after 60 s', { repeatsAt: (second) => second % 3 === 1 }],
+  ['a call that is repeated for 20 s', 'done after 30 s', { repeatsAt: (second) => second <= 20 }],
+  ['a periodic call', 'done after 11 s', { repeatsAt: (second) => second % 15 === 1 }],
+  ['a repeated call and then progress', 'done after 3 s', { worksFor: 2, repeatsAt: (second) => second === 1 }],
+  [
+    'a rejected call that is retried in the background',
+    'stalled after 62 s',
+    { worksFor: 2, isRejected: true, repeatsAt: (second) => second % 5 === 1 },
+  ],
+  [
+    'complete output, and slow retries instead of a commit',
+    'stalled after 60 s',
+    { ...BACKLOG, hasMovedOn: () => true, repeatsAt: (second) => second % 30 === 1 },
+  ],
   ['output that is due soon', 'done after 10 s', missing('soon')],
   ['output that may be late', 'done after 60 s', missing('late')],
   ['a backlog', 'stalled after 60 s', BACKLOG],

@@ -89,7 +89,7 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     const dependencies = readDependencies();
     return { ...(await conclude(run, expectation, isRepeated)), dependencies, history, exits, workMs, snapshots };
   });
-  if ('outputs' in result) return result;
+  if ('expectation' in result) return result;
   const sample = await takeSample(setup, { ...sampling, expectation: result });
   if (!result.isBatch) sample.history.traits.add('lists-latest');
   return sample;

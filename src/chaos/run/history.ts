@@ -51,6 +51,8 @@ export type Trait =
   /** A Produce request failed, or was dropped with its connection. */
   | 'write-refused'
   | 'write-dropped'
+  /** It has stalled while repeating an API call. */
+  | 'retry-loop'
   // The rest are recorded by faults.
   | 'response-lost'
   | 'terminated'

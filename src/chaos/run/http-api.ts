@@ -41,7 +41,9 @@ export class HttpApi {
   /** Whether the application has given up on a call that hung. */
   hasAbandonedCall = false;
   inject: ((call: Call) => CallFault | undefined) | undefined;
-  onCall: (text: string, isApplied: boolean) => void = () => {};
+  onCall: (text: string) => void = () => {};
+  /** Called for each write that has reached the API, even if it counts only once in `items`. */
+  onWrite: (items: readonly Item[], isApplied: boolean) => void = () => {};
   readonly #flags: ChaosFlags;
   readonly #mock: { readonly host: string; readonly port: number } | undefined;
   readonly #applied = new Set<string>();
@@ -49,7 +51,7 @@ export class HttpApi {
   // failure.
   readonly #server = createServer({ keepAliveTimeout: 0 }, (incoming, response) => {
     this.#serve(incoming, response).catch((failure: unknown) => {
-      this.onCall(`${incoming.method} ${incoming.url} (${failure})`, false);
+      this.onCall(`${incoming.method} ${incoming.url} (${failure})`);
       response.destroy();
     });
   });
@@ -83,16 +85,20 @@ export class HttpApi {
     }
     if (fault === 'hangs' || fault === 'HTTP 500') {
       this.hasInjected = true;
-      return this.onCall(`${text} (${fault})`, false);
+      return this.onCall(`${text} (${fault})`);
     }
 
     const [status, headers, body] = await this.#respond(incoming, call.body);
-    const isApplied = isWrite(call.line) && status < 400;
-    if (isApplied) {
-      this.#record(call, incoming);
+    if (isWrite(call.line)) {
+      const items = callsOf(this.name, call.line, textOf(call.body, incoming));
+      const isApplied = status < 400;
+      if (isApplied) {
+        this.#record(call, incoming, items);
+      }
+      this.onWrite(items, isApplied);
     }
     this.hasInjected ||= fault !== undefined;
-    this.onCall(`${text} (${fault ?? status})`, isApplied);
+    this.onCall(`${text} (${fault ?? status})`);
 
     if (fault === 'response lost') {
       response.destroy();
@@ -119,18 +125,22 @@ export class HttpApi {
     return [response.statusCode, response.headers, await buffer(response)];
   }
 
-  #record({ line, body }: Call, { method = '', headers }: IncomingMessage): void {
+  #record({ line, body }: Call, { method = '', headers }: IncomingMessage, items: readonly Item[]): void {
     const { idempotencyHeader = 'Idempotency-Key' } = this.#flags;
     const key =
       headers[idempotencyHeader.toLowerCase()] ||
       (IDEMPOTENT_METHODS.includes(method) ? body.toString('base64') : undefined);
     if (key !== undefined && this.#applied.has(`${line} ${key}`)) return;
     if (key !== undefined) this.#applied.add(`${line} ${key}`);
-    const bytes = headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body;
-    let text = isUtf8(bytes) ? String(bytes) : JSON.stringify({ base64: bytes.toString('base64') });
-    // curl and Python's urllib label any body as a form.
-    if (headers['content-type']?.includes('urlencoded') && /^[\w%.[\]-]+=/.test(text))
-      text = JSON.stringify(parse(text));
-    this.items.push(...callsOf(this.name, line, text));
+    this.items.push(...items);
   }
+}
+
+function textOf(body: Buffer, { headers }: IncomingMessage): string {
+  const bytes = headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body;
+  const text = isUtf8(bytes) ? String(bytes) : JSON.stringify({ base64: bytes.toString('base64') });
+
+  // curl and Python's urllib label any body as a form.
+  const isForm = headers['content-type']?.includes('urlencoded') && /^[\w%.[\]-]+=/.test(text);
+  return isForm ? JSON.stringify(parse(text)) : text;
 }

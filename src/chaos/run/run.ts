@@ -9,11 +9,14 @@ import { Input, type Wave } from '../input/input.ts';
 import { Requests } from '../input/requests.ts';
 import { Journal } from '../journal.ts';
 import { type CommandLine, type Setup, UntestableError } from '../options.ts';
+import type { Expected } from '../outputs/expected.ts';
+import type { Item } from '../outputs/item.ts';
 import { Application, ErrorLog, endOf } from '../processes/application.ts';
 import { type Host, ProcessTree } from '../processes/process-tree.ts';
 import { route, type TestBroker, tolerate } from '../test-broker.ts';
 import { type GroupPartition, History, type OpenTransaction, type Trait } from './history.ts';
 import { Network } from './network.ts';
+import { RepeatedCalls } from './repeated-calls.ts';
 import { type Ending, type Mode, type Signs, Timing } from './timing.ts';
 
 const POLL_MS = 100;
@@ -39,6 +42,8 @@ export interface Expectation {
   readonly startupMs: number;
   /** The longest that it has worked without showing progress. */
   readonly longestSilenceMs: number;
+  /** Undefined in a reference run, where every successful write to an API is progress. */
+  readonly outputs?: readonly Expected[];
 }
 
 export class Run {
@@ -60,6 +65,7 @@ export class Run {
   readonly #errors = new ErrorLog();
   #app: Application | undefined;
   #firstApp: Application | undefined;
+  #repeatedCalls: RepeatedCalls | undefined;
   #state: string | undefined;
   #sequence = 0;
   readonly #refreshing = new Mutex();
@@ -128,10 +134,8 @@ export class Run {
       this.timing.noteProgress();
     };
     for (const api of network.dependencies.flatMap(({ api }) => api ?? [])) {
-      api.onCall = (text, isApplied) => {
-        this.history.record({ text, isAction: false }, 'api');
-        if (isApplied) this.#noteProgress();
-      };
+      api.onCall = (text) => this.history.record({ text, isAction: false }, 'api');
+      api.onWrite = (items, isApplied) => this.#noteWrite(items, isApplied);
     }
     const { requests, journal } = this;
     this.input = new Input(waves, expected.isBatch, { broker, clock, requests, journal, onRelease });
@@ -181,6 +185,8 @@ export class Run {
     while (this.input.isUpfront && this.input.hasMore) await this.input.release();
     await this.refresh();
     this.history.expectInstance();
+    // A new instance may have to redo the work of the previous one.
+    this.#repeatedCalls = this.#expected.outputs && new RepeatedCalls(this.#expected.outputs);
     const source = `app #${++this.#starts}`;
     this.journal.add('chaos', `${source} starts, with CHAOS_INSTANCE=${instance}`);
     const onOutput = (text: string): void => {
@@ -420,6 +426,15 @@ export class Run {
       partitions.every((name) => positions.has(name)) ||
       (positions.size > 0 && this.timing.stalledMs >= this.timing.idleMs)
     );
+  }
+
+  #noteWrite(items: readonly Item[], isApplied: boolean): void {
+    const result = this.#repeatedCalls?.add(items, isApplied);
+    if (result === 'repeated' || result === 'rejected') {
+      this.timing.noteRetry(String(items[0]?.key), result === 'rejected');
+    } else if (isApplied) {
+      this.#noteProgress();
+    }
   }
 
   #noteProgress(): void {

@@ -14,6 +14,11 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 const PACE_MS = 300;
 /** The default auto-commit interval. A healthy application is often silent for this long. */
 const AUTO_COMMIT_MS = 5000;
+/**
+ * A retry loop has ended after this much silence. The first reference run ends with such a silence, so a periodic call
+ * is not mistaken for a loop.
+ */
+const RETRY_GAP_MS = 2 * AUTO_COMMIT_MS;
 /** Kafka Streams commits every 30 s by default. */
 const LATEST_COMMIT_MS = 35_000;
 
@@ -81,6 +86,7 @@ export class Timing {
   #activityMs = 0;
   #progressMs = 0;
   #busyMs = 0;
+  #retry: { readonly call: string; readonly isRejected: boolean; readonly atMs: number } | undefined;
 
   constructor(host: TimingHost) {
     this.#host = host;
@@ -90,6 +96,28 @@ export class Timing {
   /** Records a request that got nothing done, such as a failed write or a rejoin. */
   noteActivity(): void {
     this.#activityMs = this.#host.clock.monotonic();
+  }
+
+  /** Records an API write that got nothing done, because it was a repetition or was rejected. */
+  noteRetry(call: string, isRejected: boolean): void {
+    this.noteActivity();
+    this.#retry = { call, isRejected, atMs: this.#activityMs };
+  }
+
+  /** The API call that the application has retried since its last progress. */
+  get retriedCall(): string | undefined {
+    return this.#retry !== undefined && this.#retry.atMs > this.#progressMs ? this.#retry.call : undefined;
+  }
+
+  /** Whether another retry may follow. A rejected call may be retried in the background, while other work goes on. */
+  get #mayRetry(): boolean {
+    if (this.#retry === undefined) {
+      return false;
+    }
+
+    const gapMs = this.#host.clock.monotonic() - this.#retry.atMs;
+    const isRecent = gapMs < Math.min(RETRY_GAP_MS, this.timeoutMs / 2);
+    return isRecent && (this.#retry.isRejected || this.retriedCall !== undefined);
   }
 
   /** Records that the application has done some work, or has been given some. */
@@ -162,9 +190,13 @@ export class Timing {
       }
       if (!isSettled() || latest === undefined) return stalls('the application to finish');
       const { outstanding, hasBacklog } = latest;
-      if (hasBacklog && !(isIdle() && outstanding === undefined && signs.hasMovedOn())) {
+      const hasMovedOn = isIdle() && outstanding === undefined && this.retriedCall === undefined && signs.hasMovedOn();
+      if (hasBacklog && !hasMovedOn) {
         if (mode === 'reference') return ends('a commit', this.#capped(Math.max(LATEST_COMMIT_MS, this.idleMs)));
         return stalls('a commit', mode === 'brief' ? this.idleMs : this.timeoutMs);
+      }
+      if (this.#mayRetry) {
+        return stalls('the application to stop retrying');
       }
       if (outstanding === undefined) return 'done';
       return ends(outstanding.what, outstanding.due === 'late' ? this.timeoutMs : this.idleMs);

@@ -74,6 +74,8 @@ const CAUSES = {
     'A failed write is retried after later records of its key. Retry it in place, or hold back that key until it succeeds.',
   badRecord:
     'The application does not handle a record that it cannot parse, or that lacks its fields. Skip such records, or send them to a dead-letter topic.',
+  endlessRetry:
+    'A call that cannot succeed is retried forever. After a redelivery, a conflict such as HTTP 409 usually means that the work is already done. Treat it as a success, and retry only temporary errors.',
   deadWorker:
     'The process keeps running although its consumer or producer has failed or hangs, so no supervisor would restart it. Make it exit, or pass its probe with --liveness.',
   unknown: 'The requests do not show the cause.',
@@ -109,6 +111,9 @@ function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evi
       return 'duplicateInput';
     case 'stuck':
       if (traits.has('backlog') && isUnfinished) return 'slowBatch';
+      if (traits.has('retry-loop')) {
+        return 'endlessRetry';
+      }
       return isUnfinished ? 'unknown' : 'deadWorker';
     case 'stale':
     case 'reordered':
