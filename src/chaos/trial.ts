@@ -185,7 +185,7 @@ class Recovery {
   async #observe(): Promise<Observation> {
     const run = this.#run;
     const { flags } = run.setup;
-    const { readTopics, writtenTopics, traits, crash } = run.history;
+    const { readTopics, writtenTopics, traits, rewinds, crash } = run.history;
     const checked = flags.check === undefined ? undefined : await run.shell(flags.check);
     const { outputs, stateFailure } = await readOutputs(run);
     const lookups = this.#reference.init.topics?.filter(({ records }) => records?.length) ?? [];
@@ -201,6 +201,7 @@ class Recovery {
       stall: undefined,
       isCheckPassed: checked && checked.exit === 0,
       traits: new Set([...traits, ...this.#reference.traits]),
+      rewinds,
       crash,
     };
     const outstanding: Outstanding | undefined =

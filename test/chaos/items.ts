@@ -31,6 +31,7 @@ export function verdict(reference: Expected[], items: Item[], facts: Partial<Evi
     stall: undefined,
     isCheckPassed: undefined,
     traits: new Set(),
+    rewinds: new Map(),
     crash: undefined,
     ...facts,
   };

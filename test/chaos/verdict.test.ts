@@ -11,6 +11,7 @@ const withoutAda = [...orders, ...invoices.slice(1)];
 const rows = rowsOf('ada|tea\nbob|jam');
 const billing = [expecting(invoices)];
 const having = (...traits: Trait[]) => ({ traits: new Set(traits) });
+const rewoundTo = (offset: number) => ({ rewinds: new Map([['orders-0', new Set([offset])]]) });
 const crashAt = (committed: number, resumed = committed) => ({
   crash: {
     fetched: new Map([['orders-0', 2]]),
@@ -204,7 +205,12 @@ describe('a request', () => {
 
 test.each<[string, Partial<Evidence>, RegExp]>([
   ['a commit of that record', crashAt(1), /^Offsets are committed before/],
-  ['no commit', crashAt(0), /^A dual write/],
+  ['no commit', crashAt(0), /^The input is marked as done before/],
+  ['a failed call and a retry of that record', { ...having('call-failed'), ...rewoundTo(0) }, /^The input is marked/],
+  ['a failed call and a retry of another record', { ...having('call-failed'), ...rewoundTo(1) }, /^An HTTP error/],
+  ['an outage and a retry of that record', { ...having('dependency-down'), ...rewoundTo(0) }, /gives up/],
+  ['a lost response from the database', having('call-unconfirmed'), /^The input is marked/],
+  ['a crash of a relay', { ...crashAt(0), ...having('write-dropped'), readTopics: new Set() }, /not sent again/],
   ['no commit and no redelivery', crashAt(0, 2), /latest offset/],
   ['a failed send', having('write-refused'), /^A failed send is ignored/],
   ['a fetch beyond it', { ...crashAt(0), ...having('skipped-input') }, /latest offset/],
@@ -214,7 +220,24 @@ test.each<[string, Partial<Evidence>, RegExp]>([
 });
 
 test('the commit of an earlier record is not blamed for a loss', () => {
-  expect(verdict(billing, [...orders, invoices[0]!], crashAt(1)).likelyMistake).toMatch(/^A dual write/);
+  expect(verdict(billing, [...orders, invoices[0]!], crashAt(1)).likelyMistake).toMatch(
+    /^The input is marked as done before/,
+  );
+});
+
+test('a relay that loses the event of an acknowledged request is not told to use an outbox', () => {
+  const reference = [expecting([{ ...rows[0]!, request: 1 }]), expecting([{ ...invoices[0]!, request: 1 }])];
+  const requests = new Map([[1, { isAcknowledged: true, attempts: 1 }]]);
+
+  expect(verdict(reference, [rows[0]!], { requests, ...crashAt(0) }).likelyMistake).toMatch(/relay must mark a row/);
+});
+
+test('a longer timeout is advised only if the state shows pending work', () => {
+  const adviceWith = (state: Item[]) =>
+    verdict([...billing, expecting(rows)], [...withoutAda, ...state], crashAt(0), { state: ['cat'] }).likelyMistake;
+
+  expect(adviceWith(rows)).not.toContain('--timeout');
+  expect(adviceWith([...rows, ...rowsOf('outbox|ada|leased')])).toContain('raise --timeout');
 });
 
 test('runs that were mostly skipped are not a pass', () => {

@@ -54,7 +54,7 @@ describe.each([
   ['A database', 'careless-sink', 'dependency-down:mid-input:1', 'lost', /dependency is unreachable/],
   ['A database', 'careless-update', 'dependency-down:mid-input:1', 'lost', /dependency is unreachable/],
   ['A database', 'auto-commit-sink', 'hold-dependency:mid-input:1', 'lost', /committed before the work/],
-  ['An outbox', 'outbox', 'kill:before-produce:1', 'lost', /^A dual write/],
+  ['An outbox', 'outbox', 'kill:before-produce:1', 'lost', /relay must mark a row as sent only after/],
   ['A container, or Gradle', 'container', 'kill:after-commit:1', 'lost', /committed before the work/],
   ['Compose', 'compose', 'kill:after-commit:1', 'lost', /committed before the work/],
 ])('%s: %s', (heading, design, fault, problem, cause) => {

@@ -151,7 +151,7 @@ const BUGS: Record<string, Bug> = {
     config: STATE,
     fault: 'kill:before-produce:1',
     problem: 'lost',
-    cause: /^A dual write/,
+    cause: /^The input is marked as done before/,
   },
   'drops a record when its retries run out': {
     designs: ['gives-up'],

@@ -197,7 +197,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
   // Finds applications that carry on after a failed send, so that their next offset commit skips the failed record.
   'refuse-once': atMoment({ error: 'UNKNOWN_SERVER_ERROR' }, async (run, trap) => {
     await trap.remove();
-    await run.act('the broker refused one write');
+    await run.act('the broker refused one write', 'refused-once');
     await run.input.releaseDuringFault();
   }),
 

@@ -1,8 +1,8 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
-import { type ChaosFlags, hasDatabase, linesToAdd, type Problem } from '../options.ts';
+import { type ChaosFlags, linesToAdd, type Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
 import type { Expected } from '../outputs/expected.ts';
-import { countItems, type Item } from '../outputs/item.ts';
+import { countItems, type Item, isRow } from '../outputs/item.ts';
 import { shellLine } from '../processes/process-tree.ts';
 import type { Entry } from '../run/history.ts';
 import { seconds } from '../run/timing.ts';
@@ -78,9 +78,10 @@ export function resultOf(
   else if (warnings.length > 0) status = 'warning';
   else if (evidence === undefined || hasOnlyTotals) status = 'skipped';
   const summaries = [...failures, ...warnings, ...withStatus('accepted')].map(({ summary }) => summary);
-  const mayBeLate = problem === 'lost' && hasDatabase(flags);
+  // A row that the reference lacks may be pending work, such as a leased row of an outbox.
+  const mayBeLate = problem === 'lost' && accounts.some(({ unexpected }) => unexpected.some(isRow));
   const caveat = mayBeLate
-    ? ` If it catches up after more than ${waited}, as when a lease expires, raise --timeout.`
+    ? ` If the unexpected rows are work that resumes after more than ${waited}, as when a lease expires, raise --timeout.`
     : '';
   return {
     fault: trial.id,

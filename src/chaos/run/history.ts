@@ -55,6 +55,7 @@ export type Trait =
   | 'retry-loop'
   // The rest are recorded by faults.
   | 'response-lost'
+  | 'refused-once'
   | 'terminated'
   | 'two-instances'
   | 'broker-down'
@@ -115,6 +116,8 @@ export class History {
   readonly namedTopics = new Set<string>();
   /** How far the latest instance has read, by partition name. */
   readonly positions = new Map<string, number>();
+  /** The offsets that it has gone back to after fetching beyond them, by partition name. */
+  readonly rewinds = new Map<string, Set<number>>();
   /** The partitions whose committed offsets it has requested, with keys as in `offsets`. */
   readonly subscriptions = new Map<string, GroupPartition>();
   /** By transactional ID. */
@@ -240,6 +243,9 @@ export class History {
     for (const each of partitions.filter(({ error }) => error === null)) {
       const [name, start] = [partitionName(each), each.offset ?? 0];
       if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
+      if (each.offset !== null && start < (this.positions.get(name) ?? 0)) {
+        getOrInsert(this.rewinds, name, () => new Set()).add(start);
+      }
       this.readTopics.add(each.topic);
       const resumed = isLatest && each.offset !== null ? this.crash?.resumed : undefined;
       resumed?.set(name, Math.min(start, resumed.get(name) ?? start));

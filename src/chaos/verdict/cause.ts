@@ -11,21 +11,25 @@ const CAUSES = {
   earlyCommit:
     'Offsets are committed before the work is done: the application commits before processing, auto-commits while workers are still busy, or does not flush its producer first. Commit a record only after its output has been acknowledged.',
   earlyResponse:
-    'The request is acknowledged before its effect is durable. Wait for the result of the write before responding, or store the event in an outbox table.',
+    'The request is acknowledged before its effect is durable. Wait for the result of the write before responding, or before marking a stored event as sent.',
   earlyExit:
     'The application exits without waiting for its output. On SIGTERM, finish the work and flush the producer before the last commit.',
   skippedAsDone:
-    'A dual write: the record was delivered again, but the application skipped it, probably because it had stored it or marked it as done before its other write. Mark it as done last, or use an outbox table.',
+    'The input is marked as done before its effect, so the retry or redelivery is skipped. The mark is typically a row, a cache key or an ID in memory. Set it last, and make the effect idempotent.',
+  unsentEvent:
+    'The request is stored and acknowledged, but its event is never sent. An outbox relay must mark a row as sent only after the send has succeeded. A handler that sends the event itself must wait for the result before responding.',
+  skippedAsSent:
+    'The input is marked as done, or leased, before its record is acknowledged, so it is not sent again after the restart. Mark it only after the send has succeeded.',
   dualWrite:
-    'A dual write: the application writes to two places, and only one of the writes happened. Store the event in an outbox table, in the same database transaction as the row.',
+    'A dual write: the application writes to two places, and only one of the writes happened. The event must be stored in the same database transaction as the row, and stay in that outbox until its send has succeeded.',
   swallowedError:
     'A failed send is ignored or only logged, and the application moves on. Check the result or delivery report of every send, and retry or exit before committing or responding.',
   swallowedDependencyError:
     'The application gives up on input while its dependency is unreachable, and moves on. Keep retrying, exit without committing, or use a dead-letter topic.',
   ignoredStatus:
-    'An HTTP error is taken for a success, or only logged. Check the status of every call, and retry or exit before committing.',
+    'An HTTP error is taken for a success, or only logged. Check the status of every call, and retry or exit before committing. If the handler is retried, check that it does not mark the input as done before the call.',
   noIdempotencyKey:
-    'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. If the header has another name, set idempotency-header. If the API is idempotent anyway, add accept: [repeated].',
+    'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. A key that an SDK generates does not survive a restart. If the header has another name, set idempotency-header.',
   blindRetry: 'A write is retried although it was applied. Make it idempotent, for example with a unique key.',
   noTimeout:
     'A call has no timeout, or a longer one than --timeout, so one dead connection stops the work. Set a timeout in the HTTP client, and retry.',
@@ -53,7 +57,7 @@ const CAUSES = {
   commitOrEffect:
     'If effects are missing, their offsets were probably committed before the work was done. If they are repeated, the write is not idempotent. Use --state to see which.',
   lostState:
-    'The output depends on state that is lost in a restart, or that changes when a record is processed again. Store the state together with the offsets. If the field may differ, add it to ignore.',
+    'The output depends on state that is lost in a restart, or that changes when a record is processed again. Store the state together with the offsets.',
   streams:
     'Kafka Streams processes records again after this fault, and applies them twice to its state. Set processing.guarantee=exactly_once_v2.',
   stateStore:
@@ -88,9 +92,13 @@ const LOSS_WITHOUT_CRASH: readonly (readonly [Trait, Cause])[] = [
   ['call-timed-out', 'swallowedDependencyError'],
   ['call-never-timed-out', 'swallowedDependencyError'],
   ['call-failed', 'ignoredStatus'],
+  ['call-unconfirmed', 'skippedAsDone'],
   ['backlog', 'overflow'],
   ['rebalances', 'commitOnRevoke'],
 ];
+
+/** After these faults, the first retry would succeed. So an application that retries has not run out of attempts. */
+const SINGLE_FAILURES: readonly Trait[] = ['call-failed', 'call-timed-out', 'call-never-timed-out', 'refused-once'];
 
 export function causeOf(problem: Problem, accounts: readonly Account[], evidence: Evidence): string {
   return CAUSES[nameCause(problem, accounts, evidence)];
@@ -150,7 +158,10 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   if (traits.has('no-acks') && (hasFailedWrite(evidence) || traits.has('write-dropped'))) return 'noAcks';
   if (traits.has('bad-record')) return 'droppedBatch';
   if (uncommitted.some(isRedelivered)) return 'skippedAsDone';
-  if (isOfRequest && hasOnlyRows) return 'dualWrite';
+  if (SINGLE_FAILURES.some((trait) => traits.has(trait)) && uncommitted.some((each) => isRefetched(each, evidence))) {
+    return 'skippedAsDone';
+  }
+  if (isOfRequest && hasOnlyRows) return 'unsentEvent';
   if (crash === undefined) {
     const [, cause] = LOSS_WITHOUT_CRASH.find(([trait]) => traits.has(trait)) ?? [];
     if (cause !== undefined) return cause;
@@ -159,6 +170,9 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   }
   if (isOfRequest) return 'earlyResponse';
   if (traits.has('terminated') && traits.has('write-dropped')) return 'earlyExit';
+  if (readTopics.size === 0 && traits.has('write-dropped')) {
+    return 'skippedAsSent';
+  }
   return origins.flat().some(isCommitted) ? 'earlyCommit' : 'unknown';
 }
 
@@ -182,6 +196,10 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
   return hasRedelivery(evidence) || (problem === 'repeated' && evidence.readTopics.size > 0)
     ? 'repeatedEffect'
     : 'unknown';
+}
+
+function isRefetched({ topic, partition = 0, offset = 0 }: Item, { rewinds }: Evidence): boolean {
+  return rewinds.get(partitionName({ topic, partition }))?.has(offset) ?? false;
 }
 
 function hasFailedWrite({ traits }: Evidence): boolean {

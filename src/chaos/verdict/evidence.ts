@@ -24,6 +24,8 @@ export interface Evidence {
   /** Undefined without `--check`. */
   readonly isCheckPassed: boolean | undefined;
   readonly traits: ReadonlySet<Trait>;
+  /** The offsets that the application has fetched again, as it does to retry a record. By partition name. */
+  readonly rewinds: ReadonlyMap<string, ReadonlySet<number>>;
   /** The offsets when the application first had to be restarted. */
   readonly crash: Crash | undefined;
 }
