@@ -529,6 +529,12 @@ const diagnostics: Suites = {
     files: ['diagnostics/chaos/incidents.test.ts'],
     short: '--short',
   },
+  'chaos-calls': {
+    does: '`samsa chaos` finds double charges, missing timeouts and endless retries at any API call of an input',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/calls.test.ts'],
+    short: '--short',
+  },
   'chaos-guide': {
     does: 'docs/guides/testing/chaos.md runs as written, with PostgreSQL and Podman',
     tier: 'nightly',
