@@ -4,7 +4,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
-import { badRecords, copiesOfFirst } from '../input/records.ts';
+import { badRecords, copiesOfFirst, FEW_RECORDS } from '../input/records.ts';
 import { hasDatabase } from '../options.ts';
 import { endOf } from '../processes/application.ts';
 import { HAS_SIGNALS } from '../processes/process-tree.ts';
@@ -30,11 +30,14 @@ const NOTICE_MS = 4000;
 /** In the backlog fault, calls to dependencies are delayed by this much per record, up to `MAX_SLOW_MS` in total. */
 const SLOW_RECORD_MS = 100;
 const MAX_SLOW_MS = 60_000;
+const BUSY_REBALANCES = 3;
 /**
- * The number of parts in which continuous input is released, one per polling interval. This is enough for three
- * rebalances.
+ * The interval between records during those rebalances. At a higher rate, a consumer that buffers spends its time
+ * flushing, and handles a revocation right after a flush, when its buffer is empty (ADR 0285).
  */
-const STEADY_WAVES = 120;
+const TRICKLE_MS = 200;
+/** Limits the time that it takes to release the rest of a very large input afterwards. */
+const MAX_STEADY_WAVES = 100;
 
 /**
  * Starts the application, and calls `strike` when it reaches the trial's moment.
@@ -138,6 +141,14 @@ async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unkno
   // Avoid an unhandled rejection if the run is interrupted before the caller awaits the result.
   done.catch(() => {});
   return { done };
+}
+
+async function trickle(run: Run, waves: number): Promise<void> {
+  const { clock, signal } = run.setup;
+
+  for (let wave = 0; wave < waves; wave++) {
+    await Promise.all([run.input.release(), run.refresh(), sleep(clock, TRICKLE_MS, signal)]);
+  }
 }
 
 const moveLeaderInCluster = atMoment(HOLD, async (run, trap, { targets: [target] }) => {
@@ -283,17 +294,20 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
 
   'busy-rebalance': async (run, _trial, { sample }) => {
     const { input, timing } = run;
-    input.regroup(STEADY_WAVES);
+    input.regroup(input.recordCount);
     if (!(await run.warmUp())) return NOT_REACHED;
     timing.backlogMs = 4 * sample.workMs;
     await run.act('input keeps arriving', 'rebalances');
+
     const rebalances = [];
-    do {
+    while (rebalances.length < BUSY_REBALANCES && run.app.exit === undefined) {
       rebalances.push((await rebalanceGroups(run)).done);
-      await timing.hold(NOTICE_MS, () => input.release().then(() => !input.hasMore));
-    } while (input.wavesLeft > STEADY_WAVES / 4 && run.app.exit === undefined);
-    await timing.hold(NOTICE_MS, () => input.release().then(() => !input.hasMore));
-    while (input.hasMore) await input.release();
+      await trickle(run, NOTICE_MS / TRICKLE_MS);
+    }
+
+    // Release the rest in small waves, because a backlog is a different fault.
+    input.regroup(Math.min(Math.ceil(input.wavesLeft / FEW_RECORDS), MAX_STEADY_WAVES));
+    await trickle(run, input.wavesLeft);
     await Promise.all(rebalances);
     return undefined;
   },
