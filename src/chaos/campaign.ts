@@ -25,6 +25,7 @@ import { findingsIn, type Warning, warningsAbout } from './reference/warnings.ts
 import { failureLines, type Report, remarksOn } from './report/format.ts';
 import { type RunResult, resultOf } from './report/result.ts';
 import { favoursOf, gapsOf, summarize } from './report/summary.ts';
+import { unreachedBy } from './report/unreached.ts';
 import { type Outcome, runTrial } from './trial.ts';
 import { severityOf } from './verdict/checkers.ts';
 
@@ -48,6 +49,7 @@ export class Campaign {
    */
   readonly #references: { ordinary?: Reference; whole?: Reference } = {};
   readonly #warnings: Warning[] = [];
+  readonly #writtenTopics = new Set<string>();
 
   constructor(setup: Setup, host: CampaignHost) {
     this.#setup = setup;
@@ -95,7 +97,11 @@ export class Campaign {
       properties: summarize(runs),
       warnings: this.#warnings.map((each) => ({ ...each, status: severityOf(each.problem, setup.flags) })),
       excused: [...new Set(Object.values(this.#references).flatMap((each) => favoursOf(setup, each, runs)))],
-      notTested: [...gapsOf(setup, reference, runs), ...(untried > 0 ? [count(untried, 'other fault') + why] : [])],
+      notTested: [
+        ...gapsOf(setup, reference, runs),
+        ...unreachedBy(reference, setup.flags, this.#writtenTopics),
+        ...(untried > 0 ? [count(untried, 'other fault') + why] : []),
+      ],
       runs,
     };
   }
@@ -105,6 +111,10 @@ export class Campaign {
     const startedMs = clock.now();
     const reference = await this.#referenceFor(trial);
     const outcome = await runTrial(this.#setup, reference, trial);
+    for (const topic of outcome.evidence?.writtenTopics ?? []) {
+      this.#writtenTopics.add(topic);
+    }
+
     const result = await this.#judge(outcome, reference);
     const durationMs = Math.round(clock.now() - startedMs);
     const run = { ...result, replay: this.#host.replayCommand(trial.id), logFile: null, durationMs };

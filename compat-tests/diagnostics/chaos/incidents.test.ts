@@ -40,7 +40,7 @@ async function judge(bug: string, line: string): Promise<Result> {
     proxy: `${DATABASE_PORT}:127.0.0.1:${Object(database.address()).port}`,
     before: ': > rows',
     state: { orders: 'cat rows' },
-    topics: [{ name: 'orders', recordsFile: 'orders.jsonl' }, { name: 'invoices' }],
+    topics: [{ name: 'orders', recordsFile: 'orders.jsonl' }, { name: 'invoices' }, { name: 'orders.dlq' }],
   };
   const project: Project = new Project(config, { API_PORT, DATABASE_PORT });
   project.write('orders.jsonl', ORDERS.join('\n'));
@@ -73,6 +73,10 @@ describe.concurrent('an order service', () => {
     const result = await judge('', isShort ? 'samsa chaos --runs 5' : 'samsa chaos');
     assertPasses(result);
     assert.deepEqual([...result.warnings, ...result.runs.filter(({ status }) => status === 'warning')], []);
+
+    const gaps = result.notTested.join('\n');
+    assert.match(gaps, /^faults at writes to orders\.dlq, which the reference never makes \(add input/m);
+    assert.match(gaps, /the 192 records after each topic's first 8/);
   });
 
   for (const [bug, fault, verdict, cause] of BUGS) {

@@ -95,10 +95,10 @@ export function whyUndecided(
 /** Lists the situations that were not tested, and how to enable them. */
 export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: readonly RunResult[]): string[] {
   const { profile, waves, outputs, traits } = reference;
-  const tested = new Set(runs.filter(({ status }) => status !== 'skipped').map(faultName));
+  const tested = new Set(runs.filter(({ status }) => status !== 'skipped').map(situationOf));
   const skipped = groupBy(
-    runs.filter((run) => !tested.has(faultName(run))),
-    faultName,
+    runs.filter((run) => !tested.has(situationOf(run))),
+    situationOf,
   );
   const isUnproxied = (flags.state ?? flags.check) !== undefined && flags.proxy === undefined;
   const commitsRarely = profile.steps.some(
@@ -133,6 +133,11 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
       outageMs <= LONGEST_RETRY_MS &&
       `a broker outage of more than ${roughly(outageMs, 'ms')} (its client retries for minutes; try --outage 6m)`,
   ].filter((gap) => gap !== false);
+}
+
+/** A run at one call does not make up for a skipped run at another, because different code makes them. */
+function situationOf(run: Pick<RunResult, 'fault'>): string {
+  return /:(at|after)-call:/.test(run.fault) ? run.fault : faultName(run);
 }
 
 function faultName({ fault }: Pick<RunResult, 'fault'>): string {
