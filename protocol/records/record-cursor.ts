@@ -22,6 +22,8 @@ export class RecordCursor {
   /** The position just after the current record. */
   end: number;
   #headersAt = 0;
+  /** The position just after the varint that `#finishVarint` has read. */
+  #varintEnd = 0;
   readonly #bytes: Buffer;
   readonly #limit: number;
   readonly #count: number;
@@ -60,8 +62,8 @@ export class RecordCursor {
     let at = this.start;
     let field = bytes[at++]!;
     if (field >= 0x80) {
-      field = uvarint(bytes, at - 1);
-      at = skipVarint(bytes, at);
+      field = this.#finishVarint(field, at);
+      at = this.#varintEnd;
     }
     const size = field >>> 1;
     const end = at + size;
@@ -76,14 +78,14 @@ export class RecordCursor {
     }
     field = bytes[at++]!;
     if (field >= 0x80) {
-      field = uvarint(bytes, at - 1);
-      at = skipVarint(bytes, at);
+      field = this.#finishVarint(field, at);
+      at = this.#varintEnd;
     }
     this.offsetDelta = signed(field);
     field = bytes[at++]!;
     if (field >= 0x80) {
-      field = uvarint(bytes, at - 1);
-      at = skipVarint(bytes, at);
+      field = this.#finishVarint(field, at);
+      at = this.#varintEnd;
     }
     // Any negative key length means that the key is null.
     this.hasKey = !isNegative(field);
@@ -91,8 +93,8 @@ export class RecordCursor {
     if (at >= end) throw this.#fault('its key does not fit');
     field = bytes[at++]!;
     if (field >= 0x80) {
-      field = uvarint(bytes, at - 1);
-      at = skipVarint(bytes, at);
+      field = this.#finishVarint(field, at);
+      at = this.#varintEnd;
     }
     if (!isNegative(field)) at += field >>> 1;
     if (at >= end) throw this.#fault('its value does not fit');
@@ -213,6 +215,20 @@ export class RecordCursor {
     const exact = BigInt.asIntN(64, BigInt(this.#baseTimestamp) + this.#exactTimestampDelta());
     const nearest = Number(exact);
     return Number.isSafeInteger(nearest) ? nearest : exact;
+  }
+
+  /** Reads the rest of a varint, from position `start`, and returns its 32 bits. */
+  #finishVarint(firstByte: number, start: number): number {
+    let bits = firstByte & 0x7f;
+    for (let at = start, shift = 7; shift <= 28; shift += 7) {
+      const byte = this.#bytes[at++]!;
+      bits |= (byte & 0x7f) << shift;
+      if (byte < 0x80) {
+        this.#varintEnd = at;
+        return bits;
+      }
+    }
+    throw malformed('a varint is longer than 5 bytes');
   }
 
   #exactTimestampDelta(): bigint {
