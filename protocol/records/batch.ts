@@ -338,16 +338,19 @@ export function records(batch: BatchView, options: RecordsOptions = {}): Generat
   return batch.magic < 2 ? legacyRecords(batch, maxBytes) : recordsIn(batch, () => recordBytes(batch, maxBytes));
 }
 
-/** The decompressed record bytes of a magic 2 batch. Throws the same errors as `records`. */
+/**
+ * The decompressed record bytes of a magic 2 batch. Throws the same errors as `records`. With `isTemporary`, the next
+ * decompression may overwrite them.
+ */
 export function recordBytes(
   batch: BatchView,
   maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES,
-  allocate?: (bytes: number) => Buffer,
+  { isTemporary = false } = {},
 ): Buffer {
   const { buffer, start, sizeInBytes } = batch;
   return decompress(batch.compression, buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeInBytes), {
     maxBytes,
-    allocate,
+    isTemporary,
   });
 }
 

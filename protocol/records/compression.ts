@@ -52,8 +52,8 @@ export interface DecompressOptions {
   readonly maxBytes?: number;
   /** The batch's format version (magic). For magic 0, the header checksum of lz4 frames is not verified. */
   readonly magic?: number;
-  /** Allocates the output buffer, for lz4 and WebAssembly zstd. Defaults to a fresh allocation. */
-  readonly allocate?: ((bytes: number) => Buffer) | undefined;
+  /** Allows a result that the next decompression overwrites, which saves an allocation. Default: false. */
+  readonly isTemporary?: boolean;
 }
 
 /**
@@ -89,10 +89,10 @@ export function decompress(type: CompressionType, data: Buffer, options: Decompr
     case 'gzip':
       return decompressGzip(data, maxBytes);
     case 'snappy':
-      return decompressSnappy(data, maxBytes);
+      return decompressSnappy(data, maxBytes, options.isTemporary);
     case 'lz4':
-      return decompressLz4(data, maxBytes, options.magic === 0, options.allocate);
+      return decompressLz4(data, maxBytes, options.magic === 0, options.isTemporary);
     case 'zstd':
-      return decompressZstd(data, maxBytes, options.allocate);
+      return decompressZstd(data, maxBytes, options.isTemporary);
   }
 }

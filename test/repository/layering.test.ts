@@ -274,6 +274,7 @@ const jsonParsers = [
 const restrictedExports: readonly (readonly [module: string, names: readonly string[], users: readonly string[]])[] = [
   ['protocol/records/batch.ts', ['records', 'recordBytes'], decompressors],
   ['protocol/records/compression.ts', ['decompress'], decompressors],
+  ['src/common/records/temporary-records.ts', ['*'], decompressors],
   ['protocol/records/legacy.ts', ['readLegacyMessages'], decompressors],
   ['protocol/index.ts', ['*'], ['protocol', 'cli', 'index.ts']],
   ['node:zlib', ['*'], decompressors],

@@ -2,15 +2,22 @@ import { corrupt, outputTooLarge, tooLarge } from './failures.ts';
 
 export function compressGzip(data: Buffer, level?: number, maxBytes?: number): Buffer {
   try {
-    return process.getBuiltinModule('node:zlib').gzipSync(data, { level, maxOutputLength: maxBytes });
+    const options = { level, maxOutputLength: maxBytes, chunkSize: compressionChunkSize(data) };
+    return process.getBuiltinModule('node:zlib').gzipSync(data, options);
   } catch (failure) {
     throw maxBytes !== undefined && isTooLarge(failure) ? outputTooLarge('gzip', maxBytes) : failure;
   }
 }
 
 const MIN_CHUNK_BYTES = 64;
+const DEFAULT_CHUNK_BYTES = 16 * 1024;
 /** Deflate's maximum compression ratio. */
 const MAX_RATIO = 1032;
+
+/** With zlib's default chunk size, compressing a small batch would leave many times its size in garbage. */
+export function compressionChunkSize(data: Buffer): number {
+  return Math.min(data.length + MIN_CHUNK_BYTES, DEFAULT_CHUNK_BYTES);
+}
 
 /** Decompresses gzip data. If it consists of several concatenated gzip members, all of them are read, as in Java. */
 export function decompressGzip(data: Buffer, maxBytes: number): Buffer {

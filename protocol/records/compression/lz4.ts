@@ -1,11 +1,12 @@
 /**
- * Reads and writes LZ4 frames. Decompression is implemented here, because the native library cannot limit its output
- * size, rejects the frame headers of magic 0 messages, and is not any faster.
+ * Reads and writes LZ4 frames. The frame format is read here, because it must accept exactly what Kafka's own reader
+ * accepts (ADR 0271). Libraries compress and decompress the blocks.
  */
 import { nativeOr } from '../package-require.ts';
 import { corrupt, outputTooLarge, tooLarge } from './failures.ts';
-import { decompressLz4Block } from './lz4-block.ts';
-import { compressLz4Block } from './portable-blocks.ts';
+import { type Lz4BlockDecoder, wasmLz4 } from './lz4-wasm.ts';
+import { compressLz4Block, portableLz4 } from './portable-blocks.ts';
+import { outputBuffer } from './reused-memory.ts';
 import { xxhash32 } from './xxhash32.ts';
 
 interface Lz4 {
@@ -13,6 +14,7 @@ interface Lz4 {
 }
 
 let library: Lz4 | undefined;
+let decodeBlock: Lz4BlockDecoder | undefined;
 
 const MAGIC = 0x184d2204;
 const MAGIC_BYTES = 4;
@@ -86,10 +88,12 @@ export function decompressLz4(
   data: Buffer,
   maxBytes: number,
   ignoreHeaderChecksum = false,
-  allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
+  isTemporary = false,
 ): Buffer {
+  decodeBlock ??= loadDecoder();
   const header = readHeader(data, ignoreHeaderChecksum);
-  const output = allocate(Math.min(outputBound(data, header), maxBytes));
+
+  let output: Buffer | undefined;
   let at = header.size;
   let written = 0;
   for (;;) {
@@ -100,34 +104,51 @@ export function decompressLz4(
     if (size === 0) {
       // Kafka requires a declared content checksum, but does not verify it.
       if (header.hasContentChecksum && data.length - at < 4) throw corrupt('lz4', 'lacks its content checksum');
-      return output.subarray(0, written);
+      break;
     }
-    const end = at + size;
-    if (end > data.length || size > header.blockBytes)
-      throw corrupt('lz4', `has a truncated or oversized block of ${size} bytes at byte ${at}`);
-    if (header.blockChecksums) {
-      if (data.length - end < 4 || data.readUInt32LE(end) !== xxhash32(data, at, end)) {
-        throw corrupt('lz4', `has a checksum mismatch in the block at byte ${at}`);
-      }
-    }
-    if (word >= STORED_FLAG) {
-      if (size > maxBytes - written) throw tooLarge('lz4', maxBytes);
-      data.copy(output, written, at, end);
-      written += size;
+
+    const block = readBlock(data, at, size, header);
+    const isStored = word >= STORED_FLAG;
+    const content = isStored ? block : decodeBlock(block, header.blockBytes);
+    if (content === undefined) throw corrupt('lz4', `has a block at byte ${at} that cannot be read`);
+    // Java consumers take an empty block for the end of the data.
+    if (content.length === 0) break;
+
+    if (content.length > maxBytes - written) throw tooLarge('lz4', maxBytes);
+    at += header.blockChecksums ? size + 4 : size;
+
+    const isOnlyBlock = written === 0 && data.length - at >= 4 && data.readUInt32LE(at) === 0;
+    if (isTemporary && isOnlyBlock && !isStored) {
+      // No other block will overwrite the decoder's memory, so the content need not be copied.
+      output = content;
     } else {
-      const blockEnd = written + header.blockBytes;
-      const limit = Math.min(blockEnd, maxBytes);
-      const reached = decompressLz4Block(data, at, end, output, written, Math.min(limit, output.length), blockEnd);
-      if (reached < 0) {
-        if (limit === maxBytes) throw tooLarge('lz4', maxBytes);
-        throw corrupt('lz4', `has a block at byte ${at} that cannot be read`);
-      }
-      // Java consumers take an empty block for the end of the data.
-      if (reached === written) return output.subarray(0, written);
-      written = reached;
+      output ??= outputBuffer(Math.min(outputBound(data, header), maxBytes), isTemporary);
+      output.set(content, written);
     }
-    at = header.blockChecksums ? end + 4 : end;
+    written += content.length;
   }
+  return output?.subarray(0, written) ?? Buffer.alloc(0);
+}
+
+function loadDecoder(): Lz4BlockDecoder {
+  try {
+    return wasmLz4();
+  } catch {
+    // A bundle may be deployed without the package (ADR 0118).
+    return portableLz4();
+  }
+}
+
+/** Returns the block that starts at `at`, after verifying its size and checksum. */
+function readBlock(data: Buffer, at: number, size: number, header: Header): Buffer {
+  const end = at + size;
+  if (end > data.length || size > header.blockBytes) {
+    throw corrupt('lz4', `has a truncated or oversized block of ${size} bytes at byte ${at}`);
+  }
+  if (header.blockChecksums && (data.length - end < 4 || data.readUInt32LE(end) !== xxhash32(data, at, end))) {
+    throw corrupt('lz4', `has a checksum mismatch in the block at byte ${at}`);
+  }
+  return data.subarray(at, end);
 }
 
 interface Header {

@@ -1,9 +1,13 @@
 /**
- * Snappy and LZ4 blocks in JavaScript, for machines on which the native libraries do not load. The formats are those of
+ * Snappy and LZ4 blocks in JavaScript, for machines on which the libraries do not load. The formats are those of
  * snappy's `format_description.txt` and LZ4's `lz4_Block_format.md`.
  */
-import { LAST_LITERAL_BYTES, NO_MATCH_START_BYTES } from './lz4-block.ts';
+import type { Lz4BlockDecoder } from './lz4-wasm.ts';
+import { markReused } from './reused-memory.ts';
 
+/** In an LZ4 block, no match may start within the last 12 bytes or cover the last 5. */
+const NO_MATCH_START_BYTES = 12;
+const LAST_LITERAL_BYTES = 5;
 const MIN_MATCH_BYTES = 4;
 const MAX_DISTANCE = 0xffff;
 const HASH_BITS = 12;
@@ -63,6 +67,48 @@ export function compressLz4Block(data: Buffer): Buffer {
     writeRest(extra);
   }
   return output.subarray(0, to);
+}
+
+export function portableLz4(): Lz4BlockDecoder {
+  let output: Buffer = Buffer.alloc(0);
+  return (block, blockBytes) => {
+    if (output.length < blockBytes) output = markReused(Buffer.allocUnsafeSlow(blockBytes));
+    return decompressLz4Block(block, output.subarray(0, blockBytes));
+  };
+}
+
+/** Returns the part of `output` that was written, or undefined if the block is malformed or does not fit. */
+function decompressLz4Block(block: Buffer, output: Buffer): Buffer | undefined {
+  let at = 0;
+  let to = 0;
+  /** A length of 15 in a token continues in the following bytes, up to the first that is not 255. */
+  const readLength = (inToken: number): number => {
+    let length = inToken;
+    for (let hasMore = inToken === 15; hasMore; at++) {
+      length += block[at] ?? 0;
+      hasMore = block[at] === 255;
+    }
+    return length;
+  };
+
+  for (;;) {
+    const token = block[at++]!;
+    const literals = readLength(token >>> 4);
+    if (literals > block.length - at || literals > output.length - to) return undefined;
+    for (const end = to + literals; to < end; to++) output[to] = block[at++]!;
+    // The last sequence has no match.
+    if (at === block.length) return output.subarray(0, to);
+
+    // The match's distance, another token and the last literals must follow.
+    if (block.length - at < 3 + LAST_LITERAL_BYTES || to > output.length - NO_MATCH_START_BYTES) return undefined;
+    const distance = block.readUInt16LE(at);
+    at += 2;
+    const end = to + MIN_MATCH_BYTES + readLength(token & 0x0f);
+    if (distance > to) return undefined;
+    if (block.length - at < LAST_LITERAL_BYTES - 1 || end > output.length - LAST_LITERAL_BYTES) return undefined;
+    // The format forbids a distance of 0, but liblz4, and therefore Java, reads such a match as zeros.
+    for (; to < end; to++) output[to] = distance === 0 ? 0 : output[to - distance]!;
+  }
 }
 
 export function compressSnappyBlock(data: Buffer): Buffer {

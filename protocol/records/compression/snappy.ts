@@ -5,10 +5,11 @@
 import { nativeOr } from '../package-require.ts';
 import { corrupt, MAX_SMALL_PIECES, outputTooLarge, tooLarge } from './failures.ts';
 import { compressSnappyBlock, decompressSnappyBlock } from './portable-blocks.ts';
+import { outputBuffer } from './reused-memory.ts';
 
 interface Snappy {
   compressSync(data: Buffer, options: { copyOutputData: true }): Buffer;
-  uncompressSync(data: Buffer, options: { asBuffer: true }): Buffer;
+  uncompressSync(data: Buffer, options: { asBuffer: true; copyOutputData: true }): Buffer;
 }
 
 let loaded: Snappy | undefined;
@@ -47,7 +48,7 @@ export function compressSnappy(data: Buffer, maxBytes = Number.POSITIVE_INFINITY
   return Buffer.concat(parts);
 }
 
-export function decompressSnappy(data: Buffer, maxBytes: number): Buffer {
+export function decompressSnappy(data: Buffer, maxBytes: number, isTemporary = false): Buffer {
   const blocks = isHeader(data, 0) ? splitBlocks(data) : [data];
   let total = 0;
   for (const block of blocks) {
@@ -58,7 +59,7 @@ export function decompressSnappy(data: Buffer, maxBytes: number): Buffer {
       throw corrupt('snappy', `claims an impossible ${size} bytes in a block of ${block.length}`);
   }
   if (blocks.length === 1) return uncompress(blocks[0]!);
-  const output = Buffer.allocUnsafe(total);
+  const output = outputBuffer(total, isTemporary);
   let written = 0;
   for (const block of blocks) written += uncompress(block).copy(output, written);
   return output;
@@ -104,7 +105,8 @@ function uncompressedBytes(block: Buffer): number {
 
 function uncompress(block: Buffer): Buffer {
   try {
-    return library().uncompressSync(block, { asBuffer: true });
+    // Without the copy, the memory would belong to the addon, and only a garbage collection could free it.
+    return library().uncompressSync(block, { asBuffer: true, copyOutputData: true });
   } catch (failure) {
     throw corrupt('snappy', 'cannot be read', failure);
   }

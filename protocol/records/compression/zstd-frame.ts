@@ -27,6 +27,8 @@ export interface ZstdFrame {
    * declares is not trusted.
    */
   readonly bound: number;
+  /** The limit on a block's size, both before and after decompression. */
+  readonly maxBlockBytes: number;
 }
 
 /**
@@ -53,6 +55,11 @@ export function zstdFrames(data: Buffer): ZstdFrame[] {
   return frames;
 }
 
+/** An upper bound on the decompressed size of all frames. Throws the same errors as `zstdFrames`. */
+export function zstdBound(data: Buffer): number {
+  return zstdFrames(data).reduce((sum, { bound }) => sum + bound, 0);
+}
+
 function walkFrame(data: Buffer, start: number): ZstdFrame {
   const descriptor = data[start + 4] ?? 0;
   const isSingleSegment = (descriptor & SINGLE_SEGMENT_FLAG) !== 0;
@@ -64,17 +71,19 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
   if (windowBytes > MAX_WINDOW_BYTES) {
     throw corrupt('zstd', 'has a window that is too large for Java consumers; use a windowLog of at most 27');
   }
+
+  const maxBlockBytes = Math.min(windowBytes, MAX_BLOCK_BYTES);
   let bound = 0;
   for (let isLast = false; !isLast; ) {
     if (at + 3 > data.length) throw corrupt('zstd', `is truncated in the frame at byte ${start}`);
     const header = data.readUIntLE(at, 3);
     const type = (header >> 1) & 3;
     const size = header >> 3;
-    if (size > Math.min(windowBytes, MAX_BLOCK_BYTES)) throw corrupt('zstd', `has an oversized block at byte ${at}`);
+    if (size > maxBlockBytes) throw corrupt('zstd', `has an oversized block at byte ${at}`);
     isLast = (header & 1) !== 0;
-    bound += type === COMPRESSED_BLOCK ? MAX_BLOCK_BYTES : size;
+    bound += type === COMPRESSED_BLOCK ? maxBlockBytes : size;
     at += 3 + (type === RLE_BLOCK ? 1 : size);
   }
   if ((descriptor & CHECKSUM_FLAG) !== 0) at += 4;
-  return { start, end: at, bound };
+  return { start, end: at, bound, maxBlockBytes };
 }

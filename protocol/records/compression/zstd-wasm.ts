@@ -9,28 +9,21 @@ import { KafkaError } from '../../errors.ts';
 import { packageRequire } from '../package-require.ts';
 import { corrupt, tooLarge } from './failures.ts';
 import { notLoaded } from './native.ts';
-import { zstdFrames } from './zstd-frame.ts';
+import { outputBuffer } from './reused-memory.ts';
+import { instantiateFile } from './webassembly.ts';
+import { zstdBound } from './zstd-frame.ts';
 
 export interface Zstd {
   compress(data: Buffer, level: number): Buffer;
   /**
    * Decompresses zstd data. Throws `INVALID_RECORD` if the data is malformed, or `MESSAGE_TOO_LARGE` if the output
    * exceeds `maxBytes`.
-   * @param allocate may be used for the output
+   * @param isTemporary see `DecompressOptions`
    */
-  decompress(data: Buffer, maxBytes: number, allocate?: (bytes: number) => Buffer): Buffer;
+  decompress(data: Buffer, maxBytes: number, isTemporary?: boolean): Buffer;
   /** Discards the module if its memory has grown. */
   trim?(): void;
 }
-
-/**
- * Minimal type definitions for the WebAssembly API. The full definitions are part of TypeScript's DOM library, which
- * this project does not include.
- */
-declare const WebAssembly: {
-  readonly Module: new (code: Uint8Array) => object;
-  readonly Instance: new (module: object, imports: object) => { readonly exports: object };
-};
 
 /** The package's Emscripten module: zstd's C functions and their linear memory. */
 interface ZstdModule {
@@ -67,7 +60,7 @@ export function wasmZstd(): Zstd {
     capacity: number,
     run: (module: ZstdModule, to: number, from: number) => number,
     fail: (code: number) => Error,
-    allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
+    isTemporary = false,
   ): Buffer {
     loaded ??= load();
     const module = loaded;
@@ -79,7 +72,7 @@ export function wasmZstd(): Zstd {
       module.HEAPU8.set(data, from);
       const size = run(module, to, from);
       if (module._ZSTD_isError(size) !== 0) throw fail(size);
-      const output = allocate(size);
+      const output = outputBuffer(size, isTemporary);
       output.set(module.HEAPU8.subarray(to, to + size));
       return output;
     } catch (failure) {
@@ -107,10 +100,8 @@ export function wasmZstd(): Zstd {
         (code) => new Error(`zstd cannot compress ${data.length} bytes: error ${code}`),
       );
     },
-    decompress(data, maxBytes, allocate) {
-      let capacity = 0;
-      for (const frame of zstdFrames(data)) capacity += frame.bound;
-      capacity = Math.min(capacity, maxBytes);
+    decompress(data, maxBytes, isTemporary) {
+      const capacity = Math.min(zstdBound(data), maxBytes);
       return convert(
         data,
         capacity,
@@ -119,7 +110,7 @@ export function wasmZstd(): Zstd {
           code === TARGET_TOO_SMALL && capacity === maxBytes
             ? tooLarge('zstd', maxBytes)
             : corrupt('zstd', `cannot be read: error ${code}`),
-        allocate,
+        isTemporary,
       );
     },
   };
@@ -133,8 +124,6 @@ function load(): ZstdModule {
   }
 }
 
-let compiled: object | undefined;
-
 function instantiate(): ZstdModule {
   const require = packageRequire();
   // The package exports only its asynchronous API, so load the Emscripten module file directly.
@@ -144,12 +133,8 @@ function instantiate(): ZstdModule {
   const module: ZstdModule = require(glue).Module;
   // The cache would keep the memory of a discarded module alive.
   delete require.cache[glue];
-  // The WebAssembly file is part of the installed package and is read only once, so this code bypasses Samsa's file
-  // system abstraction.
-  const { readFileSync } = process.getBuiltinModule('node:fs');
   module.instantiateWasm = (imports, receive) => {
-    compiled ??= new WebAssembly.Module(readFileSync(join(directory, 'zstd.wasm')));
-    const instance = new WebAssembly.Instance(compiled, imports);
+    const instance = instantiateFile<object>(join(directory, 'zstd.wasm'), imports);
     receive(instance);
     return instance.exports;
   };

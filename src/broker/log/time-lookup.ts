@@ -1,8 +1,9 @@
 /** Finds a record inside a batch by its timestamp. */
-import { allBatches, type BatchView, recordBytes, records } from '../../../protocol/records/batch.ts';
+import { allBatches, type BatchView, records } from '../../../protocol/records/batch.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { decompression } from '../../common/records/decompression.ts';
+import { withRecordBytes } from '../../common/records/temporary-records.ts';
 import { checkRecordSizes } from './record-sizes.ts';
 
 export interface FoundRecord {
@@ -26,17 +27,17 @@ export const timeLookup = decompression(
   'time-lookup',
   (input: TimeLookupInput, maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): { readonly found: FoundRecord | undefined } => {
     const { buffer, byteOffset, byteLength } = input.records;
-    const [batch] = allBatches(Buffer.from(buffer, byteOffset, byteLength));
-    return { found: batch!.magic < 2 ? findLegacy(batch!, input, maxBytes) : find(batch!, input, maxBytes) };
+    const batch = allBatches(Buffer.from(buffer, byteOffset, byteLength))[0]!;
+    if (batch.magic < 2) return { found: findLegacy(batch, input, maxBytes) };
+    return { found: withRecordBytes(batch, maxBytes, (body) => find(batch, body, input)) };
   },
 );
 
-function find(batch: BatchView, input: TimeLookupInput, maxBytes: number): FoundRecord | undefined {
+function find(batch: BatchView, body: Buffer, input: TimeLookupInput): FoundRecord | undefined {
   const { timestamp, minOffset, maxRecordBytes } = input;
   const { baseOffset, maxTimestamp } = batch;
   const common = Number.isSafeInteger(maxTimestamp) ? maxTimestamp : batch.exactMaxTimestamp;
   const isStamped = batch.timestampType === 'LogAppendTime';
-  const body = recordBytes(batch, maxBytes);
   checkRecordSizes(batch, body, maxRecordBytes);
   const cursor = new RecordCursor(batch, body);
   while (cursor.next()) {

@@ -1,14 +1,24 @@
+/** `ArrayBuffer.prototype.transfer`, which Node 20 lacks. */
+type Detachable = ArrayBuffer & { transfer?: (newLength: number) => ArrayBuffer };
+
 /** Smaller buffers are left to the garbage collector. */
 const MIN_BYTES = 256 * 1024;
 
 /**
  * Frees a large buffer's memory now, because dead ones add up before the next full garbage collection. All views
  * of it become empty. It must have been allocated by Node, not by an addon.
- * `ArrayBuffer.prototype.transfer` would do, but Node 20 lacks it, so the memory is sent to a closed port.
  */
 export function freeMemory({ buffer }: Pick<Buffer, 'buffer'>): void {
   if (buffer.byteLength < MIN_BYTES) return;
+
+  const memory = buffer as Detachable;
+  if (memory.transfer !== undefined) {
+    memory.transfer(0);
+    return;
+  }
+
+  // Memory that is sent to a closed port is freed too.
   const { port1 } = new (process.getBuiltinModule('node:worker_threads').MessageChannel)();
   port1.close();
-  port1.postMessage(null, [buffer as ArrayBuffer]);
+  port1.postMessage(null, [memory]);
 }

@@ -50,6 +50,10 @@ public class FrameOptions {
       String full = "1f610100" + "ff".repeat(256) + le(232 - count, 1) + "000100" + last;
       print("lz4", count + " last literals of a full block", header + lz4Block(full) + END_MARK);
     }
+    for (int distance = 0; distance < 4; distance++) {
+      String match = "2f6162" + le(distance, 2) + "20";
+      print("lz4", "match at distance " + distance, header + block + lz4Block(match + "c0" + "62".repeat(12)) + END_MARK);
+    }
     sequences("lz4", header + block + END_MARK, header + END_MARK);
   }
 
@@ -69,6 +73,9 @@ public class FrameOptions {
     print("zstd", "empty block", magic + "0000" + "000000" + block);
     for (int size : new int[] {1024, 1025}) {
       print("zstd", "block of " + size + " bytes in a window of 1024", magic + "0000" + le(size << 3 | 3, 3) + "61");
+      byte[] content = "order,".repeat(size).substring(0, size).getBytes();
+      String blocks = HEX.formatHex(new ZstdCompressCtx().setContentSize(false).compress(content)).substring(12);
+      print("zstd", "block that expands to " + size + " bytes in a window of 1024", magic + "0000" + blocks);
     }
     sequences("zstd", frame, magic + "2000010000");
   }

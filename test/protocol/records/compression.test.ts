@@ -2,7 +2,8 @@ import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { decompressLz4Block } from '../../../protocol/records/compression/lz4-block.ts';
+import { wasmLz4 } from '../../../protocol/records/compression/lz4-wasm.ts';
+import { portableLz4 } from '../../../protocol/records/compression/portable-blocks.ts';
 import { xxhash32 } from '../../../protocol/records/compression/xxhash32.ts';
 import { nodeZstd } from '../../../protocol/records/compression/zstd.ts';
 import { zstdFrames } from '../../../protocol/records/compression/zstd-frame.ts';
@@ -195,14 +196,26 @@ describe('lz4', () => {
     expect(() => decompress('lz4', broken, { magic: 1 })).toThrowError(/header checksum/);
   });
 
+  it('xxhash32 matches the reference values', () => {
+    expect(xxhash32(Buffer.from(''))).toBe(0x02cc5d05);
+    expect(xxhash32(Buffer.from('a'))).toBe(0x550d7456);
+    expect(xxhash32(Buffer.from('abc'))).toBe(0x32d153ff);
+    expect(xxhash32(Buffer.from('Nobody inspects the spammish repetition'))).toBe(0xe2293b2f);
+  });
+});
+
+describe.each([
+  ['WebAssembly', wasmLz4()],
+  ['JavaScript', portableLz4()],
+])('the LZ4 block decoder in %s', (_, decodeBlock) => {
+  const BLOCK_SIZES = [2 ** 16, 2 ** 18, 2 ** 20, 2 ** 22];
+  const blockOf = (bytes: Buffer): Buffer => lz4.compressSync(bytes).subarray(4);
+  const roundTrip = (bytes: Buffer, blockBytes = 2 ** 22): Buffer =>
+    Buffer.from(decodeBlock(blockOf(bytes), blockBytes)!);
+
   it('reads blocks written by the native library', () => {
     fc.assert(
-      fc.property(data, (bytes) => {
-        const block = lz4.compressSync(bytes).subarray(4);
-        const target = Buffer.alloc(bytes.length);
-        expect(decompressLz4Block(block, 0, block.length, target, 0, bytes.length)).toBe(bytes.length);
-        expect(target.equals(bytes)).toBe(true);
-      }),
+      fc.property(data, (bytes) => expectSame(roundTrip(bytes), bytes)),
       { numRuns: 60 },
     );
   });
@@ -214,37 +227,37 @@ describe('lz4', () => {
           Buffer.alloc(length, 'abcdefghijkl'.slice(0, period)),
           Buffer.from('mnopqrstuvwxyz'),
         ]);
-        expectSame(decompress('lz4', lz4.compressFrameSync(bytes)), bytes);
+        expectSame(roundTrip(bytes), bytes);
       }
     }
   });
 
-  it('preserves byte sequences that would be NaN or −0 if they were interpreted as floats', () => {
-    for (const hex of ['010000000000f07f', 'efbeadde0000f8ff', 'ffffffffffffffff', '0000000000000080']) {
-      // The byte pattern is encoded once as an LZ4 literal, and its repetitions are encoded as a match.
-      const bytes = Buffer.concat([Buffer.alloc(96, hex, 'hex'), Buffer.from('mnopqrstuvwxyz')]);
-      expectSame(decompress('lz4', lz4.compressFrameSync(bytes)), bytes);
-    }
+  it.each(BLOCK_SIZES)('fills a block of %d bytes, and rejects one byte more', (blockBytes) => {
+    const bytes = Buffer.alloc(blockBytes + 1, text);
+    expect(decodeBlock(blockOf(bytes), blockBytes)).toBeUndefined();
+    expectSame(roundTrip(bytes.subarray(1), blockBytes), bytes.subarray(1));
   });
 
-  it('never writes past the output limit', () => {
+  it('remains usable after any malformed block', () => {
+    const valid = text.subarray(0, 1000);
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat({ max: 100 }), (bytes, limit) => {
-        const target = Buffer.alloc(200, 0xaa);
-        const reached = decompressLz4Block(Buffer.from(bytes), 0, bytes.length, target, 10, 10 + limit);
-        expect(reached).toBeLessThanOrEqual(10 + limit);
-        expect(target.subarray(0, 10).every((byte) => byte === 0xaa)).toBe(true);
-        expect(target.subarray(10 + limit).every((byte) => byte === 0xaa)).toBe(true);
+      fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.constantFrom(...BLOCK_SIZES), (bytes, size) => {
+        decodeBlock(Buffer.from(bytes), size);
+        expectSame(roundTrip(valid, size), valid);
       }),
       { numRuns: 500 },
     );
   });
 
-  it('xxhash32 matches the reference values', () => {
-    expect(xxhash32(Buffer.from(''))).toBe(0x02cc5d05);
-    expect(xxhash32(Buffer.from('a'))).toBe(0x550d7456);
-    expect(xxhash32(Buffer.from('abc'))).toBe(0x32d153ff);
-    expect(xxhash32(Buffer.from('Nobody inspects the spammish repetition'))).toBe(0xe2293b2f);
+  it('does not reveal the previous block through a match that is outside its own output', () => {
+    for (const distance of [0, 2, 100]) {
+      for (const extraLength of [0, 1, 30, 254]) {
+        roundTrip(Buffer.alloc(1000, 'S'));
+        // One literal, the match, and the last literals.
+        const block = Buffer.concat([Buffer.of(0x1f, 0x61, distance, 0, extraLength, 0xc0), Buffer.alloc(12, 'z')]);
+        expect(Buffer.from(decodeBlock(block, 2 ** 16) ?? []).toString()).not.toContain('S');
+      }
+    }
   });
 });
 
@@ -288,7 +301,7 @@ describe('zstd', () => {
     expect(frame!.bound).toBeLessThanOrEqual(text.length + 2 * 128 * 1024);
     // A single-segment frame that claims 2^62 bytes of content and has one raw block of one byte.
     const liar = Buffer.from('28b52ffde0000000000000004009000061', 'hex');
-    expect(zstdFrames(liar)).toEqual([{ start: 0, end: liar.length, bound: 1 }]);
+    expect(zstdFrames(liar)).toEqual([{ start: 0, end: liar.length, bound: 1, maxBlockBytes: 128 * 1024 }]);
     for (const zstd of implementations) expect(() => zstd.decompress(liar, 1 << 20)).toThrowError(invalid);
   });
 

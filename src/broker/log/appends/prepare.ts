@@ -3,10 +3,11 @@
  * Corresponds to Kafka's `LogValidator`, except for header validation.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { BATCH_HEADER_BYTES, type BatchView, recordBytes } from '../../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, type BatchView } from '../../../../protocol/records/batch.ts';
 import { withCodec } from '../../../../protocol/records/builder.ts';
 import { type CompressionType, compress, DecompressedTooLargeError } from '../../../../protocol/records/compression.ts';
 import { expansionError, SHARED_THREAD_BYTES } from '../../../common/records/decompression.ts';
+import { withRecordBytes } from '../../../common/records/temporary-records.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { BatchOrigin } from './producer-checks.ts';
@@ -68,41 +69,26 @@ export function workOn(batch: BatchView, rules: PrepareRules): 'nothing' | 'chec
 function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number): Buffer | undefined {
   const work = workOn(batch, rules);
   if (work === 'nothing') return undefined;
-  const isCompressed = batch.compression !== 'none';
-  // An uncompressed batch that needs no conversion is validated directly in its original buffer.
-  const body =
-    isCompressed || work === 'convert'
-      ? recordBytes(batch, maxBytes, work === 'check' ? reused : undefined)
-      : undefined;
-  if (body !== undefined) checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
-  if (rules.origin === 'client' && checkRecords(batch, rules, body)) {
-    return splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules, (rest) => {
-      const target = rest.count === 0 ? 'none' : targetOf(batch, rules.config);
-      return convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules);
-    });
-  }
-  if (work !== 'convert') return undefined;
-  const target = targetOf(batch, rules.config);
-  // Only an uncompressed batch can exceed the limits here. Once compressed, it could not be compacted or searched.
-  const limit = rules.config.maxDecompressedBatchBytes;
-  if (body!.length > limit)
-    throw expansionError(`converted to the compression.type of ${rules.name}, the batch`, limit);
-  if (body!.length > maxBytes) throw new DecompressedTooLargeError(target, maxBytes);
-  return convert(batch, target, body!, rules);
-}
 
-let lastMemory: WeakRef<Buffer> | undefined;
+  return withRecordBytes(batch, maxBytes, (body) => {
+    const target = targetOf(batch, rules.config);
+    checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
+    const hasScheduled = rules.origin === 'client' && checkRecords(batch, rules, body);
+    if (hasScheduled) {
+      return splitScheduled(batch, body, rules, (rest) =>
+        convert(rest, rest.count === 0 ? 'none' : target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules),
+      );
+    }
+    if (work === 'check') return undefined;
 
-/**
- * Returns a reusable buffer for records that are decompressed only for validation. Allocating and garbage-collecting a
- * new buffer would cost more than the validation itself.
- */
-function reused(bytes: number): Buffer {
-  const last = lastMemory?.deref();
-  if (last !== undefined && last.length >= bytes) return last.subarray(0, bytes);
-  const memory = Buffer.allocUnsafeSlow(bytes);
-  lastMemory = new WeakRef(memory);
-  return memory;
+    // Only an uncompressed batch can exceed the limits here. Once compressed, it could not be compacted or searched.
+    const limit = rules.config.maxDecompressedBatchBytes;
+    if (body.length > limit) {
+      throw expansionError(`converted to the compression.type of ${rules.name}, the batch`, limit);
+    }
+    if (body.length > maxBytes) throw new DecompressedTooLargeError(target, maxBytes);
+    return convert(batch, target, body, rules);
+  });
 }
 
 /**

@@ -185,9 +185,9 @@ function bodyOf(batch: BatchView, maxBytes: number, maxRecordBytes: number): Bod
   }
 }
 
-/** Frees the result of `bodyOf`, unless it is part of the batch, or may belong to the snappy addon. */
+/** Frees the result of `bodyOf`, unless it is part of the batch. */
 function free({ compression }: BatchView, body: Body): void {
-  if (Buffer.isBuffer(body) && compression !== 'none' && compression !== 'snappy') freeMemory(body);
+  if (Buffer.isBuffer(body) && compression !== 'none') freeMemory(body);
 }
 
 function recordsOf(batch: BatchView, body: Body): Iterable<Record> {

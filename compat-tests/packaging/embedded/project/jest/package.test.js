@@ -36,6 +36,18 @@ test('compaction runs in a worker thread', () =>
     { 'log.cleaner.backoff.ms': 50 },
   ));
 
+// This is the file's first use of lz4. If the module did not load, the slower fallback would hide that.
+test('lz4 is decompressed in WebAssembly', () =>
+  withDirectory(async (broker) => {
+    const { Instance } = WebAssembly;
+    const instantiate = jest.spyOn(WebAssembly, 'Instance').mockImplementation((...args) => new Instance(...args));
+    const value = 'order,'.repeat(100);
+    await broker.produce('t', { value }, { compression: 'lz4' });
+    expect(String((await broker.records('t'))[0].value)).toBe(value);
+    expect(instantiate).toHaveReturnedTimes(1);
+    instantiate.mockRestore();
+  }));
+
 test.each(['gzip', 'snappy', 'lz4', 'zstd'])('a large batch is made anew in %s, in a worker thread', (codec) =>
   withDirectory(async (broker) => {
     await broker.createTopic('t', { configs: { 'compression.type': codec } });
