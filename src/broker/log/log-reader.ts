@@ -6,7 +6,7 @@ import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
-import { isCheapToWalk, runElsewhere, tryHere } from '../../common/records/decompression.ts';
+import { isCheapToWalk, runInWorker, tryOnEventLoop } from '../../common/records/decompression.ts';
 import { AbortedSearch, LONG_READ_BYTES } from './aborted-list.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
@@ -294,10 +294,11 @@ export class LogReader {
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
     if (this.#executor === undefined || isCheapToWalk(batch))
       return timeLookup.run(input, maxDecompressedBatchBytes).found;
-    const here = this.#timeBudget.try(() => tryHere(timeLookup, input));
-    if (here !== undefined) return here.found;
     try {
-      return (await runElsewhere(timeLookup, input, this.#executor, maxDecompressedBatchBytes, requester)).found;
+      const result =
+        (await this.#timeBudget.call(requester.client, () => tryOnEventLoop(timeLookup, input))) ??
+        (await runInWorker(timeLookup, input, this.#executor, maxDecompressedBatchBytes, requester));
+      return result.found;
     } finally {
       this.#checkReadable();
     }

@@ -77,9 +77,14 @@ export class TimeBudget {
     return new Slices(this.#clock, this, onSlice);
   }
 
+  /** Whether the steps that cannot yield have used up this turn's budget. */
+  get isSpent(): boolean {
+    return this.#spentMs >= BUDGET_MS;
+  }
+
   /** Runs `work` and charges its duration, even if it throws. Returns `undefined` instead if the budget is spent. */
   try<T>(work: () => T): T | undefined {
-    if (this.#spentMs >= BUDGET_MS) return undefined;
+    if (this.isSpent) return undefined;
     const startMs = this.#clock.monotonic();
     try {
       return work();

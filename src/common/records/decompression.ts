@@ -12,7 +12,7 @@ import type { Executor, Job, Requester } from '../platform/workers/executor.ts';
 /** The limit on decompressed size for work done on the event loop. Decompressing this many bytes takes at most 1 ms. */
 export const LOOP_BYTES = 256 * 1024;
 /** Batches above this size are expected to decompress to more than `LOOP_BYTES`. */
-const COMPRESSED_LOOP_BYTES = 32 * 1024;
+export const COMPRESSED_LOOP_BYTES = 32 * 1024;
 /** The limit for work on a small batch that several threads may do at once. Anything above it is a large job. */
 export const SHARED_THREAD_BYTES = 2 * 1024 ** 2;
 /** A larger stored batch is a large job from the start, because each thread works on a copy of it. */
@@ -73,7 +73,7 @@ export function isCheapToWalk({ compression, sizeInBytes }: BatchView): boolean 
 }
 
 /** Runs the work on the event loop. Returns `undefined` if a batch is too large to decompress there. */
-export function tryHere<Input extends WithRecords, Output>(
+export function tryOnEventLoop<Input extends WithRecords, Output>(
   { run }: Decompression<Input, Output>,
   input: Input,
 ): Output | undefined {
@@ -91,7 +91,7 @@ export function tryHere<Input extends WithRecords, Output>(
  * with `MESSAGE_TOO_LARGE` if a batch exceeds `maxBatchBytes`, or with an `ExecutorError`. The queue has no limit, so
  * the caller must have charged `records` to the client, or have waited for the client's turn before reading them.
  */
-export async function runElsewhere<Input extends WithRecords, Output>(
+export async function runInWorker<Input extends WithRecords, Output>(
   { job }: Decompression<Input, Output>,
   input: Input,
   executor: Executor,

@@ -4,14 +4,15 @@
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import { allBatches, BatchView, recordBytes } from '../../../protocol/records/batch.ts';
+import { allBatches, BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch, withCodec } from '../../../protocol/records/builder.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
 import { COUNT, LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { MAX_HASHED_LENGTH } from '../collections/safe-keys.ts';
 import type { Executor, Requester } from '../platform/workers/executor.ts';
-import { decompression, isCheapToWalk, runElsewhere, tryHere } from './decompression.ts';
+import { decompression, isCheapToWalk, runInWorker, tryOnEventLoop } from './decompression.ts';
+import { withRecordBytes } from './temporary-records.ts';
 
 /**
  * The maximum combined number of records and headers in an excerpt. Decoding that many objects blocks the event loop
@@ -62,7 +63,10 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   const { buffer, byteOffset, byteLength } = input.records;
   const stored = allBatches(Buffer.from(buffer, byteOffset, byteLength))[0]!;
   const batch = stored.magic < 2 ? uncompressedBatch(stored, maxBytes) : stored;
-  const body = recordBytes(batch, maxBytes);
+  return withRecordBytes(batch, maxBytes, (body) => extract(batch, body, input));
+});
+
+function extract(batch: BatchView, body: Buffer, input: ExcerptLimits): Buffer {
   const cursor = new RecordCursor(batch, body);
   const fromDelta = input.fromOffset - batch.baseOffset;
   let { lastOffsetDelta } = batch;
@@ -70,7 +74,6 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   let count = 0;
   let objects = 0;
   let isWhole = true;
-  const isPlain = stored.compression === 'none';
   const { maxObjects = MAX_OBJECTS } = input;
   while (cursor.next()) {
     const excess = excessOf(cursor, input.maxRecordBytes);
@@ -94,17 +97,19 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
       objects += cursor.objects;
     }
   }
-  if (isPlain && isWhole && start === 0) return batch === stored ? input.records : batch.bytes();
+
+  if (batch.compression === 'none' && isWhole && start === 0) return batch.bytes();
   const made = withCodec(batch, 'none', body.subarray(start, isWhole ? body.length : cursor.start));
   made.writeInt32BE(count, COUNT);
   made.writeInt32BE(lastOffsetDelta, LAST_OFFSET_DELTA);
   return made;
-});
+}
 
 /** Returns all records of a batch as an uncompressed batch in message format v2. */
 export function uncompressedBatch(batch: BatchView, maxBytes?: number): BatchView {
   if (batch.magic >= 2) {
-    return batch.compression === 'none' ? batch : new BatchView(withCodec(batch, 'none', recordBytes(batch, maxBytes)));
+    if (batch.compression === 'none') return batch;
+    return withRecordBytes(batch, maxBytes, (body) => new BatchView(withCodec(batch, 'none', body)));
   }
   const messages = batch.legacyMessages(Math.min(maxBytes ?? MAX_LEGACY_BYTES, MAX_LEGACY_BYTES));
   const baseOffset = messages[0]!.offset;
@@ -132,7 +137,7 @@ export function excerptsBy(executor: Executor, maxBatchBytes = DEFAULT_MAX_DECOM
     const input = { records, ...limits };
     const { buffer, byteOffset, byteLength } = isCheapToWalk(allBatches(records)[0]!)
       ? excerpt.run(input)
-      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor, maxBatchBytes, requester)));
+      : (tryOnEventLoop(excerpt, input) ?? (await runInWorker(excerpt, input, executor, maxBatchBytes, requester)));
     return Buffer.from(buffer, byteOffset, byteLength);
   };
 }

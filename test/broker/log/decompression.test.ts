@@ -58,6 +58,14 @@ describe('a compressed batch', () => {
     expect(executor.runs).toEqual(runs);
   });
 
+  it("of the Java producer's default batch.size is validated without a worker", async () => {
+    const executor = new WatchedExecutor();
+    const { log } = await openLog({}, { executor });
+    const value = Buffer.concat([randomBytes(16 * KIB)], 80 * KIB);
+    await append(log, buildBatch([{ timestamp: NOW, key: null, value }], { compression: 'zstd' }));
+    expect(executor.runs).toEqual([]);
+  });
+
   it('that is full, with an ordinary compression ratio, is decompressed once in a shared thread', async () => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({}, { executor });

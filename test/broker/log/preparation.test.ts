@@ -1,5 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import crc32c from 'crc-32/crc32c.js';
 import { expect, test } from 'vitest';
+import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { Preparation } from '../../../src/broker/log/appends/preparation.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
@@ -20,23 +22,42 @@ function slowBroker() {
   const executor = { run: () => new Promise(() => {}) } as never;
   const options = { executor, timeBudget: new TimeBudget(clock) };
   return {
-    /** Begins a batch from each of 40 clients, and returns the preparations that ran on the event loop. */
-    inlineOf: (records: Buffer) =>
-      Array.from({ length: 40 }, (_, at) =>
-        Preparation.begin({ ...rules, records }, { ...options, client: `c${at}` }),
-      ).filter((each) => each!.done === undefined),
-    endTurn() {
+    /** Begins a batch from each of 40 clients. */
+    begin: (records: Buffer) =>
+      Array.from(
+        { length: 40 },
+        (_, at) => Preparation.begin({ ...rules, records }, { ...options, client: `c${at}` })!,
+      ),
+    async endTurn() {
       for (const callback of due.splice(0)) callback();
+      await setImmediate();
     },
   };
 }
 
-test('the small batches of all clients together get 10 ms of each turn, and the rest go to workers', () => {
-  const { inlineOf, endTurn } = slowBroker();
-  expect(inlineOf(zeros())).toHaveLength(3);
-  expect(inlineOf(zeros())).toHaveLength(0);
-  endTurn();
-  expect(inlineOf(zeros())).toHaveLength(3);
+const finished = (preparations: Preparation[]) => preparations.filter(({ done }) => done === undefined);
+
+test('the small batches of all clients together get 10 ms of each turn, and the rest wait for later turns', async () => {
+  const { begin, endTurn } = slowBroker();
+  const preparations = [...begin(zeros()), ...begin(zeros())];
+  for (let count = 3; count < preparations.length; count += 3) {
+    expect(finished(preparations)).toHaveLength(count);
+    await endTurn();
+  }
+  expect(finished(preparations)).toHaveLength(preparations.length);
+});
+
+test('a waiting batch is not touched after its append has been rejected', async () => {
+  const { begin, endTurn } = slowBroker();
+  for (const preparation of begin(zeros())) preparation.abort(new Error('rejected'));
+  const records = zeros();
+  // A preparation would correct this timestamp in place.
+  new BatchView(records).setMaxTimestamp('CreateTime', 5);
+
+  const preparations = begin(records);
+  for (const preparation of preparations) preparation.abort(new Error('rejected'));
+  while (finished(preparations).length < preparations.length) await endTurn();
+  expect(new BatchView(records).maxTimestamp).toBe(5);
 });
 
 test('batches that fail to decompress are charged too', () => {
@@ -44,7 +65,7 @@ test('batches that fail to decompress are charged too', () => {
   // gzip's own checksum comes last, so the failure is found only after all the work.
   records[records.length - 6]! ^= 1;
   records.writeUInt32BE(crc32c.buf(records.subarray(21)) >>> 0, 17);
-  expect(slowBroker().inlineOf(records)).toHaveLength(3);
+  expect(finished(slowBroker().begin(records))).toHaveLength(3);
 });
 
 test("batches that grow wait for their client's memory, and are all appended in order", async () => {

@@ -11,11 +11,12 @@ import type { BytePool, Lease } from '../../../common/async/byte-pool.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import {
+  COMPRESSED_LOOP_BYTES,
   decompression,
   LARGE_BATCH_BYTES,
-  runElsewhere,
+  runInWorker,
   SHARED_THREAD_BYTES,
-  tryHere,
+  tryOnEventLoop,
 } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
 import { type PrepareRules, prepare, workOn } from './prepare.ts';
@@ -44,17 +45,17 @@ export const preparation = decompression('preparation', (input: PreparationInput
 });
 
 /**
- * Batches below these sizes are prepared on the event loop, which takes at most 0.2 ms; using a worker would add 0.1 ms
- * of latency (ADR 0008). The limit for recompression is lower because recompression is slower.
+ * Compressing is several times slower than decompressing, so only batches below these sizes are converted on the event
+ * loop (ADR 0008). The first applies to batches that arrive uncompressed.
  */
-const PREPARED_HERE_BYTES = 4096;
-const CONVERTED_HERE_BYTES = 1024;
+const LOOP_COMPRESSION_BYTES = 4096;
+const LOOP_RECOMPRESSION_BYTES = 1024;
 
 /**
  * Uncompressed batches with up to this many records are validated on the event loop. This takes at most 0.3 ms per
  * batch, and a request can contain a hundred batches.
  */
-const CHECKED_HERE_RECORDS = 20_000;
+const LOOP_RECORDS = 20_000;
 
 /**
  * Whether the records may need preparation. This quick check looks only at the first batch, because most appends
@@ -63,12 +64,12 @@ const CHECKED_HERE_RECORDS = 20_000;
 export function mayNeedPreparation(records: Buffer, { compressionType }: LogConfig): boolean {
   if (compressionType !== 'producer' || records.length > LARGE_BATCH_BYTES) return true;
   if (records.length < BATCH_HEADER_BYTES) return false;
-  return (records[ATTRIBUTES + 1]! & COMPRESSION_MASK) !== 0 || readInt32(records, COUNT) > CHECKED_HERE_RECORDS;
+  return (records[ATTRIBUTES + 1]! & COMPRESSION_MASK) !== 0 || readInt32(records, COUNT) > LOOP_RECORDS;
 }
 
 export interface PreparationOptions {
   readonly executor: Executor;
-  /** Small batches go to the executor too once the time budget is spent. */
+  /** Once the time budget is spent, small batches wait for the next turn of the event loop. */
   readonly timeBudget: TimeBudget;
   /**
    * The memory by which batches have grown, until they are stored. One request of a few kilobytes can decompress to
@@ -96,44 +97,64 @@ export class Preparation {
    * @param isLate whether the append has found scheduled records in an uncompressed batch
    */
   static begin(input: PreparationInput, options: PreparationOptions, isLate = false): Preparation | undefined {
-    const place = placeOf(input) ?? (isLate ? 'here' : undefined);
+    const place = placeOf(input) ?? (isLate ? 'event-loop' : undefined);
     if (place === undefined) return undefined;
     // A late batch does not grow. It must not wait for memory, which the batches behind it may hold.
-    return new Preparation(input, place === 'here', isLate ? { ...options, memory: undefined } : options);
+    return new Preparation(input, place, isLate ? { ...options, memory: undefined } : options);
   }
 
-  private constructor(input: PreparationInput, isSmall: boolean, options: PreparationOptions) {
+  private constructor(input: PreparationInput, place: Place, options: PreparationOptions) {
     const { timeBudget, memory, client } = options;
     this.config = input.config;
     this.#sent = bufferOf(input.records);
-    if (isSmall && memory?.hasRoom(client) !== false) {
-      try {
-        const made = timeBudget.try(() => tryHere(preparation, input));
-        if (made !== undefined) {
-          if (made !== 'unchanged') this.lease = memory?.lease(client, 0);
-          this.#keep(made);
-          return;
-        }
-      } catch (error) {
-        this.#failure = error;
-        return;
-      }
+
+    // The ordinary batch is prepared at once, without the cost of promises.
+    let nextPlace = place;
+    if (place === 'event-loop' && !timeBudget.isSpent && memory?.hasRoom(client) !== false) {
+      if (this.#prepareNow(input, options)) return;
+      nextPlace = 'worker';
     }
+
     this.#job = new AbortController();
-    this.done = this.#runJob(input, options, this.#job.signal).then(() => {
+    this.done = this.#prepareLater(input, nextPlace, options, this.#job.signal).then(() => {
       this.done = undefined;
       this.#job = undefined;
     });
   }
 
-  async #runJob(input: PreparationInput, { executor, memory, client }: PreparationOptions, signal: AbortSignal) {
+  /** Returns false if the batch turns out to be too large for the event loop. */
+  #prepareNow(input: PreparationInput, { timeBudget, memory, client }: PreparationOptions): boolean {
+    try {
+      const prepared = timeBudget.try(() => tryOnEventLoop(preparation, input));
+      if (prepared === undefined) return false;
+      if (prepared !== 'unchanged') this.lease = memory?.lease(client, 0);
+      this.#keep(prepared);
+    } catch (error) {
+      this.#failure = error;
+    }
+    return true;
+  }
+
+  /** Waits for the client's memory, and then for time on the event loop or for a worker thread. */
+  async #prepareLater(input: PreparationInput, place: Place, options: PreparationOptions, signal: AbortSignal) {
+    const { executor, timeBudget, memory, client } = options;
     try {
       const mustWait = memory?.hasRoom(client) === false;
       this.lease = mustWait
         ? await memory.acquire(client, SHARED_THREAD_BYTES, signal)
         : memory?.lease(client, SHARED_THREAD_BYTES);
+
+      let prepared: Prepared | undefined;
+      if (place === 'event-loop') {
+        prepared = await timeBudget.call(client, () => {
+          // Once the append has been rejected, its buffer may hold another request.
+          signal.throwIfAborted();
+          return tryOnEventLoop(preparation, input);
+        });
+      }
       const { maxDecompressedBatchBytes } = input.config;
-      this.#keep(await runElsewhere(preparation, input, executor, maxDecompressedBatchBytes, { client, signal }));
+      prepared ??= await runInWorker(preparation, input, executor, maxDecompressedBatchBytes, { client, signal });
+      this.#keep(prepared);
     } catch (error) {
       this.lease?.release();
       if (!signal.aborted) this.#failure = failureOf(error, input.name);
@@ -164,12 +185,11 @@ export class Preparation {
   }
 }
 
-/**
- * Decides where to prepare the batches: `here` means on the event loop, and `elsewhere` means on a worker thread.
- * Returns `undefined` if they should be prepared as part of the append itself.
- */
-function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
-  let place: 'here' | undefined;
+type Place = 'event-loop' | 'worker';
+
+/** Decides where to prepare the batches. Returns `undefined` if the append itself should do it. */
+function placeOf(input: PreparationInput): Place | undefined {
+  let place: Place | undefined;
   try {
     for (const batch of allBatches(bufferOf(input.records))) {
       const work = workOn(batch, input);
@@ -177,12 +197,12 @@ function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
       if (work === 'nothing') continue;
       if (work === 'check' && !isCompressed) {
         // A single record can have millions of headers.
-        if (batch.count > CHECKED_HERE_RECORDS || batch.sizeInBytes > LARGE_BATCH_BYTES) return 'elsewhere';
+        if (batch.count > LOOP_RECORDS || batch.sizeInBytes > LARGE_BATCH_BYTES) return 'worker';
         continue;
       }
-      const isTwice = isCompressed && work === 'convert';
-      if (batch.sizeInBytes >= (isTwice ? CONVERTED_HERE_BYTES : PREPARED_HERE_BYTES)) return 'elsewhere';
-      place = 'here';
+      const conversionBytes = isCompressed ? LOOP_RECOMPRESSION_BYTES : LOOP_COMPRESSION_BYTES;
+      if (batch.sizeInBytes >= (work === 'convert' ? conversionBytes : COMPRESSED_LOOP_BYTES)) return 'worker';
+      place = 'event-loop';
     }
   } catch {
     // Ignore the error here, because the append validates the batches again and will report it.
