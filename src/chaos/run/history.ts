@@ -2,6 +2,7 @@
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Journal } from '../journal.ts';
@@ -117,7 +118,7 @@ export class History {
   /** How far the latest instance has read, by partition name. */
   readonly positions = new Map<string, number>();
   /** The offsets that it has gone back to after fetching beyond them, by partition name. */
-  readonly rewinds = new Map<string, Set<number>>();
+  readonly rewinds = new Map<string, Set<IntegerKey>>();
   /** The partitions whose committed offsets it has requested, with keys as in `offsets`. */
   readonly subscriptions = new Map<string, GroupPartition>();
   /** By transactional ID. */
@@ -244,7 +245,7 @@ export class History {
       const [name, start] = [partitionName(each), each.offset ?? 0];
       if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
       if (each.offset !== null && start < (this.positions.get(name) ?? 0)) {
-        getOrInsert(this.rewinds, name, () => new Set()).add(start);
+        getOrInsert(this.rewinds, name, () => new Set()).add(integerKey(start));
       }
       this.readTopics.add(each.topic);
       const resumed = isLatest && each.offset !== null ? this.crash?.resumed : undefined;

@@ -1,5 +1,6 @@
 /** Suggests the likely bug behind a failed run. It never suggests a cause that contradicts the recorded requests. */
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { integerKey } from '../../common/collections/safe-keys.ts';
 import type { Problem } from '../options.ts';
 import { type Item, isCall, isRow } from '../outputs/item.ts';
 import type { Trait } from '../run/history.ts';
@@ -199,7 +200,7 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
 }
 
 function isRefetched({ topic, partition = 0, offset = 0 }: Item, { rewinds }: Evidence): boolean {
-  return rewinds.get(partitionName({ topic, partition }))?.has(offset) ?? false;
+  return rewinds.get(partitionName({ topic, partition }))?.has(integerKey(offset)) ?? false;
 }
 
 function hasFailedWrite({ traits }: Evidence): boolean {

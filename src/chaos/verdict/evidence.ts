@@ -1,4 +1,5 @@
 /** What a run leaves for the checkers. It is plain data, so a verdict needs no process and no broker. */
+import type { IntegerKey } from '../../common/collections/safe-keys.ts';
 import type { RequestOutcome } from '../input/requests.ts';
 import type { Outputs } from '../outputs/item.ts';
 import type { Crash, Trait } from '../run/history.ts';
@@ -25,7 +26,7 @@ export interface Evidence {
   readonly isCheckPassed: boolean | undefined;
   readonly traits: ReadonlySet<Trait>;
   /** The offsets that the application has fetched again, as it does to retry a record. By partition name. */
-  readonly rewinds: ReadonlyMap<string, ReadonlySet<number>>;
+  readonly rewinds: ReadonlyMap<string, ReadonlySet<IntegerKey>>;
   /** The offsets when the application first had to be restarted. */
   readonly crash: Crash | undefined;
 }
