@@ -35,3 +35,11 @@ test('calls at startup and the rest of a loop are listed instead of planned', ()
   expect(calls.map(({ route }) => route)).toEqual(Array(3).fill('POST /lines'));
   expect(unreachedCalls.join('\n')).toMatch(/^POST \/token .*\nPOST \/lines after its first 3 calls/);
 });
+
+test('IDs that look like names do not make the plan grow with the input', () => {
+  const log = logOf([...'abcdefghijkl'].map((name) => `PUT /files/${name}.pdf`));
+  const { calls, unreachedCalls } = profileCalls(log, log, input);
+
+  expect(calls).toHaveLength(10);
+  expect(unreachedCalls).toEqual([expect.stringMatching(/k\.pdf.*l\.pdf/)]);
+});

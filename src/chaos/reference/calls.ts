@@ -1,10 +1,13 @@
 /** Finds the distinct API calls of an input, each of which may be made by different code (ADR 0285). */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
+import { someOf } from '../../common/collections/wording.ts';
 import { fieldsOf, type Item } from '../outputs/item.ts';
 import { isWrite } from '../run/http-api.ts';
 
 /** An input that calls one route more often probably does so in a loop, and each further call would cost five runs. */
 const MAX_CALLS_PER_ROUTE = 3;
+/** If an ID is mistaken for a name, every input has routes of its own. This limits the plan in that case. */
+const MAX_CALLS = 10;
 
 export interface DistinctCall {
   /** The method and the path without its IDs, such as `PUT /orders/*`. */
@@ -63,6 +66,12 @@ export function profileCalls(first: CallLog, second: CallLog, input: readonly It
     if (perInput > MAX_CALLS_PER_ROUTE) {
       unreachedCalls.push(`${route} after its first ${MAX_CALLS_PER_ROUTE} calls (use --replay with a later call)`);
     }
+  }
+
+  const omittedRoutes = new Set(calls.splice(MAX_CALLS).map(({ route }) => route));
+  if (omittedRoutes.size > 0) {
+    const advice = `only ${MAX_CALLS} distinct calls get faults; move their input to the front`;
+    unreachedCalls.push(`${someOf(omittedRoutes, 3)} (${advice})`);
   }
 
   return { calls, routeNames, unreachedCalls };
