@@ -157,19 +157,32 @@ function* filterRecords(
 
 /** Runs `work` on a batch's records, as a large job if they decompress to more than a shared thread may hold. */
 function* withBody<T>(batch: BatchView, limits: BatchLimits, work: (body: Body) => Steps<T>): Steps<T> {
-  function* within(maxBytes: number): Steps<{ readonly result: T } | undefined> {
-    const body = bodyOf(batch, maxBytes, limits.maxRecordBytes);
-    if (body === undefined) return undefined;
-    // Let the thread collect the codec's garbage before a rebuild adds more.
-    if (body.length > SHARED_THREAD_BYTES) yield;
-    const result = yield* work(body);
-    free(batch, body);
-    return { result };
-  }
-  const { maxBatchBytes } = limits;
-  const done = (yield* within(SHARED_THREAD_BYTES)) ?? (yield* limits.asLargeJob(within(maxBatchBytes)));
+  const { maxBatchBytes, maxRecordBytes } = limits;
+  const done =
+    (yield* tryWithBody(batch, SHARED_THREAD_BYTES, maxRecordBytes, work)) ??
+    (yield* limits.asLargeJob(tryWithBody(batch, maxBatchBytes, maxRecordBytes, work)));
   if (done === undefined) throw expansionError(`the batch that ends at offset ${batch.lastOffset}`, maxBatchBytes);
   return done.result;
+}
+
+/**
+ * Returns undefined if the batch decompresses to more than `maxBytes`. This is not a closure in `withBody`, because
+ * creating a generator function costs more than compacting a small batch.
+ */
+function* tryWithBody<T>(
+  batch: BatchView,
+  maxBytes: number,
+  maxRecordBytes: number,
+  work: (body: Body) => Steps<T>,
+): Steps<{ readonly result: T } | undefined> {
+  const body = bodyOf(batch, maxBytes, maxRecordBytes);
+  if (body === undefined) return undefined;
+
+  // Let the thread collect the codec's garbage before a rebuild adds more.
+  if (body.length > SHARED_THREAD_BYTES) yield;
+  const result = yield* work(body);
+  free(batch, body);
+  return { result };
 }
 
 /** Returns undefined if the batch decompresses to more than `maxBytes`. */
