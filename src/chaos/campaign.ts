@@ -10,9 +10,9 @@
  */
 import { count } from '../common/collections/wording.ts';
 import { inShard, plan, replay, type Trial } from './faults/plan.ts';
-import type { Setup } from './options.ts';
-import { valuesByPath } from './outputs/compare.ts';
-import { countItems, isRecord, isWithin } from './outputs/item.ts';
+import { type Setup, splitScope } from './options.ts';
+import { countItems, fieldsOf, isRecord, isWithin } from './outputs/item.ts';
+import { ignoredPaths } from './outputs/scope.ts';
 import {
   confirmReference,
   establishBacklogReference,
@@ -169,7 +169,7 @@ export class Campaign {
     const added = reference.outputs.flatMap(({ ignored, masked }) =>
       ignored
         .filter((path) => !known.includes(path))
-        .map((path) => (masked.includes(path) ? `UUIDs and timestamps in ${path}` : path)),
+        .map((path) => (masked.includes(path) ? `IDs and timestamps in ${path}` : path)),
     );
     const paths = [...new Set(added)].join(', ');
     if (paths !== '') this.#setup.onProgress(`Ignoring what differs between runs without faults: ${paths}`);
@@ -183,8 +183,11 @@ function preventsPass({ status }: Pick<RunResult, 'status'>): boolean {
 }
 
 function unusedIgnores({ outputs }: Reference, ignore: readonly string[] = []): string[] {
-  const paths = [...valuesByPath(outputs.flatMap(({ items }) => items)).keys()];
-  return ignore.filter((part) => part.includes('.') && !paths.some((path) => isWithin(path, [part])));
+  const items = outputs.flatMap((expected) => expected.items);
+  const isUsed = (entry: string): boolean =>
+    items.some((item) => fieldsOf(item).some(([path]) => isWithin(path, ignoredPaths(item, [entry]))));
+  const namesField = (entry: string): boolean => /^\w+\./.test(splitScope(entry).subject);
+  return ignore.filter((entry) => namesField(entry) && !isUsed(entry));
 }
 
 function describeReference({ outputs }: Reference): string {

@@ -54,6 +54,7 @@ export interface ChaosFlags {
   readonly check?: string;
   readonly output?: readonly string[];
   readonly deadLetters?: readonly string[];
+  /** Each is `FIELD`, `FIELD in OUTPUT`, or the method and path of a call. */
   readonly ignore?: readonly string[];
   readonly exactlyOnce?: boolean;
   readonly strict?: boolean;
@@ -117,6 +118,18 @@ export function stateCommands({ state = [] }: ChaosFlags): Map<string, string> {
 /** Whether the options show that the application keeps data outside Kafka. */
 export function hasDatabase({ before, state, check, proxy }: ChaosFlags): boolean {
   return (before ?? state ?? check ?? proxy) !== undefined;
+}
+
+/** Splits an `accept` or `ignore` entry such as `repeated in POST /oauth/token`. */
+export function splitScope(entry: string): { subject: string; output: string | undefined } {
+  const [, subject = entry, output] = /^(.+) in (.+)$/.exec(entry) ?? [];
+  return { subject, output };
+}
+
+/** Formats an option that takes a list, as a line of the file. */
+export function listLine(option: string, entries: readonly string[]): string {
+  const quoted = [...new Set(entries)].map((entry) => (/[,[\]{}#]|:( |$)/.test(entry) ? JSON.stringify(entry) : entry));
+  return `${option}: [${quoted.join(', ')}]`;
 }
 
 /** Formats lines that the user can copy into the file. */

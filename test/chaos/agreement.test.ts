@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { compare } from '../../src/chaos/outputs/compare.ts';
+import { valuesIn } from '../../src/chaos/outputs/expected.ts';
 import { rowsOf } from '../../src/chaos/outputs/item.ts';
 import { agree, agreeWithout, attribute } from '../../src/chaos/reference/agreement.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
-import { expecting, record } from './items.ts';
+import { call, expecting, record } from './items.ts';
 
 const ignoredBetween = (first: object, second: object, ...traits: Trait[]) =>
   agree(expecting([record('tea', first)]), [record('tea', second)], new Set(traits)).ignored;
@@ -17,7 +18,7 @@ test('a total that continues from the previous run is blamed on local state, and
 });
 
 test('the only field of a value is not ignored unasked', () => {
-  expect(() => ignoredBetween({ id: 'a' }, { id: 'b' })).toThrow('ignore: [value.id]');
+  expect(() => ignoredBetween({ id: 'a' }, { id: 'b' })).toThrow('ignore: [value.id in t]');
 });
 
 test('a field with dots in its name can be ignored', () => {
@@ -67,7 +68,56 @@ test.each(['-', ''])(
   },
 );
 
-test('a field that is sometimes null without faults may be null', () => {
+test('an ignored field that is sometimes null without faults may be null', () => {
   const sale = (coupon: string | null) => [record('a', { item: 'tea', coupon })];
-  expect(compare(agree(expecting(sale('x')), sale(null), new Set()), sale(null)).missing).toEqual([]);
+  expect(
+    compare(agree(expecting(sale('x'), { ignored: ['value.coupon'] }), sale(null), new Set()), sale(null)).missing,
+  ).toEqual([]);
+});
+
+test('only the generated ID in a path is masked', () => {
+  const request = (path: string) => [call(`POST /intents/${path}`)];
+  const expected = agree(expecting(request('pi_3f9a8c7b6d/capture')), request('pi_77b1e0c2aa/capture'), new Set());
+  const matches = (path: string) => compare(expected, request(path)).missing.length === 0;
+
+  expect(['pi_abcdefabcd/capture', 'pi_1234567890/capture'].map(matches)).toEqual([true, true]);
+  expect(
+    ['pi_5c5c5c5c5c/cancel', 'pi_5c5c5c5c5c/reauthorize', 're_5c5c5c5c5c/capture', 'pi_undefined/capture'].filter(
+      matches,
+    ),
+  ).toEqual([]);
+});
+
+test.each([
+  ['ada|1680', 'ada|1120', 'state.2'],
+  ['1680|ada\n450|bob', '1120|ada\n450|bob', 'state.1'],
+  ['ada|168000000', 'ada|112000000', 'state.2'],
+  ['ada|approved', 'ada|declined', 'state.2'],
+  ['ada|approved at 10:00', 'ada|declined at 10:01', 'state.2'],
+])('the difference between %j and %j is not ignored unasked', (first, second, path) => {
+  expect(() => agree(expecting(rowsOf(first)), rowsOf(second), new Set())).toThrow(`ignore: [${path}]`);
+});
+
+test('a serial column and a timestamp in any format are ignored unasked', () => {
+  expect(agree(expecting(rowsOf('1|tea\n2|jam')), rowsOf('3|tea\n4|jam'), new Set()).ignored).toEqual(['state.1']);
+  const sale = (second: number) => ({ item: 'tea', soldAt: [2027, 1, 2, 10, 0, second] });
+  expect(ignoredBetween(sale(1), sale(2))).toEqual(['value.soldAt']);
+});
+
+test('an ID from the input is not generated, even if it varies', () => {
+  const sale = (customerId: string) => [record('a', { item: 'tea', customerId })];
+  const first = sale('123e4567-e89b-12d3-a456-426614174000');
+  const second = sale('223e4567-e89b-12d3-a456-426614174000');
+  const expected = expecting(first, { inputValues: valuesIn([...first, ...second]) });
+  expect(() => agree(expected, second, new Set())).toThrow('ignore: [value.customerId in t]');
+});
+
+test('ignoring the path of one endpoint does not hide a call to another', () => {
+  const request = (path: string) => [call(`POST /intents/${path}`)];
+  const ignored = ['api.path in POST /intents/*/capture', 'api.path in POST /intents/*/cancel'];
+  expect(() => agree(expecting(request('1/capture')), request('2/capture'), new Set())).toThrow(`[${ignored[0]}]`);
+
+  const expected = agree(expecting(request('1/capture'), { ignored }), request('2/capture'), new Set());
+  expect(compare(expected, request('3/capture')).missing).toEqual([]);
+  expect(compare(expected, request('3/cancel')).missing).toHaveLength(1);
 });

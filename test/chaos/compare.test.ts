@@ -116,3 +116,9 @@ test('a field varies if its values go to other keys', () => {
   const run = (declined: string) => ['a', 'b'].map((id) => record(id, { id, isPaid: id !== declined }));
   expect(varyingParts(run('a'), run('b'), expecting([a]))).toEqual(['value.isPaid']);
 });
+
+test('a field that is ignored in one topic is still compared in another', () => {
+  const missing = (entry: string) =>
+    difference([record('a', { n: 1 })], [record('a', { n: 2 })], { ignored: [entry] }).missing.length;
+  expect([missing('value.n in t'), missing('value.n in other')]).toEqual([0, 1]);
+});

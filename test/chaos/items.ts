@@ -9,6 +9,11 @@ export function record(key: string | null, value: string | object, headers = {})
   return { topic: 't', key, value: typeof value === 'string' ? value : JSON.stringify(value), headers };
 }
 
+/** @param line the method and path */
+export function call(line: string, body: object = {}): Item {
+  return { ...record(line, body), topic: '(api)' };
+}
+
 export function expecting(items: readonly Item[], options: Partial<Expected> = {}): Expected {
   return { ...exactly(items[0]!.topic, items), ...options };
 }

@@ -2,6 +2,7 @@
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type Expected, flawsOf, identifier } from './expected.ts';
 import { type Field, fieldsOf, type Item, identityOf, isRecord, isWithin, keyOf } from './item.ts';
+import { ignoredPaths } from './scope.ts';
 
 export interface Difference {
   readonly missing: readonly Item[];
@@ -108,7 +109,8 @@ function similarity(original: Item, other: Item, expected: Expected): number {
     const present = new Set(b.map(by));
     return a.filter((field) => present.has(by(field))).length;
   };
-  const isKeyed = isRecord(original) && original.key !== null && !expected.ignored.includes('key');
+  const isKeyed =
+    isRecord(original) && original.key !== null && !ignoredPaths(original, expected.ignored).includes('key');
   const hasSameKey = isKeyed && keyOf(original) === keyOf(other);
   if (2 * agreeing(([path]) => path) < a.length || (isKeyed && !hasSameKey && agreeing(String) < a.length)) return 0;
   return Number(hasSameKey) + agreeing(String) + agreeing(withoutNumbers);

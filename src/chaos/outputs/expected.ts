@@ -1,28 +1,36 @@
 /** What a run must write to one output, and which differences from that are excused. */
 import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
-import { type Field, fieldsOf, type Item, isWithin } from './item.ts';
-
-const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<![\da-f])[\da-f]{32}(?![\da-f])/gi;
-/** An ISO 8601 date or time, or the time since the epoch in any unit from seconds to nanoseconds. */
-const TIMESTAMP =
-  /(?:\d{4}-\d\d-\d\d[T ])?\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?|\d{4}-\d\d-\d\d|(?<![\d.])1\d{9}(?:\d{3}){0,3}(?:\.\d+)?(?!\d)/g;
-/**
- * Matches the fields that may hold an ID: the key, a row's first column, and names such as `orderId` or
- * `invoice_number`.
- */
-export const ID_PATH = /^key$|^state(\.\w+)?\.1$|[._-](id|no|number)$|(I[dD]|No|Number)$/;
+import { splitScope } from '../options.ts';
+import {
+  hasTimestamp,
+  hasUuid,
+  isNamedAsId,
+  isPrimaryKey,
+  prefixesOf,
+  replaceTokens,
+  type Token,
+  tokensIn,
+} from './generated.ts';
+import { type Field, fieldsOf, type Item, isWithin, textOf } from './item.ts';
+import { ignoredPaths, isInOutput } from './scope.ts';
 
 export interface Expected {
   readonly topic: string;
   readonly items: readonly Item[];
   /** Earlier versions of the items, which later input has overwritten. */
   readonly superseded: readonly Item[];
-  /** The `--ignore` flags, and the fields that differ between runs without faults. */
+  /** The `ignore` entries, and the generated fields that differ between runs without faults. */
   readonly ignored: readonly string[];
-  /** The ignored fields that differ only in UUIDs and timestamps. The rest of their text is compared. */
+  /** The ignored fields in which only IDs and timestamps are masked. The rest of their text is compared. */
   readonly masked: readonly string[];
-  /** The UUIDs and timestamps that all runs without faults share. They come from the input, and are never masked. */
+  /** The ignored fields whose whole value is a generated ID. */
+  readonly generatedIds: readonly string[];
+  /** The unnamed columns that hold only primary keys of another table. */
+  readonly foreignKeys: readonly string[];
+  /** The tokens and prefixes that all runs without faults share. They are never masked. */
   readonly constants: ReadonlySet<string>;
+  /** The values and tokens of the input records. They never count as generated. */
+  readonly inputValues: ReadonlySet<string>;
   /** The results of `flawsOf` that also occur without faults. */
   readonly toleratedFlaws: readonly string[];
   /** The fields that depend on earlier requests, such as a balance. They are ignored only after a failed request. */
@@ -35,8 +43,21 @@ export interface Expected {
 
 /** Expects these items, and excuses nothing. */
 export function exactly(topic: string, items: readonly Item[]): Expected {
-  const excuses = { ignored: [], masked: [], constants: maskableIn(items), toleratedFlaws: [], dependent: [] };
-  return { topic, items, superseded: [], ...excuses, isTable: false, isOrdered: true };
+  return {
+    topic,
+    items,
+    superseded: [],
+    ignored: [],
+    masked: [],
+    generatedIds: [],
+    foreignKeys: [],
+    constants: maskableIn(items),
+    inputValues: new Set(),
+    toleratedFlaws: [],
+    dependent: [],
+    isTable: false,
+    isOrdered: true,
+  };
 }
 
 export function ignoring(expected: Expected, paths: readonly string[]): Expected {
@@ -44,16 +65,57 @@ export function ignoring(expected: Expected, paths: readonly string[]): Expected
   return { ...expected, masked, ignored: [...new Set([...expected.ignored, ...paths])] };
 }
 
-export function maskableIn(items: readonly Item[]): Set<string> {
-  const text = items.flatMap(fieldsOf).join('\n');
-  return new Set([UUID, TIMESTAMP].flatMap((pattern) => text.match(pattern) ?? []));
+export function withGeneratedIds(expected: Expected, paths: readonly string[]): Expected {
+  return { ...ignoring(expected, paths), generatedIds: [...expected.generatedIds, ...paths] };
 }
 
-export function comparedFields(item: Item, { ignored, masked, constants }: Expected): Field[] {
-  const mask = (token: string): string => (constants.has(token) ? token : '*');
+export function mayHoldId(path: string, { foreignKeys }: Expected): boolean {
+  return isNamedAsId(path) || isPrimaryKey(path) || foreignKeys.includes(path);
+}
+
+export function maskableIn(items: readonly Item[]): Set<string> {
+  const tokens = items.flatMap(fieldsOf).flatMap(([, json]) => tokensIn(json));
+  return new Set(tokens.flatMap((token) => [token.text, ...prefixesOf(token)]));
+}
+
+/** The values of all fields, also as they would appear in a URL, and the tokens in them. */
+export function valuesIn(items: readonly Item[]): Set<string> {
+  const values = items.flatMap(fieldsOf).flatMap(([, json]) => (typeOf(json) === 'empty' ? [] : textOf(json)));
+  const encoded = values.map((text) => encodeURIComponent(text.toWellFormed()));
+  const tokens = values.flatMap(tokensIn).map(({ text }) => text);
+  return new Set([...values, ...encoded, ...tokens]);
+}
+
+function isGenerated({ text }: Token, { constants, inputValues }: Expected): boolean {
+  // JavaScript prints a missing ID as `undefined`, which is long enough to pass for one.
+  return !constants.has(text) && !inputValues.has(text) && !text.includes('undefined');
+}
+
+function mask(json: string, expected: Expected): string {
+  return replaceTokens(json, (token) => {
+    if (!isGenerated(token, expected)) {
+      return token.text;
+    }
+    const prefix = prefixesOf(token).findLast((each) => expected.constants.has(each)) ?? '';
+    return `${prefix}*`;
+  });
+}
+
+export function comparedFields(item: Item, expected: Expected): Field[] {
+  const { ignored, masked } = expected;
+  const entries = ignored.filter((entry) => !masked.includes(entry));
+  const omitted = ignoredPaths(item, entries);
+
   return fieldsOf(item).flatMap(([path, json]): Field[] => {
-    if (masked.includes(path)) return [[path, json.replace(UUID, mask).replace(TIMESTAMP, mask)]];
-    return isWithin(path, ignored) ? [] : [[path, json]];
+    if (!isWithin(path, omitted)) {
+      return [[path, masked.includes(path) ? mask(json, expected) : json]];
+    }
+    if (path !== 'api.path') {
+      return [];
+    }
+    // Ignoring the paths of two endpoints must not make their calls equal.
+    const endpoint = entries.map(splitScope).find(({ output }) => output && isInOutput(item, output))?.output;
+    return endpoint === undefined ? [] : [[path, JSON.stringify(endpoint)]];
   });
 }
 
@@ -71,11 +133,12 @@ export function flawsOf(expected: Expected, actual: readonly Item[]): Map<Item, 
   const byIdentity = groupBy(expected.items, identify);
   const owners = new Map<string, string[]>();
   const flawAt = (path: string, item: Item, originals: readonly Item[]): string | undefined => {
-    const [json, wanted] = [valueAt(item, path), originals.map((each) => valueAt(each, path))];
+    const json = valueAt(item, path);
+    const wanted = originals.map((each) => valueAt(each, path));
     const types = wanted.map(typeOf);
     if (types.includes('empty')) return undefined;
     if (!types.includes(typeOf(json))) return `${path} (missing, or of another type)`;
-    const isId = json.match(UUID) !== null || (ID_PATH.test(path) && json.match(TIMESTAMP) === null);
+    const isId = hasUuid(json) || (mayHoldId(path, expected) && !hasTimestamp(json));
     // The records of one batch may share a header such as a trace ID.
     if (!isId || isWithin(path, ['headers'])) return undefined;
     const owner = getOrInsert(owners, `${path} ${json}`, () => wanted);
@@ -84,9 +147,8 @@ export function flawsOf(expected: Expected, actual: readonly Item[]): Map<Item, 
   const entries = actual.map((item) => {
     const originals = byIdentity.get(identify(item)) ?? [];
     const paths = new Set(originals.flatMap(fieldsOf).map(([path]) => path));
-    const flaws = [...paths].flatMap(
-      (path) => (isWithin(path, expected.ignored) && flawAt(path, item, originals)) || [],
-    );
+    const ignored = ignoredPaths(item, expected.ignored);
+    const flaws = [...paths].flatMap((path) => (isWithin(path, ignored) && flawAt(path, item, originals)) || []);
     return [item, flaws.filter((flaw) => !expected.toleratedFlaws.includes(flaw))] as const;
   });
   return new Map(entries.filter(([, flaws]) => flaws.length > 0));

@@ -135,6 +135,11 @@ function stringify(value: unknown): string {
   return JSON.stringify(value).replace(/"\uffff([\d.eE+-]+)"/g, '$1');
 }
 
+/** The value of a field without its quotes, so that a column compares equal to a JSON number. */
+export function textOf(json: string): string {
+  return json.startsWith('"') ? JSON.parse(json) : json;
+}
+
 /** Whether `path` is one of `parts`, or lies inside one. */
 export function isWithin(path: string, parts: readonly string[]): boolean {
   return parts.some((part) => `${path}.`.startsWith(`${part}.`));

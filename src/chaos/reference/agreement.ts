@@ -1,5 +1,5 @@
 /** Derives the expected outputs from runs without faults: what they agree on, and which request causes what. */
-import { linesToAdd, UntestableError } from '../options.ts';
+import { linesToAdd, listLine, UntestableError } from '../options.ts';
 import {
   compare,
   type Difference,
@@ -7,12 +7,22 @@ import {
   isEquivalent,
   pairUp,
   reorderings,
-  valuesByPath,
   varyingParts,
 } from '../outputs/compare.ts';
-import { comparedFields, type Expected, exactly, flawsOf, ID_PATH, ignoring, maskableIn } from '../outputs/expected.ts';
+import {
+  comparedFields,
+  type Expected,
+  exactly,
+  flawsOf,
+  ignoring,
+  maskableIn,
+  mayHoldId,
+  withGeneratedIds,
+} from '../outputs/expected.ts';
 import { describeItem, type Item, identityOf, isRecord, isWithin, keyOf } from '../outputs/item.ts';
+import { ignoreEntries } from '../outputs/output-name.ts';
 import type { Trait } from '../run/history.ts';
+import { excuseGeneratedFields } from './generated-fields.ts';
 
 /** The content of an output once a request, or the input records, had been processed. */
 export interface Stage {
@@ -49,27 +59,41 @@ function writersOf(stages: readonly Stage[]): Map<string, Stage['request'][]> {
 }
 
 /**
- * Excuses the fields that differ in another run without faults, such as timestamps. Throws an `UntestableError` if that
- * run differs in other ways.
+ * Excuses the IDs and timestamps that differ in another run without faults. Throws an `UntestableError` if that run
+ * differs in other ways.
+ * @param excuse decides which of the varying fields are excused
  */
-export function agree(known: Expected, other: readonly Item[], traits: ReadonlySet<Trait>): Expected {
+export function agree(
+  known: Expected,
+  other: readonly Item[],
+  traits: ReadonlySet<Trait>,
+  excuse = excuseGeneratedFields,
+): Expected {
   const constants = new Set([...maskableIn(other)].filter((token) => known.constants.has(token)));
-  const tolerant = (each: Expected): Expected => {
-    const flaws = [...flawsOf(each, other).values()].flat();
-    return { ...each, toleratedFlaws: [...new Set([...each.toleratedFlaws, ...flaws])] };
-  };
-  const expected = tolerant({ ...known, constants });
-  const { missing, unexpected, duplicates } = compare(expected, other);
-  const varyingIn = (each: Expected): string[] => varyingParts(missing, [...unexpected, ...duplicates], each);
-  const varying = varyingIn(expected);
-  const masking = { ...ignoring(expected, varying), masked: [...expected.masked, ...varying] };
-  const excusing = tolerant(ignoring(masking, varyingIn(masking)));
-  const agreed = needsConsent(expected, excusing, traits) ? expected : excusing;
+  const expected = toleratingFlaws({ ...known, constants }, other);
+
+  const initial = compare(expected, other);
+  const excusing = toleratingFlaws(
+    excuse(expected, other, (each) => varyingIn(initial, each)),
+    other,
+  );
+  // Only the user can decide that no part of a value is compared.
+  const agreed = hasContent(expected) && !hasContent(excusing) ? expected : excusing;
+
   const difference = compare(agreed, other);
   if (!isEquivalent(difference) || difference.duplicates.length > 0) {
-    throw disagreement(expected, difference, varying, traits);
+    throw disagreement(agreed, difference, traits);
   }
   return { ...agreed, isOrdered: agreed.isOrdered && reorderings(agreed, other).length === 0 };
+}
+
+function varyingIn({ missing, unexpected, duplicates }: Difference, expected: Expected): string[] {
+  return varyingParts(missing, [...unexpected, ...duplicates], expected);
+}
+
+function toleratingFlaws(expected: Expected, other: readonly Item[]): Expected {
+  const flaws = [...flawsOf(expected, other).values()].flat();
+  return { ...expected, toleratedFlaws: [...new Set([...expected.toleratedFlaws, ...flaws])] };
 }
 
 /** Finds the fields that shift in a run that left out one request: generated IDs, and values such as a balance. */
@@ -80,41 +104,39 @@ export function agreeWithout(request: number, expected: Expected, other: readonl
   const { unexpected } = compare({ ...expected, items, isTable: false }, other);
   const otherTotals = [...pairUp(totals, unexpected, expected).values()];
   const rest = other.filter((item) => !otherTotals.includes(item));
-  const { ignored, isOrdered } = agree({ ...expected, items }, rest, traits);
-  const dependent = ignored.filter((path) => !expected.ignored.includes(path));
-  const ids = dependent.filter((path) => ID_PATH.test(path));
-  return { ...ignoring(expected, ids), dependent: dependent.filter((path) => !ids.includes(path)), isOrdered };
+
+  const { ignored, isOrdered } = agree({ ...expected, items }, rest, traits, excuseAllFields);
+  const shifted = ignored.filter((path) => !expected.ignored.includes(path));
+  const ids = shifted.filter((path) => mayHoldId(path, expected));
+  const dependent = shifted.filter((path) => !ids.includes(path));
+  return { ...withGeneratedIds(expected, ids), dependent, isOrdered };
 }
 
-/**
- * Whether the user must confirm that the varying fields can be ignored. That is required if no part of the value would
- * be left to compare, or if a small number varies in an application with a state store, which suggests state left over
- * from the previous run.
- */
-function needsConsent(before: Expected, after: Expected, traits: ReadonlySet<Trait>): boolean {
-  const hasContent = (expected: Expected): boolean =>
-    expected.items
-      .flatMap((item) => comparedFields(item, expected))
-      .some(([path, json]) => !isWithin(path, ['key', 'headers']) && !/^"?\*Z?"?$/.test(json));
-  const hasTotal = [...valuesByPath(before.items)].some(
-    ([path, values]) =>
-      after.ignored.includes(path) &&
-      !before.ignored.includes(path) &&
-      values.some((json) => Math.abs(Number(json)) < 1e9),
-  );
-  return (hasContent(before) && !hasContent(after)) || (traits.has('state-store') && hasTotal);
+const excuseAllFields: typeof excuseGeneratedFields = (expected, other, findVarying) => {
+  const masking = excuseGeneratedFields(expected, other, findVarying);
+  return ignoring(masking, findVarying(masking));
+};
+
+function hasContent(expected: Expected): boolean {
+  return expected.items
+    .flatMap((item) => comparedFields(item, expected))
+    .some(([path, json]) => !isWithin(path, ['key', 'headers']) && !/^"?\*Z?"?$/.test(json));
 }
 
-function disagreement(
-  { topic }: Expected,
-  difference: Difference,
-  varying: readonly string[],
-  traits: ReadonlySet<Trait>,
-) {
+function disagreement(expected: Expected, difference: Difference, traits: ReadonlySet<Trait>) {
+  const { topic } = expected;
   const { missing, unexpected, duplicates } = difference;
   const directory = traits.has('streams') ? '/tmp/kafka-streams/APPLICATION_ID' : 'state';
+  const items = [...missing, ...unexpected];
+  const entries = varyingIn(difference, expected).flatMap((path) =>
+    ignoreEntries(path, items, [{ ...expected, items }]),
+  );
+  const ignore =
+    entries.length > 0
+      ? [`${listLine('ignore', entries)}   # only if it may vary; an amount that varies suggests a race condition`]
+      : [];
   const options = [
-    ...(varying.length > 0 ? [`ignore: [${varying.join(', ')}]   # if that is a timestamp or a random ID`] : []),
+    ...ignore,
     'before: COMMAND   # if a run leaves state behind',
     'settle: 5s   # if it had not finished',
     ...(!isRecord({ topic })
@@ -129,7 +151,7 @@ function disagreement(
     ...missing.slice(0, 2).map((item) => `  only in one:   ${describeItem(item, unexpected)}`),
     ...[...unexpected, ...duplicates].slice(0, 2).map((item) => `  only in other: ${describeItem(item, missing)}`),
     traits.has('state-store')
-      ? `The second run has probably found the local state of the first. ${linesToAdd(`before: rm -rf ${directory}`)}`
+      ? `The second run has probably found the local state of the first. ${linesToAdd(`before: rm -rf ${directory}`, ...ignore)}`
       : linesToAdd(...options),
   ];
   return new UntestableError(lines.join('\n'));

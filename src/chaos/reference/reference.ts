@@ -2,10 +2,11 @@
 
 import { evenWaves, laterRequests, type Wave, wavesOf } from '../input/input.ts';
 import { FEW_RECORDS, type InputRecord, isJsonObject, loadWorkload } from '../input/records.ts';
-import { linesToAdd, type Setup, UntestableError } from '../options.ts';
+import { linesToAdd, listLine, type Setup, UntestableError } from '../options.ts';
 import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
-import { type Expected, exactly, maskableIn } from '../outputs/expected.ts';
+import { type Expected, exactly, valuesIn } from '../outputs/expected.ts';
 import { isRecord, isRow, nameOf, type Outputs } from '../outputs/item.ts';
+import { ignoreEntries } from '../outputs/output-name.ts';
 import { HAS_SIGNALS } from '../processes/process-tree.ts';
 import type { Trait } from '../run/history.ts';
 import type { Expectation } from '../run/run.ts';
@@ -14,7 +15,7 @@ import { agree, agreeWithout, attribute } from './agreement.ts';
 import { profileCalls } from './calls.ts';
 import type { DependencyProfile, Profile } from './profile.ts';
 import { type Sample, takeSample } from './sample.ts';
-import { suspectedSequences, withProvenSequences } from './sequences.ts';
+import { foreignKeysOf, suspectedSequences, withProvenSequences } from './sequences.ts';
 
 /** The first run leaves this request out. That reveals the fields that shift when a request fails, such as an ID. */
 const OMITTED_REQUEST = 2;
@@ -138,11 +139,9 @@ export async function establishBacklogReference(setup: Setup, ordinary: Referenc
   const { backlog, sample: earlier, outputs: known, profile } = await confirmReference(setup, ordinary);
   const waves = evenWaves(backlog, Math.min(Math.ceil(backlog.length / FEW_RECORDS), MAX_PACED_WAVES));
   const sample = await takeSample(setup, { expectation: earlier.expectation, earlier, waves, isPaced: true });
-  const inputTopics = [...new Set(backlog.map(({ topic }) => topic))];
-  const constants = maskableIn(inputTopics.flatMap((topic) => sample.topics.get(topic) ?? []));
   const outputs = Array.from(sample.outputs.keys(), (topic) => {
-    const { items, superseded, ...strict } = expectedOf(setup, sample, topic, undefined);
-    return { ...strict, ...known.find((each) => each.topic === topic), items, superseded, constants };
+    const { items, superseded, inputValues, ...strict } = expectedOf(setup, sample, topic, undefined);
+    return { ...strict, ...known.find((each) => each.topic === topic), items, superseded, inputValues };
   });
   return { ...ordinary, profile: { ...profile, requests: false }, waves, isPaced: true, outputs, sample };
 }
@@ -162,7 +161,10 @@ export async function findSequences(setup: Setup, reference: Reference): Promise
   const sampling = { expectation: sample.expectation, waves: [{ records, requests: [] }] };
   const partial = await takeSample({ ...setup, flags }, sampling).catch((failure: unknown) => {
     if (!(failure instanceof UntestableError)) throw failure;
-    const line = `ignore: [${outputs.flatMap(suspectedSequences).join(', ')}]   # if they do`;
+    const entries = outputs.flatMap((each) =>
+      suspectedSequences(each).flatMap((path) => ignoreEntries(path, each.items, outputs)),
+    );
+    const line = `${listLine('ignore', entries)}   # if they do`;
     throw new UntestableError(`IDs changed after a fault. Do they come from a sequence? ${linesToAdd(line)}`);
   });
   return {
@@ -183,7 +185,17 @@ function expectedOf(
   const stages = causes?.map((request, index) => ({ request, items: (snapshots[index] ?? outputs).get(topic) ?? [] }));
   const items = stages === undefined ? (outputs.get(topic) ?? []) : attribute(stages, isTable);
   const superseded = snapshots.flatMap((each) => differenceOf(items, each.get(topic) ?? []).unexpected);
-  return { ...exactly(topic, items), superseded, ignored: flags.ignore ?? [], isTable, isOrdered: isRecord({ topic }) };
+  const inputTopics = [...history.readTopics].filter((name) => !history.writtenTopics.has(name));
+
+  return {
+    ...exactly(topic, items),
+    superseded,
+    ignored: flags.ignore ?? [],
+    foreignKeys: foreignKeysOf(topic, outputs),
+    inputValues: valuesIn(inputTopics.flatMap((name) => sample.topics.get(name) ?? [])),
+    isTable,
+    isOrdered: isRecord({ topic }),
+  };
 }
 
 /**

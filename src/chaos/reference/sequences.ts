@@ -4,28 +4,66 @@
  */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { valuesByPath } from '../outputs/compare.ts';
-import { type Expected, ID_PATH, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
-import { type Item, isWithin } from '../outputs/item.ts';
+import {
+  type Expected,
+  identifier,
+  ignoring,
+  lastNumberIn,
+  mayHoldId,
+  valueAt,
+  withGeneratedIds,
+} from '../outputs/expected.ts';
+import { isPrimaryKey, isSmallNumber } from '../outputs/generated.ts';
+import { type Item, isRow, isWithin, type Outputs, textOf } from '../outputs/item.ts';
+import { ignoredPaths } from '../outputs/scope.ts';
+
+/** Returns the unnamed columns of a table whose values are all primary keys of another table. */
+export function foreignKeysOf(topic: string, outputs: Outputs): string[] {
+  const rows = [...outputs.values()].flat().filter(isRow);
+  const ownColumns = valuesByPath(rows.filter((row) => row.topic === topic));
+  const otherColumns = valuesByPath(rows.filter((row) => row.topic !== topic));
+  const primaryKeys = [...otherColumns].filter(([path]) => isPrimaryKey(path)).map(([, values]) => new Set(values));
+
+  return [...ownColumns]
+    .filter(([path]) => /\.\d+$/.test(path) && !isPrimaryKey(path))
+    .filter(([, values]) => primaryKeys.some((keys) => values.every((json) => keys.has(json))))
+    .map(([path]) => path);
+}
 
 /** Returns the ID fields with consecutive values, except for those that are needed to tell the items apart. */
 export function suspectedSequences(expected: Expected): string[] {
-  const paths = [...valuesByPath(expected.items)].flatMap(([path, values]) => {
-    const numbers = [...new Set(values)].map((json) => lastNumberIn(json)).sort((a, b) => a - b);
-    const isConsecutive = numbers.length > 1 && numbers.every((number, index) => number === numbers[0]! + index);
-    return isConsecutive && ID_PATH.test(path) && !isWithin(path, expected.ignored) ? [path] : [];
-  });
+  const candidates = [...valuesByPath(expected.items)]
+    .filter(([path, values]) => mayBeSequence(path, values, expected))
+    .map(([path]) => path);
+  // A foreign key still tells rows apart, because the verdict checks which row it refers to.
+  const foreignKeys = candidates.filter((path) => expected.foreignKeys.includes(path));
+  const ids = candidates.filter((path) => !foreignKeys.includes(path));
+
   const distinct = (ignored: string[]) => new Set(expected.items.map(identifier(ignoring(expected, ignored)))).size;
-  const suspects: string[] = [];
   // A plain `id` is more likely to be generated than a key or an `orderId`.
   const rank = (path: string): number => (path === 'key' ? 'value.id'.length + 1 : path.length);
-  for (const path of paths.sort((a, b) => rank(a) - rank(b))) {
-    if (distinct([path, ...suspects]) === distinct([])) suspects.push(path);
+  const suspects: string[] = [];
+  for (const path of ids.sort((a, b) => rank(a) - rank(b))) {
+    if (distinct([path, ...suspects]) === distinct([])) {
+      suspects.push(path);
+    }
   }
-  return suspects;
+  return [...suspects, ...foreignKeys];
+}
+
+function mayBeSequence(path: string, values: readonly string[], expected: Expected): boolean {
+  const isIgnored = expected.items.some((item) => isWithin(path, ignoredPaths(item, expected.ignored)));
+  const isFromInput = values.map(textOf).some((text) => expected.inputValues.has(text) && !isSmallNumber(text));
+  if (!mayHoldId(path, expected) || isIgnored || isFromInput) {
+    return false;
+  }
+
+  const numbers = [...new Set(values)].map((json) => lastNumberIn(json)).sort((a, b) => a - b);
+  return numbers.length > 1 && numbers.every((number, index) => number === numbers[0]! + index);
 }
 
 export function assumingSequences(expected: Expected): Expected {
-  return ignoring(expected, suspectedSequences(expected));
+  return withGeneratedIds(expected, suspectedSequences(expected));
 }
 
 /** Ignores the suspected fields that have other values in `partial`, the output for only the end of the input. */
@@ -34,5 +72,5 @@ export function withProvenSequences(expected: Expected, partial: readonly Item[]
   const originals = groupBy(expected.items, identify);
   const hasShifted = (path: string): boolean =>
     partial.some((item) => originals.get(identify(item))?.every((each) => valueAt(each, path) !== valueAt(item, path)));
-  return ignoring(expected, suspectedSequences(expected).filter(hasShifted));
+  return withGeneratedIds(expected, suspectedSequences(expected).filter(hasShifted));
 }

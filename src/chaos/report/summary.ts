@@ -59,7 +59,7 @@ export function favoursOf({ flags }: Setup, reference: Reference, runs: readonly
     const varying = ignored.filter((path) => !masked.includes(path) && !flags.ignore?.includes(path));
     return [
       varying.length > 0 && `${varying.join(', ')} in ${nameOf(output)} (generated, or different without faults)`,
-      masked.length > 0 && `UUIDs and timestamps within ${masked.join(', ')} in ${nameOf(output)}`,
+      masked.length > 0 && `IDs and timestamps within ${masked.join(', ')} in ${nameOf(output)}`,
       isTable && `missing updates in ${nameOf(output)}, except each key's last (it is compared as a table)`,
     ];
   });

@@ -1,5 +1,6 @@
 /** Links an output to the input record that caused it, by their content. */
-import { fieldsOf, type Item, isWithin } from '../outputs/item.ts';
+import { fieldsOf, type Item, isWithin, textOf } from '../outputs/item.ts';
+import { ignoredPaths } from '../outputs/scope.ts';
 import type { Evidence } from './evidence.ts';
 
 const wordsOfInput = new WeakMap<Item, Set<string>>();
@@ -9,7 +10,7 @@ const wordsOfInput = new WeakMap<Item, Set<string>>();
  * they tie.
  */
 export function originsOf(item: Item, { outputs, readTopics }: Evidence, ignored: readonly string[]): Item[][] {
-  const words = wordsOf(item, ignored);
+  const words = wordsOf(item, ignoredPaths(item, ignored));
   const matches = [...readTopics].flatMap((topic) => {
     const records = topic === item.topic ? [] : (outputs.get(topic) ?? []);
     const scores = records.map((record) => {
@@ -30,7 +31,13 @@ function wordsOf(item: Item, ignored: readonly string[]): Set<string> {
   return new Set(
     values.flatMap(([path, json]) => [
       `${path.split('.').at(-1)}=${json}`,
-      ...patterns.flatMap((pattern) => json.toLowerCase().match(pattern) ?? []),
+      ...patterns.flatMap((pattern) => readable(json).toLowerCase().match(pattern) ?? []),
     ]),
   );
+}
+
+/** Binary formats such as Protobuf and Avro store their strings as they are. */
+function readable(json: string): string {
+  const [, base64] = /^{"base64":"([^"]*)"}$/.exec(json) ?? [];
+  return base64 === undefined ? textOf(json) : Buffer.from(base64, 'base64').toString();
 }

@@ -1,6 +1,6 @@
 /** Declares the options of `samsa chaos`. The keys of its file are parsed as the same options. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { CONFIG_FILE, LOGS_DIRECTORY, PROBLEMS, stateCommands } from '../../chaos/options.ts';
+import { CONFIG_FILE, LOGS_DIRECTORY, PROBLEMS, splitScope, stateCommands } from '../../chaos/options.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import { collect, PORT } from '../node-options.ts';
 
@@ -33,7 +33,7 @@ export function addChaosOptions(command: Command): Command {
     .option('--check <command>', 'must exit with 0 at the end of each run')
     .option('--output <topic>', 'compare only this topic (default: all that the application writes)', collect)
     .option('--dead-letters <topic>', 'a topic in which a record is not lost (default: names such as *.dlq)', collect)
-    .option('--ignore <field>', 'do not compare key, value, headers, or a part such as value.at or state.3', field)
+    .option('--ignore <field>', 'do not compare a field, such as headers, state.3 or "value.at in invoices"', field)
     .option('--exactly-once', 'fail on duplicate records and repeated rows or calls too')
     .option('--strict', 'fail on warnings too')
     .option('--accept <problem>', 'do not fail on a problem, such as repeated or lost:broker-down', problem)
@@ -53,9 +53,12 @@ export function addChaosOptions(command: Command): Command {
     .option('-v, --verbose', "show the application's output");
 }
 
-const field = listOf(
-  /^(key|value|headers)(\..+)?$|^(state|api)\..+$/,
-  'key, value or headers, or a part such as value.createdAt, state.3 or api.body.at',
+const CALL = /^[A-Z]+ \/[^\s?]*$/;
+const TOPIC_OR_TABLE = /^[\w.-]+$/;
+
+const field = scopedListOf(
+  new RegExp(`^(key|value|headers)(\\..+)?$|^(state|api)\\..+$|${CALL.source}`),
+  'key, value or headers, a part such as value.createdAt, state.3 or api.body.at, or a call such as POST /metrics',
 );
 const forwarding = listOf(/^\d{1,5}:.+:\d{1,5}$/, 'a free port and an address, such as 15432:localhost:5432');
 const api = listOf(/^\d{1,5}(:.+:\d{1,5})?$/, 'a free port, such as 18080, or 18080:localhost:9000 for your own mock');
@@ -66,6 +69,28 @@ function listOf(pattern: RegExp, expected: string): (text: string, earlier: stri
     if (pattern.test(text)) return collect(text, earlier);
     throw new InvalidArgumentError(`Expected ${expected}.`);
   };
+}
+
+/** Like `listOf`, but an entry may end with `in OUTPUT`. */
+function scopedListOf(pattern: RegExp, expected: string): ReturnType<typeof listOf> {
+  return (text, earlier) => {
+    const { subject, output } = splitScope(text);
+    if (!pattern.test(subject)) {
+      throw new InvalidArgumentError(`Expected ${expected}.`);
+    }
+    if (output !== undefined) {
+      checkOutput(output);
+    }
+    return collect(text, earlier);
+  };
+}
+
+function checkOutput(name: string): void {
+  if (!TOPIC_OR_TABLE.test(name) && !CALL.test(name)) {
+    throw new InvalidArgumentError(
+      'Expected a topic, a table such as state.orders, or a call such as POST /orders/*/refund.',
+    );
+  }
 }
 
 function state(text: string, earlier: string[] | undefined): string[] {

@@ -56,10 +56,13 @@ const producer = kafka.producer();
 await producer.connect();
 const acks = behaviour === 'no-acks' ? 0 : -1;
 const contents = {
-  varies: () => ({ value: JSON.stringify({ item: 'tea', pid: process.pid }), headers: { trace: String(process.pid) } }),
+  varies: () => ({
+    value: JSON.stringify({ item: 'tea', runId: process.pid }),
+    headers: { trace: String(process.pid) },
+  }),
   'varies-wholly': () => ({ value: `tea ${process.pid}` }),
   // Like a time to the minute, it is the same in the first two runs. `--before` adds a character for each run.
-  'varies-later': () => ({ value: JSON.stringify({ item: 'tea', minute: readFileSync(DATABASE).length > 2 ? 1 : 0 }) }),
+  'varies-later': () => ({ value: JSON.stringify({ item: 'tea', time: readFileSync(DATABASE).length > 2 ? 1 : 0 }) }),
   // Schema 1 is a record of a string and a boolean, which alternates between runs.
   avro: () => ({ value: Buffer.from([0, 0, 0, 0, 1, 6, ...Buffer.from('tea'), readFileSync(DATABASE).length % 2]) }),
 };

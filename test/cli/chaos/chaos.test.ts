@@ -141,14 +141,14 @@ test('a handler that is silent for longer than the idle time needs no --settle',
   expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('is applied: 1 record duplicated\n') });
 });
 
-test('fields that vary between runs are ignored and named, but a whole value is not', LONG, async () => {
+test('IDs and headers that vary between runs are ignored and named, but a whole value is not', LONG, async () => {
   expect(await run(application('varies'), only('kill:before-produce'))).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining('without faults: headers.trace, value.pid\n'),
+    stderr: expect.stringContaining('without faults: headers.trace, value.runId\n'),
   });
   const { code, stderr } = await run(application('varies-wholly'));
   expect(code).toBe(2);
-  expect(stderr).toMatch(/two runs without faults wrote different records.*ignore: \[value]/s);
+  expect(stderr).toMatch(/two runs without faults wrote different records.*ignore: \[value in invoices]/s);
 });
 
 const countsRuns = (): ChaosFlags => {
@@ -158,7 +158,7 @@ const countsRuns = (): ChaosFlags => {
 
 test('a field that changes only after the reference runs is not blamed on a fault', LONG, async () => {
   const result = await run(application('varies-later'), countsRuns());
-  expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('without faults: value.minute\n') });
+  expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('without faults: value.time\n') });
 });
 
 test('the fields of Avro records are compared and ignored one by one', LONG, async () => {
@@ -169,9 +169,12 @@ test('the fields of Avro records are compared and ignored one by one', LONG, asy
   const schemas = [{ subject: 'invoices-value', schema: { type: 'record', name: 'Invoice', fields } }];
   const withSchema = join(home, 'avro.json');
   writeFileSync(withSchema, JSON.stringify({ ...JSON.parse(readFileSync(init, 'utf8')), schemas }));
-  const { code, stderr } = await run(application('avro'), { ...countsRuns(), init: withSchema, ignore: ['value.odd'] });
+  const asked = await run(application('avro'), { ...countsRuns(), init: withSchema });
+  expect(asked).toMatchObject({ code: 2, stderr: expect.stringContaining('ignore: [value.isOdd in invoices]') });
+
+  const ignore = ['value.odd', 'value.isOdd in invoices'];
+  const { code, stderr } = await run(application('avro'), { ...countsRuns(), init: withSchema, ignore });
   expect(stderr).toContain('--ignore value.odd matches nothing');
-  expect(stderr).toContain('without faults: value.isOdd\n');
   expect(code).toBe(0);
 });
 

@@ -1,0 +1,43 @@
+/** Names the output of an item, for the lines that the user is advised to add. */
+import { type Expected, valueAt } from './expected.ts';
+import { tokensIn } from './generated.ts';
+import { type Item, isCall, isRow, nameOf } from './item.ts';
+import { segmentsOf } from './scope.ts';
+
+/**
+ * Returns the narrowest name that also covers the same effect of other input: a topic, a table, or a method and path
+ * with a `*` for each parameter.
+ */
+export function outputNameOf(item: Item, reference: readonly Expected[]): string {
+  if (!isCall(item)) {
+    return nameOf(item);
+  }
+  const expected = reference.find(({ topic }) => topic === item.topic);
+  const segments = segmentsOf(item);
+  return segments.map((each, index) => (expected && isParameter(segments, index, expected) ? '*' : each)).join('/');
+}
+
+/** The `ignore` entries for a field, limited to the outputs of those items that have it. */
+export function ignoreEntries(path: string, items: readonly Item[], reference: readonly Expected[]): string[] {
+  const entries = items
+    .filter((item) => valueAt(item, path) !== 'null')
+    // The path of a column already names its table.
+    .map((item) => (isRow(item) ? path : `${path} in ${outputNameOf(item, reference)}`));
+  return [...new Set(entries)];
+}
+
+function isParameter(segments: readonly string[], index: number, expected: Expected): boolean {
+  const { items, constants, inputValues } = expected;
+  const segment = segments[index]!;
+  const hasNumber = (text: string): boolean => /\d/.test(text) && !/^v\d+$/.test(text);
+  const isGenerated = tokensIn(segment).some(({ text }) => !constants.has(text));
+  if (hasNumber(segment) && (isGenerated || inputValues.has(segment))) {
+    return true;
+  }
+
+  // Any other segment is a parameter only if the reference has the same call with another value in its place.
+  const mayVary = (text: string): boolean => hasNumber(text) || inputValues.has(text);
+  const routeOf = (all: readonly string[]): string => all.map((each) => (mayVary(each) ? '*' : each)).join('/');
+  const route = routeOf(segments);
+  return items.map(segmentsOf).some((other) => routeOf(other) === route && other[index] !== segment);
+}
