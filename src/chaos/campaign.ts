@@ -27,7 +27,7 @@ import { type RunResult, resultOf } from './report/result.ts';
 import { favoursOf, gapsOf, summarize } from './report/summary.ts';
 import { unreachedBy } from './report/unreached.ts';
 import { type Outcome, runTrial } from './trial.ts';
-import { severityOf } from './verdict/checkers.ts';
+import { severityOf } from './verdict/policy.ts';
 
 export interface CampaignHost {
   replayCommand(fault: string): string;
@@ -144,8 +144,8 @@ export class Campaign {
     const setup = this.#setup;
     const against = (outputs: Reference['outputs']) => resultOf(outcome, outputs, setup.flags);
     let result = against(reference.outputs);
-    const differences = ({ missing, unexpected, question }: typeof result): number =>
-      missing.length + unexpected.length + Number(question !== null);
+    const differences = ({ missing, unexpected, properties }: typeof result): number =>
+      missing.length + unexpected.length + properties.flatMap(({ questions }) => questions ?? []).length;
     if (differences(against(reference.outputs.map(assumingSequences))) < differences(result)) {
       setup.onProgress('Running without faults again, to find out which IDs come from a sequence');
       reference = this.#adopt(await findSequences(setup, reference));
@@ -154,7 +154,7 @@ export class Campaign {
     const { missing, unexpected, properties } = result;
     const hasChanges =
       (missing.length > 0 && unexpected.length > 0) ||
-      properties.some(({ question }) => question?.problem === 'changed');
+      properties.some(({ questions }) => questions?.some(({ problem }) => problem === 'changed'));
     if (hasChanges && preventsPass(result)) {
       setup.onProgress('Running without faults again, to find out whether values change by themselves');
       reference = this.#adopt(await confirmReference(setup, reference));

@@ -9,6 +9,7 @@ export const LOGS_DIRECTORY = 'samsa-chaos-logs';
 export const PROBLEMS = [
   'lost',
   'changed',
+  'unexpected',
   'duplicated',
   'repeated',
   'stale',
@@ -24,7 +25,10 @@ export const PROBLEMS = [
   'finding',
 ] as const;
 
-export type Problem = (typeof PROBLEMS)[number];
+/** The questions that `--accept` can answer. Each has its own name, so that the answer accepts no proven problem. */
+export const QUESTIONS = ['unmatched-letter', 'shifted-total', 'reset-total', 'overwritten', 'interleaved'] as const;
+
+export type Problem = (typeof PROBLEMS | typeof QUESTIONS)[number];
 
 /** A program and its arguments, or a line for the shell. */
 export type CommandLine = readonly string[] | string;
@@ -58,7 +62,7 @@ export interface ChaosFlags {
   readonly ignore?: readonly string[];
   readonly exactlyOnce?: boolean;
   readonly strict?: boolean;
-  /** Each is `PROBLEM` or `PROBLEM:FAULT`. */
+  /** Each is `PROBLEM` or `PROBLEM:FAULT`, optionally followed by `in OUTPUT`. */
   readonly accept?: readonly string[];
   readonly skip?: readonly string[];
   readonly runs?: number;
@@ -124,6 +128,12 @@ export function hasDatabase({ before, state, check, proxy }: ChaosFlags): boolea
 export function splitScope(entry: string): { subject: string; output: string | undefined } {
   const [, subject = entry, output] = /^(.+) in (.+)$/.exec(entry) ?? [];
   return { subject, output };
+}
+
+export function parseAccept(entry: string) {
+  const { subject, output } = splitScope(entry);
+  const [problem, fault] = subject.split(':');
+  return { problem, fault, output };
 }
 
 /** Formats an option that takes a list, as a line of the file. */

@@ -14,8 +14,10 @@ import type { Entry } from './run/history.ts';
 import { readOutputs, readWrites } from './run/read-outputs.ts';
 import { failureOf, Run } from './run/run.ts';
 import { type Ending, type Outstanding, seconds } from './run/timing.ts';
-import { accountFor, halfApplied } from './verdict/account.ts';
+import { accountFor } from './verdict/account.ts';
 import type { Evidence } from './verdict/evidence.ts';
+import { withoutAccepted } from './verdict/policy.ts';
+import { partialEffects } from './verdict/requests.ts';
 
 /** The wait before each restart, as a share of `--timeout`. The later ones let a lock or a lease expire. */
 const RESTART_BACKOFF = [0, 0, 0.1, 0.5];
@@ -192,7 +194,7 @@ class Recovery {
     const evidence: Evidence = {
       outputs,
       baseline: this.#reference.sample.topics,
-      deadLetterTopics: flags.deadLetters ?? [],
+      deadLetterOutputs: flags.deadLetters ?? [],
       readTopics: new Set([...readTopics].filter((topic) => !lookups.some(({ name }) => name === topic))),
       writtenTopics,
       requests: run.requests.outcomes,
@@ -212,7 +214,8 @@ class Recovery {
   /** The differences from the reference that may disappear if the application gets more time. */
   #outstandingIn(evidence: Evidence): Outstanding | undefined {
     const { crash, mayStillSend, isCheckPassed, traits } = evidence;
-    const accounts = accountFor(this.#reference.outputs.map(assumingSequences), evidence);
+    const all = accountFor(this.#reference.outputs.map(assumingSequences), evidence);
+    const accounts = all.map((account) => withoutAccepted(account, this.#run.setup.flags));
     // A changed value is only a warning if a paused instance or a repeated input has caused it.
     const isRepeated = traits.has('duplicate-input');
     const missing = accounts.flatMap(({ missing, outdated, changes }) =>
@@ -228,7 +231,7 @@ class Recovery {
     const others = accounts.flatMap(({ expected, unexpected, duplicates, reorderings, questions }) =>
       [unexpected, reorderings, questions, isRow(expected) ? duplicates : []].flat(),
     );
-    const differs = others.length + halfApplied(accounts).length > 0;
+    const differs = others.length + partialEffects(accounts).length > 0;
     return differs ? { what: 'the output to match the reference', due: 'soon' } : undefined;
   }
 }

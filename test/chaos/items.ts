@@ -27,7 +27,7 @@ export function verdict(reference: Expected[], items: Item[], facts: Partial<Evi
   const evidence: Evidence = {
     outputs,
     baseline: new Map(reference.map(({ topic, items }) => [topic, items])),
-    deadLetterTopics: [],
+    deadLetterOutputs: [],
     readTopics: new Set(['orders']),
     writtenTopics: new Set([...outputs.keys()].filter((topic) => topic !== 'orders')),
     requests: new Map(),

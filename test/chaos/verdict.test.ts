@@ -34,7 +34,7 @@ describe('a missing record', () => {
     const excused = { ...PASSED, notes: ['1 record dead-lettered'], excuses: [expect.stringContaining('must replay')] };
     const items = [...withoutAda, ...inTopic('failed', letter)];
     expect(whyUndecided([verdict(billing, items)])).toMatch(/\ndead-letters: \[failed]$/);
-    expect(verdict(billing, items, { deadLetterTopics: ['failed'] })).toMatchObject(excused);
+    expect(verdict(billing, items, { deadLetterOutputs: ['failed'] })).toMatchObject(excused);
     expect(verdict(billing, [...withoutAda, ...inTopic('orders.DLT', letter)])).toMatchObject(excused);
   });
 
@@ -107,7 +107,10 @@ test('a stall fails although the output is complete, and at a bad record it is a
   expect(verdict(billing, withoutAda, blocked, { strict: true })).toMatchObject(failed('bad-record'));
   expect(verdict(billing, withoutAda, having('bad-record'))).toMatchObject(failed('lost'));
   const passedOn = [...invoices, ...inTopic('invoices', record('ad9', 'invoice for null'))];
-  expect(verdict(billing, passedOn, having('bad-record'))).toMatchObject(PASSED);
+  expect(verdict(billing, passedOn, having('bad-record'))).toMatchObject({
+    ...warned('bad-record'),
+    summary: expect.stringContaining('ad9 = invoice for null'),
+  });
 });
 
 test.each([
@@ -115,6 +118,10 @@ test.each([
   ['lost:kill', 'passed'],
   ['lost:pause', 'failed'],
   ['stuck', 'failed'],
+  ['lost in invoices', 'passed'],
+  ['lost:kill in invoices', 'passed'],
+  ['lost:pause in invoices', 'failed'],
+  ['lost in audit', 'failed'],
 ])('with --accept %s, a loss after a kill has %s', (accepted, status) => {
   expect(verdict(billing, withoutAda, {}, { accept: [accepted] })).toMatchObject({ status, summary: '1 record lost' });
 });
@@ -172,7 +179,10 @@ describe('a request', () => {
   });
 
   test('that failed between its two writes is a warning', () => {
-    expect(verdict([...api, numbered(rows)], [...rows, invoices[1]!], first(false))).toMatchObject(warned('partial'));
+    expect(verdict([...api, numbered(rows)], [...rows, invoices[1]!], first(false))).toMatchObject({
+      ...warned('partial'),
+      summary: expect.stringContaining('row: ada|tea (request 1), but no invoices: ada'),
+    });
   });
 
   test('that failed excuses a total, but no other row', () => {
@@ -271,8 +281,9 @@ test('a total that counts a bad record is a question, which the printed line dec
   const judged = (flags = {}) => verdict([expecting(rowsOf('seen|2'))], rowsOf('seen|3'), having('bad-record'), flags);
   expect(judged()).toMatchObject({
     status: 'undecided',
-    question: expect.stringMatching(/\naccept: \[changed:kill]$/),
+    question: expect.stringMatching(/\naccept: \[shifted-total in state]$/),
   });
+  expect(judged({ accept: ['shifted-total in state'] })).toMatchObject(PASSED);
   expect(judged({ accept: ['changed:kill'] })).toMatchObject(PASSED);
 });
 

@@ -1,6 +1,6 @@
 /** Chooses the faults to try, from the requests that the application sent in the reference runs. */
 
-import { type ChaosFlags, UntestableError } from '../options.ts';
+import { type ChaosFlags, parseAccept, UntestableError } from '../options.ts';
 import { type DistinctCall, nthCall } from '../reference/calls.ts';
 import type { DependencyProfile, Profile } from '../reference/profile.ts';
 import type { Step, StepCount } from '../run/history.ts';
@@ -183,7 +183,7 @@ export function inShard(trials: readonly Trial[], shard = '1/1'): Trial[] {
 
 /** Throws if `--accept` or `--skip` names a fault that does not exist. */
 export function checkFaultNames({ accept = [], skip = [] }: ChaosFlags): void {
-  const unknown = [...accept.flatMap((each) => each.split(':').slice(1)), ...skip].find(
+  const unknown = [...accept.flatMap((each) => parseAccept(each).fault ?? []), ...skip].find(
     (name) => !Object.hasOwn(FAULTS, name),
   );
   if (unknown === undefined) return;

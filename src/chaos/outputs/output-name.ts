@@ -17,13 +17,14 @@ export function outputNameOf(item: Item, reference: readonly Expected[]): string
   return segments.map((each, index) => (expected && isParameter(segments, index, expected) ? '*' : each)).join('/');
 }
 
-/** The `ignore` entries for a field, limited to the outputs of those items that have it. */
+/** The `ignore` entry for a field, limited to the item's output. The path of a column already names its table. */
+export function ignoreEntry(path: string, item: Item, reference: readonly Expected[]): string {
+  return isRow(item) ? path : `${path} in ${outputNameOf(item, reference)}`;
+}
+
+/** The `ignore` entries for those items that have the field. */
 export function ignoreEntries(path: string, items: readonly Item[], reference: readonly Expected[]): string[] {
-  const entries = items
-    .filter((item) => valueAt(item, path) !== 'null')
-    // The path of a column already names its table.
-    .map((item) => (isRow(item) ? path : `${path} in ${outputNameOf(item, reference)}`));
-  return [...new Set(entries)];
+  return items.filter((item) => valueAt(item, path) !== 'null').map((item) => ignoreEntry(path, item, reference));
 }
 
 function isParameter(segments: readonly string[], index: number, expected: Expected): boolean {
@@ -39,5 +40,7 @@ function isParameter(segments: readonly string[], index: number, expected: Expec
   const mayVary = (text: string): boolean => hasNumber(text) || inputValues.has(text);
   const routeOf = (all: readonly string[]): string => all.map((each) => (mayVary(each) ? '*' : each)).join('/');
   const route = routeOf(segments);
-  return items.map(segmentsOf).some((other) => routeOf(other) === route && other[index] !== segment);
+  return (
+    mayVary(segment) && items.map(segmentsOf).some((other) => routeOf(other) === route && other[index] !== segment)
+  );
 }

@@ -3,7 +3,7 @@ import { count } from '../../common/collections/wording.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { describeItem, type Item } from '../outputs/item.ts';
 import type { Warning } from '../reference/warnings.ts';
-import type { Judgement } from '../verdict/checkers.ts';
+import type { Judgement } from '../verdict/judge.ts';
 import type { RunResult } from './result.ts';
 
 const MAX_ITEMS = 5;
@@ -57,6 +57,7 @@ export function failureLines(run: RunResult): string[] {
     ...section('The application printed:', run.status === 'failed' || run.problem === 'bad-record' ? run.log : []),
     ...section('What happened:', run.status === 'failed' ? run.timeline : []),
     ...section('Likely mistake:', run.likelyMistake?.split(/(?<=\.) (?=[A-Z])/) ?? []),
+    ...section('To accept it:', run.advice?.split('\n').filter(Boolean) ?? []),
     ...section('Replay:', [run.replay]),
     ...section('Input, requests and logs:', run.logFile === null ? [] : [run.logFile]),
   ];

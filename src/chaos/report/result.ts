@@ -1,5 +1,5 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
-import { type ChaosFlags, linesToAdd, type Problem } from '../options.ts';
+import { type ChaosFlags, type Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
 import type { Expected } from '../outputs/expected.ts';
 import { countItems, type Item, isRow } from '../outputs/item.ts';
@@ -9,13 +9,13 @@ import { seconds } from '../run/timing.ts';
 import type { Outcome } from '../trial.ts';
 import { accountFor } from '../verdict/account.ts';
 import { causeOf } from '../verdict/cause.ts';
-import { type Judgement, judge } from '../verdict/checkers.ts';
+import { type Judgement, judge } from '../verdict/judge.ts';
+import { withoutAccepted } from '../verdict/policy.ts';
+import { adviceOn, formatQuestions } from './answers.ts';
 
 /** How many requests are shown before the fault, and after each action that follows. */
 const REQUESTS_BEFORE = 5;
 const REQUESTS_AFTER = 3;
-/** The faults that inject a bad record. They are grouped because the user has the same decision to make for each. */
-const BAD_RECORDS = ['malformed', 'tombstone', 'empty-object'];
 export const ONLY_TOTALS = 'a request failed, and there are only totals to compare';
 const DURATION_FLAGS = ['outage', 'settle', 'timeout'];
 /** These flags do not affect a single run. */
@@ -45,6 +45,8 @@ export interface RunResult extends Difference {
   readonly log: readonly string[];
   readonly checkLog: readonly string[];
   readonly likelyMistake: string | null;
+  /** The line that accepts the problem, if a correct application can have it. */
+  readonly advice: string | null;
   readonly replay: string;
   /** The file that records a run with a failure, a question or a warning. */
   readonly logFile: string | null;
@@ -57,16 +59,19 @@ export function resultOf(
   flags: ChaosFlags,
 ): Omit<RunResult, 'replay' | 'logFile' | 'durationMs'> {
   const { trial, evidence, checkLog } = outcome;
-  const accounts = evidence === undefined ? [] : accountFor(reference, evidence);
-  const properties = evidence === undefined ? [] : judge(accounts, evidence, flags, trial.fault);
+  const all = evidence === undefined ? [] : accountFor(reference, evidence);
+  const properties = evidence === undefined ? [] : judge(all, evidence, flags, trial.fault);
   const withStatus = (status: Judgement['status']) => properties.filter((each) => each.status === status);
-  const [failures, warnings] = [withStatus('failed'), withStatus('warning')];
-  const problem = (failures[0] ?? warnings[0])?.problem ?? null;
+  const failures = withStatus('failed');
+  const warnings = withStatus('warning');
+  const worst = failures[0] ?? warnings[0];
+  const problem = worst?.problem ?? null;
+
+  const accounts = problem === null ? all : all.map((account) => withoutAccepted(account, flags, trial.fault));
   const missing = accounts.flatMap((account) => account.missing);
   const deadLettered = accounts.flatMap((account) => account.deadLettered);
-  const open = properties.find(({ question }) => question !== undefined);
-  const { question } = open ?? {};
-  const faults = BAD_RECORDS.includes(trial.fault) ? BAD_RECORDS : [trial.fault];
+  const open = properties.filter((each) => each.questions !== undefined);
+  const questions = open.flatMap((each) => each.questions!);
   const hasOnlyTotals =
     evidence?.isCheckPassed === undefined &&
     accounts.some(({ uncertain }) => uncertain.length > 0) &&
@@ -74,7 +79,7 @@ export function resultOf(
   const waited = seconds(outcome.waitedMs);
   let status: RunResult['status'] = 'passed';
   if (failures.length > 0) status = 'failed';
-  else if (question !== undefined) status = 'undecided';
+  else if (questions.length > 0) status = 'undecided';
   else if (warnings.length > 0) status = 'warning';
   else if (evidence === undefined || hasOnlyTotals) status = 'skipped';
   const summaries = [...failures, ...warnings, ...withStatus('accepted')].map(({ summary }) => summary);
@@ -90,7 +95,7 @@ export function resultOf(
     problem,
     summary:
       status === 'undecided'
-        ? `${open?.summary}${evidence?.mayStillSend ? ` within ${waited}` : ''}`
+        ? `${open[0]!.summary}${evidence?.mayStillSend ? ` within ${waited}` : ''}`
         : summaries.join(', '),
     properties: hasOnlyTotals ? properties.filter((each) => each.status !== 'held') : properties,
     missing,
@@ -99,9 +104,7 @@ export function resultOf(
     reorderings: accounts.flatMap((account) => account.reorderings),
     deadLettered,
     excuses: [...new Set(accounts.flatMap(({ excuses }) => excuses))],
-    question: question
-      ? `${question.text} ${linesToAdd(...(question.lines ?? [`accept: [${faults.map((fault) => `${question.problem}:${fault}`).join(', ')}]`]))}`
-      : null,
+    question: questions.length > 0 ? formatQuestions(questions, reference, flags) : null,
     notes: [
       ...outcome.notes,
       ...(hasOnlyTotals ? [ONLY_TOTALS] : []),
@@ -110,6 +113,7 @@ export function resultOf(
     timeline: problem === null ? [] : excerptOf(outcome.timeline),
     log: problem === null ? [] : outcome.log,
     checkLog,
+    advice: worst === undefined ? null : adviceOn(worst, accounts, flags),
     likelyMistake: problem && evidence ? causeOf(problem, accounts, evidence) + caveat : null,
   };
 }

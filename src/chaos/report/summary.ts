@@ -7,7 +7,8 @@ import type { Setup } from '../options.ts';
 import { identifier } from '../outputs/expected.ts';
 import { nameOf } from '../outputs/item.ts';
 import type { Reference } from '../reference/reference.ts';
-import { CHECKERS, type Judgement } from '../verdict/checkers.ts';
+import { CHECKERS } from '../verdict/checkers.ts';
+import type { Judgement } from '../verdict/judge.ts';
 import { ONLY_TOTALS, type RunResult } from './result.ts';
 
 const BAD = ['failed', 'undecided', 'warning', 'accepted'] as const;
@@ -16,7 +17,11 @@ const LONGEST_RETRY_MS = 300_000;
 
 /** The results for each property, with their runs. A property has held only if no run violated it or left it undecided. */
 export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>[]): Judgement[] {
-  const all = runs.flatMap(({ fault, properties }) => properties.map((each) => ({ ...each, fault })));
+  const all = runs.flatMap(({ fault, properties }) => {
+    // Count a run once, even if it has the same problem in several forms.
+    const distinct = groupBy(properties, ({ property, status, problem }) => `${property} ${status} ${problem}`);
+    return Array.from(distinct.values(), ([first]) => ({ ...first!, fault }));
+  });
   return Object.keys(CHECKERS).flatMap((property) => {
     const byStatus = groupBy(
       all.filter((each) => each.property === property),

@@ -4,7 +4,7 @@ import { integerKey } from '../../common/collections/safe-keys.ts';
 import type { Problem } from '../options.ts';
 import { type Item, isCall, isRow } from '../outputs/item.ts';
 import type { Trait } from '../run/history.ts';
-import type { Account } from './account.ts';
+import type { Account } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf } from './origins.ts';
 

@@ -10,7 +10,7 @@ export interface Evidence {
   /** The same topics after the reference run. */
   readonly baseline: Outputs;
   /** The `--dead-letters` flags. */
-  readonly deadLetterTopics: readonly string[];
+  readonly deadLetterOutputs: readonly string[];
   /** The topics that the application reads, excluding lookup tables, whose records cause no output. */
   readonly readTopics: ReadonlySet<string>;
   readonly writtenTopics: ReadonlySet<string>;

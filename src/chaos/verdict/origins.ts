@@ -24,6 +24,10 @@ export function originsOf(item: Item, { outputs, readTopics }: Evidence, ignored
   return matches.filter(({ best }) => best === highest).map(({ records }) => records);
 }
 
+export function partitionOf({ topic, partition }: Item): string {
+  return `${topic} ${partition}`;
+}
+
 function wordsOf(item: Item, ignored: readonly string[]): Set<string> {
   const values = fieldsOf(item).filter(([path, json]) => json !== 'null' && !isWithin(path, ['headers', ...ignored]));
   // Match on whole IDs such as order-7 as well as their parts, and on pairs of field name and value.

@@ -1,6 +1,6 @@
 /** Declares the options of `samsa chaos`. The keys of its file are parsed as the same options. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { CONFIG_FILE, LOGS_DIRECTORY, PROBLEMS, splitScope, stateCommands } from '../../chaos/options.ts';
+import { CONFIG_FILE, LOGS_DIRECTORY, PROBLEMS, QUESTIONS, splitScope, stateCommands } from '../../chaos/options.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import { collect, PORT } from '../node-options.ts';
 
@@ -32,11 +32,19 @@ export function addChaosOptions(command: Command): Command {
     )
     .option('--check <command>', 'must exit with 0 at the end of each run')
     .option('--output <topic>', 'compare only this topic (default: all that the application writes)', collect)
-    .option('--dead-letters <topic>', 'a topic in which a record is not lost (default: names such as *.dlq)', collect)
+    .option(
+      '--dead-letters <output>',
+      'a topic, table or call that keeps failed input (default: topics such as *.dlq)',
+      deadLetters,
+    )
     .option('--ignore <field>', 'do not compare a field, such as headers, state.3 or "value.at in invoices"', field)
     .option('--exactly-once', 'fail on duplicate records and repeated rows or calls too')
     .option('--strict', 'fail on warnings too')
-    .option('--accept <problem>', 'do not fail on a problem, such as repeated or lost:broker-down', problem)
+    .option(
+      '--accept <problem>',
+      'do not fail on a problem, such as lost:broker-down or "repeated in POST /token"',
+      problem,
+    )
     .optionsGroup('Runs:')
     .option('--runs <n>', 'the number of runs with a fault (default: enough to try each kind)', atLeast(1))
     .option('--skip <fault>', 'leave out a fault, such as broker-down', collect)
@@ -62,7 +70,10 @@ const field = scopedListOf(
 );
 const forwarding = listOf(/^\d{1,5}:.+:\d{1,5}$/, 'a free port and an address, such as 15432:localhost:5432');
 const api = listOf(/^\d{1,5}(:.+:\d{1,5})?$/, 'a free port, such as 18080, or 18080:localhost:9000 for your own mock');
-const problem = listOf(new RegExp(`^(${PROBLEMS.join('|')})(:[a-z-]+)?$`), `one of ${PROBLEMS.join(', ')}`);
+const problem = scopedListOf(
+  new RegExp(`^(${[...PROBLEMS, ...QUESTIONS].join('|')})(:[a-z-]+)?$`),
+  `one of ${PROBLEMS.join(', ')}`,
+);
 
 function listOf(pattern: RegExp, expected: string): (text: string, earlier: string[] | undefined) => string[] {
   return (text, earlier) => {
@@ -83,6 +94,11 @@ function scopedListOf(pattern: RegExp, expected: string): ReturnType<typeof list
     }
     return collect(text, earlier);
   };
+}
+
+function deadLetters(text: string, earlier: string[] | undefined): string[] {
+  checkOutput(text);
+  return collect(text, earlier);
 }
 
 function checkOutput(name: string): void {

@@ -42,6 +42,14 @@ test('state takes named commands', async () => {
   expect(flags.state).toEqual(['orders: cat orders', 'stock: cat stock']);
 });
 
+test('accept, ignore and dead-letters can name one output', async () => {
+  const accept = ['repeated in POST /v1/*/jobs:search', 'lost:kill in state.orders', 'unmatched-letter in orders.dlq'];
+  const ignore = ['value.at in invoices', 'POST /metrics'];
+  const deadLetters = ['state.failed', 'POST /failed'];
+  const { flags } = await load(`command: x\naccept: [${accept}]\nignore: [${ignore}]\ndead-letters: [${deadLetters}]`);
+  expect(flags).toMatchObject({ accept, ignore, deadLetters });
+});
+
 test.each([
   ['exactlyOnce: true', 'Did you mean exactly-once?'],
   ['timeout: 5', 'Expected a time such as'],
@@ -50,6 +58,8 @@ test.each([
   ['state: [a, b]', 'a name of its own'],
   ['shard: 4/3', 'such as 1/3'],
   ['accept: loss', 'Expected one of lost'],
+  ['accept: lost in /charges', 'a call such as POST'],
+  ['dead-letters: failed jobs', 'a table such as'],
   ['topics: [{ nam: orders }]', 'name'],
 ])('%s is rejected with its line', async (line, message) => {
   const loading = load(`command: x\n${line}`);

@@ -1,0 +1,94 @@
+/** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0290). */
+import { groupBy } from '../../common/collections/get-or-insert.ts';
+import { type ChaosFlags, linesToAdd, listLine, type Problem } from '../options.ts';
+import { varyingParts } from '../outputs/compare.ts';
+import type { Expected } from '../outputs/expected.ts';
+import { type Item, isCall } from '../outputs/item.ts';
+import { ignoreEntry, outputNameOf } from '../outputs/output-name.ts';
+import { type Account, type Answer, accepting, type Question } from '../verdict/classification.ts';
+import type { Judgement } from '../verdict/judge.ts';
+
+/** Ignoring one of these would leave almost nothing to compare. */
+const WHOLE_PARTS = ['value', 'api.path', 'api.body'];
+
+/** The problems that a correct application can have, and when. */
+const INTENDED: Partial<Record<Problem, { readonly condition: string; readonly appliesTo?: (item: Item) => boolean }>> =
+  {
+    repeated: { condition: 'repeating this call is harmless, as for a token or a search', appliesTo: isCall },
+    'duplicate-input': { condition: 'repeating this call is harmless', appliesTo: isCall },
+    lost: { condition: 'this call is optional, as for analytics', appliesTo: isCall },
+    stale: { condition: 'these calls do not overwrite each other', appliesTo: isCall },
+    unexpected: { condition: 'the application is meant to write this after a fault' },
+    'bad-record': { condition: 'the application is meant to write this for a bad record' },
+  };
+
+/** Shows one question for each entry to add, followed by the lines. */
+export function formatQuestions(
+  questions: readonly Question[],
+  reference: readonly Expected[],
+  flags: ChaosFlags,
+): string {
+  const byEntry = groupBy(questions, ({ answer }) => answer && entryOf(answer, reference));
+  const text = Array.from(byEntry.values(), ([first]) => first!.text).join('\n');
+  const answers = questions.flatMap(({ answer }) => answer ?? []);
+  return answers.length === 0 ? text : `${text} ${formatAnswers(answers, reference, flags)}`;
+}
+
+/** Returns null if the problem is unlikely to be intended. */
+export function adviceOn(
+  { problem, items = [] }: Judgement,
+  accounts: readonly Account[],
+  flags: ChaosFlags,
+): string | null {
+  const reference = accounts.map(({ expected }) => expected);
+  const advise = (condition: string, answers: readonly Answer[]): string | null =>
+    answers.length === 0 ? null : `Only if ${condition}. ${formatAnswers(answers, reference, flags)}`;
+
+  if (problem === 'changed') {
+    return advise('this field may differ between correct runs', accounts.flatMap(ignoringChanges));
+  }
+  const intended = problem === null ? undefined : INTENDED[problem];
+  if (problem === null || intended === undefined) {
+    return null;
+  }
+  const { condition, appliesTo = () => true } = intended;
+  return items.every(appliesTo)
+    ? advise(
+        condition,
+        items.map((item) => accepting(problem, item)),
+      )
+    : null;
+}
+
+function ignoringChanges({ changes, expected }: Account): Answer[] {
+  const fields = [...changes].flatMap(([item, found]) =>
+    varyingParts([item], [found], expected).map((path) => ({ path, item })),
+  );
+  return fields.some(({ path }) => WHOLE_PARTS.includes(path))
+    ? []
+    : fields.map((field) => ({ option: 'ignore', ...field }));
+}
+
+/** Each line includes the option's current entries, so that it can replace the line in the file. */
+function formatAnswers(answers: readonly Answer[], reference: readonly Expected[], flags: ChaosFlags): string {
+  const current = { accept: flags.accept, ignore: flags.ignore, 'dead-letters': flags.deadLetters };
+  const lines = Array.from(
+    groupBy(answers, ({ option }) => option),
+    ([option, alike]) => {
+      const added = alike.map((answer) => entryOf(answer, reference));
+      return listLine(option, [...(current[option] ?? []), ...added]);
+    },
+  );
+  return linesToAdd(...lines);
+}
+
+function entryOf(answer: Answer, reference: readonly Expected[]): string {
+  switch (answer.option) {
+    case 'accept':
+      return `${answer.problem} in ${outputNameOf(answer.item, reference)}`;
+    case 'ignore':
+      return ignoreEntry(answer.path, answer.item, reference);
+    case 'dead-letters':
+      return outputNameOf(answer.item, reference);
+  }
+}

@@ -1,0 +1,128 @@
+/** Classifies the items that the reference does not have. */
+import { pairUp, withoutNumbers } from '../outputs/compare.ts';
+import { comparedFields, type Expected, identifier } from '../outputs/expected.ts';
+import { countItems, describeItem, type Item, isRow, nameOf } from '../outputs/item.ts';
+import type { Trait } from '../run/history.ts';
+import { type Account, accepting, type Question } from './classification.ts';
+import { isDeadLetter } from './dead-letters.ts';
+import type { Evidence } from './evidence.ts';
+import { originsOf, partitionOf } from './origins.ts';
+import { hasFailedRequest } from './requests.ts';
+
+/** In these runs the application has seen an error. The reference does not show how it reports one. */
+const ERRORS: readonly Trait[] = [
+  'write-refused',
+  'broker-down',
+  'dependency-down',
+  'call-failed',
+  'call-unconfirmed',
+  'call-timed-out',
+  'call-never-timed-out',
+];
+
+/**
+ * Pairs missing items with similar unexpected ones, to report them as changed rather than lost. Pairing never excuses a
+ * missing item.
+ */
+export function pairChangedItems(account: Account, evidence: Evidence, hasDeadLetters: boolean): Account {
+  const { expected } = account;
+  const isMutable = expected.isTable || isRow(expected);
+  const hasSkippedInput = hasDeadLetters || evidence.traits.has('bad-record');
+  const mayBeOverwritten = isMutable && evidence.traits.has('two-instances');
+
+  const changes = new Map<Item, Item>();
+  const outdated: Item[] = [];
+  const questions = [...account.questions];
+  const inQuestion = new Set<Item>();
+  for (const [item, found] of pairUp(account.missing, account.unexpected, expected)) {
+    const isOutdated = isMutable && isEarlierVersion(found, item, expected, evidence);
+    const ask = (name: 'shifted-total' | 'overwritten', question: string): void => {
+      const text = `${describeItem(item)} became ${describeItem(found)}. ${question}`;
+      questions.push({ problem: 'changed', item, text, answer: accepting(name, item) });
+      inQuestion.add(item).add(found);
+    };
+
+    if (hasSkippedInput && differOnlyInNumbers(item, found, expected)) {
+      ask('shifted-total', 'Is that a total or an offset, which a bad or dead-lettered record may affect?');
+    } else if (mayBeOverwritten && !isOutdated) {
+      ask('overwritten', 'Is that an old value, which the paused instance may write?');
+    } else {
+      changes.set(item, found);
+      if (isOutdated) {
+        outdated.push(item);
+      }
+    }
+  }
+
+  const missing = account.missing.filter((item) => !inQuestion.has(item));
+  const unexpected = account.unexpected.filter((item) => !inQuestion.has(item));
+  return { ...account, missing, unexpected, changes, outdated, questions };
+}
+
+/** Classifies the unexpected items that `pairChangedItems` has left without a partner. */
+export function classifyExtraItems(account: Account, evidence: Evidence, hasDeadLetters: boolean): Account {
+  const { expected } = account;
+  const hasBadRecord = evidence.traits.has('bad-record');
+  const hasFailedInput = hasDeadLetters || hasFailedRequest(evidence);
+  const hasSeenError = ERRORS.some((trait) => evidence.traits.has(trait));
+  const identify = identifier(expected);
+  const identities = new Set(expected.items.map(identify));
+
+  const changed = [...account.changes.values()];
+  const unpaired = account.unexpected.filter((item) => !changed.includes(item));
+  const excused: Item[] = [];
+  const extra: Item[] = [];
+  const questions = [...account.questions];
+  for (const item of unpaired) {
+    if (isDeadLetter(item, evidence)) {
+      excused.push(item);
+    } else if (hasBadRecord) {
+      extra.push(item);
+    } else if (hasFailedInput) {
+      excused.push(item);
+    } else if (identities.has(identify(item))) {
+      // This is a copy of an expected item with a flaw in an ignored field, such as a reused ID.
+      changed.push(item);
+    } else if (hasSeenError) {
+      questions.push(askAboutExtra(item));
+    } else {
+      extra.push(item);
+    }
+  }
+
+  const excuses = [...account.excuses];
+  if (excused.length > 0) {
+    excuses.push(`${countItems(excused)} more in ${nameOf(expected)}, after input that failed`);
+  }
+  return { ...account, unexpected: [...changed, ...extra], extra, questions, excuses };
+}
+
+function askAboutExtra(item: Item): Question {
+  const text = `${describeItem(item)} is not in the reference. Is the application meant to write that after an error?`;
+  return { problem: 'unexpected', item, text, answer: accepting('unexpected', item) };
+}
+
+function differOnlyInNumbers(first: Item, second: Item, expected: Expected): boolean {
+  const formatOf = (item: Item): string => comparedFields(item, expected).map(withoutNumbers).join();
+  return formatOf(first) === formatOf(second);
+}
+
+/** Whether the reference had `found` before `item`, or whether it stems from earlier input. */
+function isEarlierVersion(found: Item, item: Item, expected: Expected, evidence: Evidence): boolean {
+  const identify = identifier(expected);
+  const identity = identify(found);
+  if (identity === identify(item)) {
+    return false;
+  }
+  if ([...expected.superseded, ...expected.items].some((each) => identify(each) === identity)) {
+    return true;
+  }
+
+  const earlier = originsOf(found, evidence, expected.ignored).flat();
+  const later = originsOf(item, evidence, expected.ignored).flat();
+  return earlier.length > 0 && earlier.every((first) => later.every((second) => precedes(first, second)));
+}
+
+function precedes(first: Item, second: Item): boolean {
+  return partitionOf(first) === partitionOf(second) && first.offset! < second.offset!;
+}

@@ -1,0 +1,47 @@
+/** The result of classifying the differences of one output, which each step of `account.ts` refines. */
+import type { Problem } from '../options.ts';
+import type { Difference, Reordering } from '../outputs/compare.ts';
+import type { Expected } from '../outputs/expected.ts';
+import type { Item } from '../outputs/item.ts';
+
+/** An entry that the user can add to an option. It names the output of `item`. */
+export type Answer =
+  | { readonly option: 'accept'; readonly problem: Problem; readonly item: Item }
+  | { readonly option: 'ignore'; readonly path: string; readonly item: Item }
+  | { readonly option: 'dead-letters'; readonly item: Item };
+
+/** A difference that only the user can judge. */
+export interface Question {
+  /** The problem that `item` has, unless the user answers the question. */
+  readonly problem: Problem;
+  readonly item: Item;
+  readonly text: string;
+  /** Undefined if the text says what to do. */
+  readonly answer?: Answer;
+}
+
+/** The lists inherited from `Difference` hold only the differences that are neither excused nor in question. */
+export interface Account extends Difference {
+  readonly expected: Expected;
+  /** What the run has written to this output. */
+  readonly actual: readonly Item[];
+  /** Maps missing items to the unexpected ones that are other versions of them. */
+  readonly changes: ReadonlyMap<Item, Item>;
+  /** The unexpected items that are not another version of any expected item. */
+  readonly extra: readonly Item[];
+  /** The missing items for which the run has an older version instead. */
+  readonly outdated: readonly Item[];
+  /** The items that are missing because their `--drive` request was not acknowledged. */
+  readonly unacknowledged: readonly Item[];
+  /** The totals to which a failed request may or may not have contributed. */
+  readonly uncertain: readonly Item[];
+  readonly deadLettered: readonly Item[];
+  readonly reorderings: readonly Reordering[];
+  readonly questions: readonly Question[];
+  /** Describes what was excused, for the summary. */
+  readonly excuses: readonly string[];
+}
+
+export function accepting(problem: Problem, item: Item): Answer {
+  return { option: 'accept', problem, item };
+}

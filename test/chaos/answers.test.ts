@@ -1,0 +1,111 @@
+import { describe, expect, test } from 'vitest';
+import { valuesIn } from '../../src/chaos/outputs/expected.ts';
+import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
+import { outputNameOf } from '../../src/chaos/outputs/output-name.ts';
+import type { Trait } from '../../src/chaos/run/history.ts';
+import { call, expecting, inTopic, record, verdict } from './items.ts';
+
+const IDS = ['order-1', 'order-2', 'order-3'];
+const orders = inTopic('orders', ...IDS.map((id) => record(null, { id, cents: 450 })));
+const charges = IDS.map((id) => call('POST /charges', { id, cents: 450 }));
+const invoices = inTopic('invoices', ...IDS.map((id) => record(id, { orderId: id, status: 'paid' })));
+const having = (...traits: Trait[]) => ({ traits: new Set(traits) });
+const lastLine = (text: string | null) => text?.split('\n').at(-1);
+
+test('accepting a repeated token request does not accept a double charge', () => {
+  const token = call('POST /oauth2/token?scope=all');
+  const reference = [expecting([token, ...charges])];
+  const restarted = [token, token, ...charges];
+  const flags = { exactlyOnce: true, accept: ['repeated in POST /oauth2/token'] };
+
+  expect(lastLine(verdict(reference, restarted).advice)).toBe(`accept: [${flags.accept}]`);
+  expect(verdict(reference, restarted, having('duplicate-input'), flags).status).toBe('passed');
+  expect(verdict(reference, [...restarted, charges[0]!], {}, flags)).toMatchObject({
+    status: 'failed',
+    duplicates: [charges[0]],
+  });
+});
+
+test('a printed line keeps the entries that the option already has', () => {
+  const { advice } = verdict([expecting(charges)], charges.slice(1), {}, { accept: ['acks-1'] });
+  expect(lastLine(advice)).toBe('accept: [acks-1, lost in POST /charges]');
+});
+
+test('accepting a lost record is never advised', () => {
+  expect(verdict([expecting(invoices), expecting(charges)], []).advice).toBeNull();
+});
+
+test.each([
+  [['/v1/customers/ada/search', '/v1/customers/bob/search', '/v2/customers/bob/search'], '/v1/customers/*/search'],
+  [['/orders/17/capture', '/orders/18/capture', '/orders/17/cancel'], '/orders/*/capture'],
+  [['/token', '/charges'], '/token'],
+  [['/refund'], '/refund'],
+])('the first of the paths %j is named %s', (paths, name) => {
+  const calls = paths.map((path) => call(`POST ${path}`));
+  const inputValues = valuesIn([record('ada', 'refund'), record('bob', 'refund')]);
+  expect(outputNameOf(calls[0]!, [expecting(calls, { inputValues })])).toBe(`POST ${name}`);
+});
+
+test('accepting an extra event does not accept one that replaces the expected event', () => {
+  const retrying = inTopic('invoices', record('order-1', { orderId: 'order-1', status: 'retrying' }));
+  const judged = (items: Item[], accept: string[] = []) =>
+    verdict([expecting(invoices)], [...retrying, ...items], having('call-failed'), { accept });
+
+  expect(lastLine(judged(invoices).question)).toBe('accept: [unexpected in invoices]');
+  expect(judged(invoices, ['unexpected in invoices']).status).toBe('passed');
+  expect(judged(invoices.slice(1), ['unexpected in invoices']).status).toBe('failed');
+});
+
+test('accepting the output for a bad record does not accept a stall', () => {
+  const items = [...charges, call('POST /alerts')];
+  const flags = { accept: ['bad-record in POST /alerts'] };
+  expect(verdict([expecting(charges)], items, having('bad-record'), flags).status).toBe('passed');
+  expect(verdict([expecting(charges)], items, { ...having('bad-record'), stall: 'crashed' }, flags).status).toBe(
+    'warning',
+  );
+});
+
+test.each([
+  ['state.failed', rowsOf(`7|${orders[0]!.value}|timeout`, '(state.failed)')[0]!],
+  ['POST /failed', call('POST /failed', { order: orders[0]!.value })],
+])('%s can hold dead letters, which excuse only their own input', (name, letter) => {
+  const judged = (lost: number, deadLetterOutputs: string[] = []) =>
+    verdict([expecting(charges)], [...orders, letter, ...charges.slice(lost)], { deadLetterOutputs });
+
+  expect(lastLine(judged(1).question)).toBe(`dead-letters: [${name}]`);
+  expect(judged(1, [name]).status).toBe('passed');
+  expect(judged(2, [name]).status).toBe('failed');
+});
+
+describe('a dead letter without the whole input', () => {
+  const accept = ['unmatched-letter in orders.dlq'];
+  const judged = (lost: number, letters: object[], flags = { accept }) => {
+    const dead = inTopic('orders.dlq', ...letters.map((letter) => record(null, letter)));
+    const items = [...orders, ...dead, ...charges.slice(lost), ...invoices.slice(lost)];
+    return verdict([expecting(charges), expecting(invoices)], items, {}, flags);
+  };
+
+  test('needs one answer for all outputs and faults', () => {
+    expect(lastLine(judged(1, [{ orderId: 'order-1' }], { accept: [] }).question)).toBe(`accept: [${accept}]`);
+  });
+
+  test.each([
+    [1, [{ orderId: 'order-1' }], 'passed'],
+    [2, [{ orderIds: ['order-1', 'order-2'] }], 'passed'],
+    [2, [{ offset: 0 }, { offset: 1 }], 'passed'],
+    [1, [], 'failed'],
+    [1, [{ orderId: 'order-2' }], 'failed'],
+    [2, [{ orderId: 'order-1' }, { orderId: 'order-1' }], 'failed'],
+    [2, [{ offset: 0 }], 'failed'],
+  ])('with that answer, a run that misses %i orders and has the letters %j has %s', (lost, letters, status) => {
+    expect(judged(lost, letters).status).toBe(status);
+  });
+});
+
+test('a binary dead letter is matched by the strings in it', () => {
+  const encoded = IDS.map((id) => ({ ...record('ada', ''), value: { base64: btoa(`\n\x07${id}\x15\xc1`) } }));
+  const statusWith = (letter: Item) =>
+    verdict([expecting(invoices)], [...inTopic('orders', ...encoded), ...inTopic('dlq', letter), ...invoices.slice(1)])
+      .status;
+  expect(encoded.map(statusWith)).toEqual(['passed', 'failed', 'failed']);
+});
