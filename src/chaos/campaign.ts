@@ -20,7 +20,7 @@ import {
   findSequences,
   type Reference,
 } from './reference/reference.ts';
-import { assumingSequences } from './reference/sequences.ts';
+import { assumingSequences, checkForeignKeys } from './reference/sequences.ts';
 import { findingsIn, type Warning, warningsAbout } from './reference/warnings.ts';
 import { failureLines, type Report, remarksOn } from './report/format.ts';
 import { type RunResult, resultOf } from './report/result.ts';
@@ -164,6 +164,8 @@ export class Campaign {
   }
 
   #adopt(reference: Reference): Reference {
+    checkForeignKeys(reference.outputs);
+
     const known =
       this.#references.ordinary?.outputs.flatMap(({ ignored }) => ignored) ?? this.#setup.flags.ignore ?? [];
     const added = reference.outputs.flatMap(({ ignored, masked }) =>

@@ -228,8 +228,8 @@ class Recovery {
     const due = hasDatabase(this.#run.setup.flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
     if (missing.length > 0) return { what: `${countItems(missing)} of the reference`, due };
     if (isCheckPassed === false) return { what: '--check to pass', due: isRepeated ? 'soon' : due };
-    const others = accounts.flatMap(({ expected, unexpected, duplicates, reorderings, questions }) =>
-      [unexpected, reorderings, questions, isRow(expected) ? duplicates : []].flat(),
+    const others = accounts.flatMap(({ expected, unexpected, duplicates, reorderings, idMismatches, questions }) =>
+      [unexpected, reorderings, idMismatches, questions, isRow(expected) ? duplicates : []].flat(),
     );
     const differs = others.length + partialEffects(accounts).length > 0;
     return differs ? { what: 'the output to match the reference', due: 'soon' } : undefined;

@@ -119,6 +119,28 @@ export function comparedFields(item: Item, expected: Expected): Field[] {
   });
 }
 
+export interface IdField {
+  readonly path: string;
+  readonly value: string;
+}
+
+/** The IDs that `comparedFields` leaves out, except for those that the user ignores. */
+export function generatedIdsOf(item: Item, expected: Expected): IdField[] {
+  const { ignored, masked, generatedIds } = expected;
+  const entries = ignored.filter((entry) => !masked.includes(entry) && !generatedIds.includes(entry));
+  const omitted = ignoredPaths(item, entries);
+  const fields = fieldsOf(item).filter(([path, json]) => !isWithin(path, omitted) && typeOf(json) !== 'empty');
+
+  return fields.flatMap(([path, json]) => {
+    if (generatedIds.includes(path)) {
+      return { path, value: textOf(json) };
+    }
+    const tokens = masked.includes(path) ? tokensIn(json) : [];
+    const ids = tokens.filter((token) => token.kind !== 'timestamp' && isGenerated(token, expected));
+    return ids.map(({ text }) => ({ path, value: text }));
+  });
+}
+
 /** Returns a function whose result is equal for items that differ only in what is ignored. */
 export function identifier(expected: Expected): (item: Item) => string {
   return (item) => JSON.stringify(comparedFields(item, expected));

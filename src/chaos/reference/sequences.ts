@@ -3,6 +3,7 @@
  * a value. Candidates are chosen by their name and consecutive values, and confirmed by a run with less input.
  */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
+import { linesToAdd, listLine, UntestableError } from '../options.ts';
 import { valuesByPath } from '../outputs/compare.ts';
 import {
   type Expected,
@@ -60,6 +61,21 @@ function mayBeSequence(path: string, values: readonly string[], expected: Expect
 
   const numbers = [...new Set(values)].map((json) => lastNumberIn(json)).sort((a, b) => a - b);
   return numbers.length > 1 && numbers.every((number, index) => number === numbers[0]! + index);
+}
+
+/**
+ * Throws if a column was taken for a foreign key although no primary key is generated. It may be a counter that happens
+ * to have the same values.
+ */
+export function checkForeignKeys(outputs: readonly Expected[]): void {
+  for (const { topic, foreignKeys, generatedIds } of outputs) {
+    const columns = foreignKeys.filter((path) => generatedIds.includes(path));
+    const hasTarget = outputs.some((other) => other.topic !== topic && other.generatedIds.some(isPrimaryKey));
+    if (columns.length > 0 && !hasTarget) {
+      const line = `${listLine('ignore', columns)}   # only if it is an ID, and not a count`;
+      throw new UntestableError(`${columns.join(', ')} differs between runs. ${linesToAdd(line)}`);
+    }
+  }
 }
 
 export function assumingSequences(expected: Expected): Expected {

@@ -60,13 +60,14 @@ export function adviceOn(
     : null;
 }
 
-function ignoringChanges({ changes, expected }: Account): Answer[] {
+function ignoringChanges({ changes, idMismatches, expected }: Account): Answer[] {
   const fields = [...changes].flatMap(([item, found]) =>
     varyingParts([item], [found], expected).map((path) => ({ path, item })),
   );
+  fields.push(...idMismatches);
   return fields.some(({ path }) => WHOLE_PARTS.includes(path))
     ? []
-    : fields.map((field) => ({ option: 'ignore', ...field }));
+    : fields.map(({ path, item }) => ({ option: 'ignore', path, item }));
 }
 
 /** Each line includes the option's current entries, so that it can replace the line in the file. */

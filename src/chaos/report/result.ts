@@ -99,7 +99,10 @@ export function resultOf(
         : summaries.join(', '),
     properties: hasOnlyTotals ? properties.filter((each) => each.status !== 'held') : properties,
     missing,
-    unexpected: accounts.flatMap((account) => account.unexpected),
+    unexpected: accounts.flatMap(({ unexpected, idMismatches }) => [
+      ...unexpected,
+      ...idMismatches.map(({ item }) => item),
+    ]),
     duplicates: accounts.flatMap((account) => account.duplicates),
     reorderings: accounts.flatMap((account) => account.reorderings),
     deadLettered,

@@ -8,6 +8,7 @@ import { classifyExtraItems, pairChangedItems } from './changes.ts';
 import type { Account } from './classification.ts';
 import { excuseDeadLetters, mayBeDeadLettered } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
+import { checkGeneratedIds, noteDuplicateIds } from './generated-ids.ts';
 import { excuseOrderAcrossPartitions } from './order.ts';
 import { compareAcknowledged } from './requests.ts';
 
@@ -27,5 +28,7 @@ export function accountFor(reference: readonly Expected[], evidence: Evidence): 
   // Kafka guarantees order only within a partition.
   accounts = accounts.map((account) => excuseOrderAcrossPartitions(account, evidence));
 
-  return accounts;
+  // The comparison has left out generated IDs, so check how they relate to each other.
+  accounts = checkGeneratedIds(accounts);
+  return accounts.map(noteDuplicateIds);
 }

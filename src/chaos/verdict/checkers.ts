@@ -6,6 +6,7 @@ import { flawsOf } from '../outputs/expected.ts';
 import { countItems, describeItem, type Item, isCall, isRecord, isRow } from '../outputs/item.ts';
 import type { Account, Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
+import { idsThatDifferInDuplicates } from './generated-ids.ts';
 import { partialEffects } from './requests.ts';
 
 export interface Violation {
@@ -125,6 +126,7 @@ const nothingChanged: Checker = (accounts, evidence) => {
   const overwritten = traits.has('two-instances') ? accounts.flatMap(({ outdated }) => outdated) : [];
   const findings = [
     violatedBy(changed, 'changed', (items) => describeChanges(items, accounts)),
+    mismatchedIds(accounts),
     violatedBy(extra, 'unexpected'),
     violatedBy(overwritten, 'reordered', (items) => `${countItems(items)} overwritten`),
     asked('changed', accounts),
@@ -150,6 +152,15 @@ function describeChanges(items: readonly Item[], accounts: readonly Account[]): 
   return `${countItems(items)} changed${where}`;
 }
 
+function mismatchedIds(accounts: readonly Account[]): Finding {
+  const mismatches = accounts.flatMap(({ idMismatches }) => idMismatches);
+  const items = new Set(mismatches.map(({ item }) => item));
+  return violatedBy([...items], 'changed', (some) => {
+    const { path, target } = mismatches.find(({ item }) => item === some[0])!;
+    return `${countItems(some)} changed in ${path}, which no longer matches ${describeItem(target)}`;
+  });
+}
+
 function hasUncomparedTotal({ uncertain, expected }: Account): boolean {
   return uncertain.length > 0 || expected.dependent.some((path) => expected.ignored.includes(path));
 }
@@ -158,7 +169,12 @@ function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
   return (accounts) => {
     const outputs = accounts.filter(({ expected }) => isOfKind(expected));
     const copies = outputs.flatMap(({ duplicates }) => duplicates);
-    return outputs.length === 0 ? undefined : [violatedBy(copies, problem)];
+    const describe = (items: readonly Item[]): string => {
+      const affected = outputs.filter(({ duplicates }) => duplicates.some((item) => items.includes(item)));
+      const hasNewIds = affected.flatMap(idsThatDifferInDuplicates).length > 0;
+      return `${countItems(items)} ${problem}${hasNewIds ? ' with different IDs' : ''}`;
+    };
+    return outputs.length === 0 ? undefined : [violatedBy(copies, problem, describe)];
   };
 }
 

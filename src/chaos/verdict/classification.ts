@@ -20,6 +20,13 @@ export interface Question {
   readonly answer?: Answer;
 }
 
+/** An item of the run whose generated ID equals one of `target` in the reference, but not in the run. */
+export interface IdMismatch {
+  readonly item: Item;
+  readonly path: string;
+  readonly target: Item;
+}
+
 /** The lists inherited from `Difference` hold only the differences that are neither excused nor in question. */
 export interface Account extends Difference {
   readonly expected: Expected;
@@ -37,6 +44,7 @@ export interface Account extends Difference {
   readonly uncertain: readonly Item[];
   readonly deadLettered: readonly Item[];
   readonly reorderings: readonly Reordering[];
+  readonly idMismatches: readonly IdMismatch[];
   readonly questions: readonly Question[];
   /** Describes what was excused, for the summary. */
   readonly excuses: readonly string[];

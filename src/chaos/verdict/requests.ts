@@ -56,6 +56,7 @@ export function compareAcknowledged(reference: Expected, evidence: Evidence): Ac
     uncertain,
     deadLettered: [],
     reorderings: expected.isOrdered ? reorderings(certain, actual) : [],
+    idMismatches: [],
     questions: resetFields.map((path) => askAboutReset(path, certain)),
     excuses,
   };
