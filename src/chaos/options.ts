@@ -26,7 +26,14 @@ export const PROBLEMS = [
 ] as const;
 
 /** The questions that `--accept` can answer. Each has its own name, so that the answer accepts no proven problem. */
-export const QUESTIONS = ['unmatched-letter', 'shifted-total', 'reset-total', 'overwritten', 'interleaved'] as const;
+export const QUESTIONS = [
+  'unmatched-letter',
+  'skipped-update',
+  'shifted-total',
+  'reset-total',
+  'overwritten',
+  'interleaved',
+] as const;
 
 export type Problem = (typeof PROBLEMS | typeof QUESTIONS)[number];
 

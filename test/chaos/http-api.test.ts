@@ -74,3 +74,11 @@ test('a failed call never reaches the mock, and one whose response is lost does'
   await expect(call({ body: 'jam' })).rejects.toThrow('fetch failed');
   expect([values(), mock.values()]).toEqual([['jam'], ['jam']]);
 });
+
+test('a PUT counts again after another one to its path', async () => {
+  const { call, values } = await start();
+  for (const body of ['on', 'off', 'off', 'on']) {
+    await call({ method: 'PUT', body });
+  }
+  expect(values()).toEqual(['on', 'off', 'on']);
+});

@@ -3,7 +3,7 @@ import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
 import { summarize, whyUndecided } from '../../src/chaos/report/summary.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
-import { expecting, inTopic, record, verdict } from './items.ts';
+import { call, expecting, inTopic, record, verdict } from './items.ts';
 
 const orders = inTopic('orders', record('ada', { item: 'tea' }), record('bob', { item: 'jam' }));
 const invoices = inTopic('invoices', record('ada', 'invoice for tea'), record('bob', 'invoice for jam'));
@@ -311,4 +311,17 @@ test('input that arrives twice causes at most a warning, unless something is los
   );
   expect(verdict(billing, [...invoices, invoices[0]!], twice)).toMatchObject(PASSED);
   expect(verdict(billing, withoutAda, twice)).toMatchObject(failed('lost'));
+});
+
+test.each([
+  ['ab', 'abab', PASSED],
+  ['ab', 'ba', failed('stale')],
+  ['ab', 'aba', failed('stale')],
+  ['a-', 'a-a', failed('stale')],
+  ['aba', 'ab', failed('lost')],
+  ['ab', 'b', { question: expect.stringContaining('accept: [skipped-update in PUT /status]') }],
+])('if a path should get the PUTs and DELETEs %s, then %s is judged as %j', (wanted, sent, result) => {
+  const calls = (values: string) =>
+    [...values].map((value) => (value === '-' ? call('DELETE /status') : call('PUT /status', { value })));
+  expect(verdict([expecting(calls(wanted))], calls(sent), {}, { exactlyOnce: true })).toMatchObject(result);
 });

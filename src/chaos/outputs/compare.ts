@@ -1,7 +1,18 @@
 /** Compares one output of a run with the same output of the reference. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type Expected, flawsOf, identifier } from './expected.ts';
-import { type Field, fieldsOf, type Item, identityOf, isRecord, isWithin, keyOf } from './item.ts';
+import {
+  type Field,
+  fieldsOf,
+  type Item,
+  identityOf,
+  isCall,
+  isKeyed,
+  isPutOrDelete,
+  isRecord,
+  isWithin,
+  keyOf,
+} from './item.ts';
 import { ignoredPaths } from './scope.ts';
 
 export interface Difference {
@@ -16,7 +27,7 @@ export interface Difference {
 export interface Reordering {
   readonly expected: readonly Item[];
   readonly actual: readonly Item[];
-  /** Whether an earlier value has overwritten a later one in a table. */
+  /** Whether an earlier value has overwritten a later one in a table, or at a path. */
   readonly isStale: boolean;
 }
 
@@ -47,14 +58,21 @@ export function differenceOf(
   actual: readonly Item[],
   identify: (item: Item) => string = identityOf,
 ): Difference {
-  const [wanted, found] = [groupBy(expected, identify), groupBy(actual, identify)];
+  const wanted = groupBy(expected, identify);
+  const found = groupBy(actual, identify);
   return {
     missing: [...wanted].flatMap(([id, items]) => items.slice(found.get(id)?.length)),
     unexpected: [...found].flatMap(([id, items]) => (wanted.has(id) ? [] : items)),
-    duplicates: [...wanted].flatMap(([id, items]) =>
-      (found.get(id) ?? []).slice(items.length).map(() => items.at(-1)!),
-    ),
+    duplicates: [...wanted].flatMap(([id, items]) => {
+      const copies = effectsOf(found.get(id) ?? []).slice(effectsOf(items).length);
+      return copies.map(() => items.at(-1)!);
+    }),
   };
+}
+
+/** Equal PUTs or DELETEs have one effect per path. Their paths can differ in a generated ID. */
+function effectsOf(equal: readonly Item[]): readonly Item[] {
+  return equal.some(isPutOrDelete) ? latestByKey(equal) : equal;
 }
 
 export function latestByKey(items: readonly Item[]): Item[] {
@@ -64,7 +82,7 @@ export function latestByKey(items: readonly Item[]): Item[] {
 /** Redelivery repeats a part of a key's sequence. That is not a reordering, unless it leaves a table stale. */
 export function reorderings(expected: Expected, actual: readonly Item[]): Reordering[] {
   const identify = identifier(expected);
-  const sequencesOf = (items: readonly Item[]) => [...groupBy(items, keyOf).values()].filter(([first]) => first!.key);
+  const sequencesOf = (items: readonly Item[]) => [...groupBy(items.filter(isKeyed), keyOf).values()];
   const found = sequencesOf(actual).map((items) => ({ items, ids: items.map(identify) }));
   return sequencesOf(expected.items).flatMap((items) => {
     const wanted = items.map(identify);
@@ -76,7 +94,7 @@ export function reorderings(expected: Expected, actual: readonly Item[]): Reorde
         const isInOrder = ids.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
         // An out-of-order update counts as stale even if later input overwrites it, because in production there may be
         // no later input.
-        const isStale = expected.isTable && !(isInOrder && endsWithLatest);
+        const isStale = (expected.isTable || isCall(expected)) && !(isInOrder && endsWithLatest);
         return isStale || !isInOrder ? { expected: items, actual: written, isStale } : undefined;
       });
     return candidates.includes(undefined) ? [] : (candidates[0] ?? []);
@@ -109,10 +127,10 @@ function similarity(original: Item, other: Item, expected: Expected): number {
     const present = new Set(b.map(by));
     return a.filter((field) => present.has(by(field))).length;
   };
-  const isKeyed =
+  const hasKey =
     isRecord(original) && original.key !== null && !ignoredPaths(original, expected.ignored).includes('key');
-  const hasSameKey = isKeyed && keyOf(original) === keyOf(other);
-  if (2 * agreeing(([path]) => path) < a.length || (isKeyed && !hasSameKey && agreeing(String) < a.length)) return 0;
+  const hasSameKey = hasKey && keyOf(original) === keyOf(other);
+  if (2 * agreeing(([path]) => path) < a.length || (hasKey && !hasSameKey && agreeing(String) < a.length)) return 0;
   return Number(hasSameKey) + agreeing(String) + agreeing(withoutNumbers);
 }
 

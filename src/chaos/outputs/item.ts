@@ -37,6 +37,16 @@ export function isCall({ topic }: Pick<Item, 'topic'>): boolean {
   return topic.startsWith('(api');
 }
 
+/** By RFC 9110, a PUT or DELETE replaces what is at its path, like a record in a compacted topic. */
+export function isPutOrDelete(item: Item): boolean {
+  return isCall(item) && /^(PUT|DELETE) /.test(String(item.key));
+}
+
+/** Whether the item is an update of a key or a path, so that its order matters. */
+export function isKeyed(item: Item): boolean {
+  return isRecord(item) ? Boolean(item.key) : isPutOrDelete(item);
+}
+
 export function isRecord({ topic }: Pick<Item, 'topic'>): boolean {
   return !topic.startsWith('(');
 }
@@ -149,8 +159,9 @@ export function identityOf(item: Item): string {
   return JSON.stringify(fieldsOf(item));
 }
 
-export function keyOf({ key }: Item): string {
-  return JSON.stringify(key);
+/** A PUT and a DELETE of one path have the same key. */
+export function keyOf(item: Item): string {
+  return isPutOrDelete(item) ? String(item.key).replace(/^\w+ /, '') : JSON.stringify(item.key);
 }
 
 /** For example `2 records and 1 row`. */

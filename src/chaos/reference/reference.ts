@@ -194,7 +194,7 @@ function expectedOf(
     foreignKeys: foreignKeysOf(topic, outputs),
     inputValues: valuesIn(inputTopics.flatMap((name) => sample.topics.get(name) ?? [])),
     isTable,
-    isOrdered: isRecord({ topic }),
+    isOrdered: !isRow({ topic }),
   };
 }
 

@@ -1,5 +1,5 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
-import { type ChaosFlags, type Problem } from '../options.ts';
+import type { ChaosFlags, Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
 import type { Expected } from '../outputs/expected.ts';
 import { countItems, type Item, isRow } from '../outputs/item.ts';

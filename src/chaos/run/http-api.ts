@@ -6,11 +6,9 @@ import { parse } from 'node:querystring';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import type { ChaosFlags } from '../options.ts';
-import { callsOf, type Item } from '../outputs/item.ts';
+import { callsOf, type Item, isPutOrDelete, keyOf } from '../outputs/item.ts';
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
-/** By RFC 9110, repeating such a request has no further effect. */
-const IDEMPOTENT_METHODS = ['PUT', 'DELETE'];
 const UPGRADE_HEADERS = ['connection', 'upgrade', 'http2-settings'];
 const SHOWN_BYTES = 80;
 const JSON_TYPE = { 'content-type': 'application/json' };
@@ -47,6 +45,8 @@ export class HttpApi {
   readonly #flags: ChaosFlags;
   readonly #mock: { readonly host: string; readonly port: number } | undefined;
   readonly #applied = new Set<string>();
+  /** The last PUT or DELETE of each path. */
+  readonly #lastUpdates = new Map<string, Call>();
   // Keep idle connections open. Closing one could race with the application's next call, and cause an unplanned
   // failure.
   readonly #server = createServer({ keepAliveTimeout: 0 }, (incoming, response) => {
@@ -125,13 +125,26 @@ export class HttpApi {
     return [response.statusCode, response.headers, await buffer(response)];
   }
 
-  #record({ line, body }: Call, { method = '', headers }: IncomingMessage, items: readonly Item[]): void {
+  #record({ line, body }: Call, { headers }: IncomingMessage, items: readonly Item[]): void {
     const { idempotencyHeader = 'Idempotency-Key' } = this.#flags;
-    const key =
-      headers[idempotencyHeader.toLowerCase()] ||
-      (IDEMPOTENT_METHODS.includes(method) ? body.toString('base64') : undefined);
-    if (key !== undefined && this.#applied.has(`${line} ${key}`)) return;
-    if (key !== undefined) this.#applied.add(`${line} ${key}`);
+    const key = headers[idempotencyHeader.toLowerCase()];
+    if (key) {
+      if (this.#applied.has(`${line} ${key}`)) {
+        return;
+      }
+      this.#applied.add(`${line} ${key}`);
+    }
+
+    // A PUT or DELETE that equals the previous one of its path changes nothing.
+    const update = items.find(isPutOrDelete);
+    if (update !== undefined) {
+      const previous = this.#lastUpdates.get(keyOf(update));
+      if (previous?.line === line && previous.body.equals(body)) {
+        return;
+      }
+      this.#lastUpdates.set(keyOf(update), { line, body });
+    }
+
     this.items.push(...items);
   }
 }

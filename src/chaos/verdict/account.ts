@@ -9,7 +9,7 @@ import type { Account } from './classification.ts';
 import { excuseDeadLetters, mayBeDeadLettered } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { checkGeneratedIds, noteDuplicateIds } from './generated-ids.ts';
-import { excuseOrderAcrossPartitions } from './order.ts';
+import { askAboutSkippedUpdates, excuseOrderAcrossPartitions } from './order.ts';
 import { compareAcknowledged } from './requests.ts';
 
 /** Returns one account for each output of the reference. */
@@ -24,6 +24,9 @@ export function accountFor(reference: readonly Expected[], evidence: Evidence): 
   // An unexpected item is either another version of a missing one, or extra.
   accounts = accounts.map((account) => pairChangedItems(account, evidence, hasDeadLetters));
   accounts = accounts.map((account) => classifyExtraItems(account, evidence, hasDeadLetters));
+
+  // A missing PUT or DELETE may not matter if a later one replaces it.
+  accounts = accounts.map(askAboutSkippedUpdates);
 
   // Kafka guarantees order only within a partition.
   accounts = accounts.map((account) => excuseOrderAcrossPartitions(account, evidence));

@@ -3,7 +3,7 @@ import { count } from '../../common/collections/wording.ts';
 import { linesToAdd, type Problem } from '../options.ts';
 import { latestByKey, type Reordering, varyingParts } from '../outputs/compare.ts';
 import { flawsOf } from '../outputs/expected.ts';
-import { countItems, describeItem, type Item, isCall, isRecord, isRow } from '../outputs/item.ts';
+import { countItems, describeItem, type Item, isCall, isKeyed, isRecord, isRow } from '../outputs/item.ts';
 import type { Account, Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { idsThatDifferInDuplicates } from './generated-ids.ts';
@@ -179,12 +179,12 @@ function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
 }
 
 const orderPerKey: Checker = (accounts, { traits, isUnfinished }) => {
-  const outputs = accounts.map(({ expected }) => expected).filter(isRecord);
+  const outputs = accounts.map(({ expected }) => expected).filter((each) => isRecord(each) || each.items.some(isKeyed));
   if (outputs.length === 0) {
     return undefined;
   }
   const withSequences = outputs.filter(({ items }) => {
-    const keyed = items.filter(({ key }) => key !== null);
+    const keyed = items.filter(isKeyed);
     return latestByKey(keyed).length < keyed.length;
   });
   if (withSequences.length === 0) {

@@ -1,9 +1,34 @@
 /** Classifies differences in the order of a key's updates. */
-import type { Reordering } from '../outputs/compare.ts';
-import { describeItem, type Item, nameOf } from '../outputs/item.ts';
-import { type Account, accepting } from './classification.ts';
+import { latestByKey, type Reordering } from '../outputs/compare.ts';
+import { identifier } from '../outputs/expected.ts';
+import { describeItem, type Item, isPutOrDelete, keyOf, nameOf } from '../outputs/item.ts';
+import { type Account, accepting, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf, partitionOf } from './origins.ts';
+
+/**
+ * Asks about each missing PUT or DELETE whose path ends with the right one. It is not excused, because some APIs use one
+ * path for many entities, as in `PUT /_bulk`.
+ */
+export function askAboutSkippedUpdates(account: Account): Account {
+  const { expected, actual } = account;
+  const identify = identifier(expected);
+  const lastCalls = new Set(latestByKey(actual.filter(isPutOrDelete)).map(identify));
+  const endsAsExpected = (item: Item): boolean => {
+    const updates = expected.items.filter((each) => keyOf(each) === keyOf(item));
+    return updates.length > 1 && lastCalls.has(identify(updates.at(-1)!));
+  };
+
+  const skipped = account.missing.filter(
+    (item) => isPutOrDelete(item) && !account.changes.has(item) && endsAsExpected(item),
+  );
+  const questions = skipped.map((item): Question => {
+    const text = `${describeItem(item)} is missing. Does only the last call to that path matter?`;
+    return { problem: 'lost', item, text, answer: accepting('skipped-update', item) };
+  });
+  const missing = account.missing.filter((item) => !skipped.includes(item));
+  return { ...account, missing, questions: [...account.questions, ...questions] };
+}
 
 export function excuseOrderAcrossPartitions(account: Account, evidence: Evidence): Account {
   const { expected } = account;
