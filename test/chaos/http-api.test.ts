@@ -82,3 +82,19 @@ test('a PUT counts again after another one to its path', async () => {
   }
   expect(values()).toEqual(['on', 'off', 'on']);
 });
+
+test('a multipart body is decoded without its boundary', async () => {
+  const { call, values } = await start();
+  const body = new FormData();
+  body.append('to', 'zoë');
+  body.append('file', new Blob(['paid']), 'receipt.txt');
+  await call({ body });
+  expect(values()).toEqual(['{"to":["zoë"],"file":["receipt.txt","paid"]}']);
+});
+
+test('only the calls to an ignored method and path are left out', async () => {
+  const { call, values } = await start({ ignore: ['POST /charges', 'api.body.at in PATCH /charges'] });
+  await call({ body: 'tea' });
+  await call({ method: 'PATCH', body: 'jam' });
+  expect(values()).toEqual(['jam']);
+});

@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import type { ChaosFlags } from '../options.ts';
 import { callsOf, type Item, isPutOrDelete, keyOf } from '../outputs/item.ts';
+import { isInOutput } from '../outputs/scope.ts';
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 const UPGRADE_HEADERS = ['connection', 'upgrade', 'http2-settings'];
@@ -90,7 +91,7 @@ export class HttpApi {
 
     const [status, headers, body] = await this.#respond(incoming, call.body);
     if (isWrite(call.line)) {
-      const items = callsOf(this.name, call.line, textOf(call.body, incoming));
+      const items = callsOf(this.name, call.line, textOf(call.body, incoming)).filter((item) => !this.#isIgnored(item));
       const isApplied = status < 400;
       if (isApplied) {
         this.#record(call, incoming, items);
@@ -125,6 +126,10 @@ export class HttpApi {
     return [response.statusCode, response.headers, await buffer(response)];
   }
 
+  #isIgnored(item: Item): boolean {
+    return this.#flags.ignore?.some((entry) => isInOutput(item, entry)) ?? false;
+  }
+
   #record({ line, body }: Call, { headers }: IncomingMessage, items: readonly Item[]): void {
     const { idempotencyHeader = 'Idempotency-Key' } = this.#flags;
     const key = headers[idempotencyHeader.toLowerCase()];
@@ -151,9 +156,30 @@ export class HttpApi {
 
 function textOf(body: Buffer, { headers }: IncomingMessage): string {
   const bytes = headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body;
-  const text = isUtf8(bytes) ? String(bytes) : JSON.stringify({ base64: bytes.toString('base64') });
+  const [, boundary] = /^multipart\/.*boundary="?([^";]+)/i.exec(headers['content-type'] ?? '') ?? [];
+  if (boundary !== undefined) {
+    return JSON.stringify(partsOf(bytes, boundary));
+  }
+  const text = decode(bytes);
 
   // curl and Python's urllib label any body as a form.
   const isForm = headers['content-type']?.includes('urlencoded') && /^[\w%.[\]-]+=/.test(text);
   return isForm ? JSON.stringify(parse(text)) : text;
+}
+
+/** The parts of a multipart body by name, without the boundary, which is random. A file's name precedes its content. */
+function partsOf(body: Buffer, boundary: string): Record<string, string[]> {
+  const parts: Record<string, string[]> = Object.create(null);
+  for (const part of body.toString('latin1').split(`--${boundary}`).slice(1, -1)) {
+    const [, head = '', content = part] = /^(.*?)\r\n\r\n(.*)\r\n$/s.exec(part) ?? [];
+    const [, name = 'part'] = /\bname="?([^";\r]+)/.exec(head) ?? [];
+    const fileName = /\bfilename="?([^";\r]+)/.exec(head)?.slice(1) ?? [];
+    parts[name] ??= [];
+    parts[name].push(...fileName, decode(Buffer.from(content, 'latin1')));
+  }
+  return parts;
+}
+
+function decode(bytes: Buffer): string {
+  return isUtf8(bytes) ? String(bytes) : JSON.stringify({ base64: bytes.toString('base64') });
 }
