@@ -1,6 +1,6 @@
 /** Explains why an application cannot be tested, and suggests configuration based on its observed behaviour. */
 import { roughly } from '../../common/config/units.ts';
-import { type Config, linesToAdd, UntestableError } from '../options.ts';
+import { type Config, linesToAdd, listLine, UntestableError } from '../options.ts';
 import { endOf } from '../processes/application.ts';
 import { portsOf } from '../processes/descendants.ts';
 import { failureOf, type Run } from '../run/run.ts';
@@ -93,9 +93,7 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
     return failureOf('--drive', requests.failure, ` for request ${request} without any fault.`) + advice;
   }
   if (ending === 'busy') {
-    const advice = 'Use less input, raise --timeout, or name only the topics that matter.';
-    const topics = linesToAdd(`output: [${[...history.writtenTopics].join(', ')}]`);
-    return `the application was still busy after ${roughly(run.timing.timeoutMs, 'ms')}. ${advice} ${topics}`;
+    return whyBusy(run);
   }
   const lines = inputLines(run);
   if (!history.hasConnected && (input.isVisible || lines.length === 0)) {
@@ -105,6 +103,23 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
   if (history.hasRecords) return `the application stopped making progress without any fault. ${CRASH_ADVICE}${reset}`;
   const advice = lines.length > 0 ? linesToAdd(...lines) : 'Declare input records, or send requests with --drive.';
   return `the application read and wrote no record.${reset || ` If it is just slow, raise --settle. ${advice}`}`;
+}
+
+function whyBusy({ stateChanges, history, timing, setup }: Run): string {
+  const { ignore = [], output } = setup.flags;
+  const timeout = roughly(timing.timeoutMs, 'ms');
+  const fields = stateChanges.varyingFields;
+  if (fields.length > 0) {
+    const line = `${listLine('ignore', [...ignore, ...fields])}   # unless it is still working; then raise timeout`;
+    return `--state still printed new values for ${fields.join(', ')} after ${timeout}. ${linesToAdd(line)}`;
+  }
+
+  const busy = `the application was still busy after ${timeout}.`;
+  if (output !== undefined || history.writtenTopics.size === 0) {
+    return `${busy} Use less input, or raise --timeout.`;
+  }
+  const topics = linesToAdd(listLine('output', [...history.writtenTopics]));
+  return `${busy} Use less input, raise --timeout, or name only the topics that matter. ${topics}`;
 }
 
 function inputLines(run: Run): string[] {

@@ -25,7 +25,7 @@ export async function readOutputs(run: Run): Promise<Reading> {
     else stateFailure = printed;
   }
   const rows = [...states.values()].flat();
-  if (stateFailure === undefined) run.observeState(JSON.stringify(rows.map(({ value }) => value).sort()));
+  if (stateFailure === undefined) run.observeState(rows);
   return { outputs: new Map([...(await readWrites(run)), ...states]), stateFailure };
 }
 

@@ -17,6 +17,7 @@ import { route, type TestBroker, tolerate } from '../test-broker.ts';
 import { type GroupPartition, History, type OpenTransaction, type Trait } from './history.ts';
 import { Network } from './network.ts';
 import { RepeatedCalls } from './repeated-calls.ts';
+import { StateChanges } from './state-changes.ts';
 import { type Ending, type Mode, type Signs, Timing } from './timing.ts';
 
 const POLL_MS = 100;
@@ -55,6 +56,7 @@ export class Run {
   readonly timing: Timing;
   readonly input: Input;
   readonly requests: Requests;
+  readonly stateChanges: StateChanges;
   /** What a reader should know about the run, whatever its result. */
   readonly notes: string[] = [];
   longestSilenceMs = 0;
@@ -66,7 +68,6 @@ export class Run {
   #app: Application | undefined;
   #firstApp: Application | undefined;
   #repeatedCalls: RepeatedCalls | undefined;
-  #state: string | undefined;
   #sequence = 0;
   readonly #refreshing = new Mutex();
   #isReadingOverHttp = false;
@@ -105,6 +106,7 @@ export class Run {
     this.#expected = expected;
     this.network = network;
     this.broker = broker;
+    this.stateChanges = new StateChanges(flags.ignore);
     this.journal = new Journal(clock);
     this.history = new History(flags.output, this.journal, clock);
     this.timing = new Timing({
@@ -377,9 +379,10 @@ export class Run {
     this.timing.noteProgress();
   }
 
-  observeState(state: string): void {
-    if (state !== (this.#state ?? state)) this.#noteProgress();
-    this.#state = state;
+  observeState(rows: readonly Item[]): void {
+    if (this.stateChanges.add(rows)) {
+      this.#noteProgress();
+    }
   }
 
   /** Runs `work`, whose requests to the HTTP API must not be mistaken for the application's. */

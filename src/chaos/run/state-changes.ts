@@ -1,0 +1,35 @@
+import { differenceOf, varyingParts } from '../outputs/compare.ts';
+import { type Expected, exactly, identifier, ignoring } from '../outputs/expected.ts';
+import type { Item } from '../outputs/item.ts';
+
+/** Enough readings that a field which has only a few values, such as a query's duration, has changed in one of them. */
+const RECENT_READINGS = 10;
+
+/** Tracks how the `--state` rows change between readings. Fields that the user ignores do not count. */
+export class StateChanges {
+  readonly #comparison: Expected;
+  #rows: readonly Item[] | undefined;
+  /** The fields that each recent reading has changed. */
+  #recent: string[][] = [];
+
+  constructor(ignore: readonly string[] = []) {
+    this.#comparison = ignoring(exactly('(state)', []), ignore);
+  }
+
+  /** The fields that have recently changed more than once, while no row was added or removed. */
+  get varyingFields(): string[] {
+    const paths = this.#recent.flat();
+    return [...new Set(paths.filter((path, index) => paths.indexOf(path) < index))];
+  }
+
+  /** Returns whether the rows differ from those of the previous reading. */
+  add(rows: readonly Item[]): boolean {
+    const previous = this.#rows ?? rows;
+    this.#rows = rows;
+
+    const { missing, unexpected, duplicates } = differenceOf(previous, rows, identifier(this.#comparison));
+    const added = [...unexpected, ...duplicates];
+    this.#recent = [...this.#recent, varyingParts(missing, added, this.#comparison)].slice(-RECENT_READINGS);
+    return missing.length + added.length > 0;
+  }
+}

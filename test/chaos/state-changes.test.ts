@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { rowsOf } from '../../src/chaos/outputs/item.ts';
+import { StateChanges } from '../../src/chaos/run/state-changes.ts';
+
+const search = (took: number, status: string) => rowsOf(JSON.stringify({ took, hits: { hits: [{ status }] } }));
+const READINGS = [search(3, 'created'), search(1, 'paid'), search(2, 'paid'), search(2, 'paid')];
+
+test('a field that keeps changing is named, and one that was updated once is not', () => {
+  const changes = new StateChanges();
+  expect(READINGS.map((rows) => changes.add(rows))).toEqual([false, true, true, false]);
+  expect(changes.varyingFields).toEqual(['state.took']);
+});
+
+test('a change in an ignored field is not progress', () => {
+  const changes = new StateChanges(['state.took']);
+  expect(READINGS.map((rows) => changes.add(rows))).toEqual([false, true, false, false]);
+});
