@@ -22,19 +22,21 @@ export function checkGeneratedIds(accounts: readonly Account[]): Account[] {
 
   for (const equal of groupBy(accounts.flatMap(occurrencesIn), ({ value }) => value).values()) {
     const mayBeCoincidence = isSmallNumber(equal[0]!.value);
-    const pair = mayBeCoincidence ? findDanglingNumber(equal) : findUnequalPair(equal);
-    if (pair === undefined) {
-      continue;
-    }
-
-    const [source, target] = pair;
-    const mismatch = { item: source.versions[0]!, path: source.path, target: target.versions[0]! };
     // An ID that is in the same field of several items may be that of a batch or a process, which a restart changes.
     const isShared = new Set(equal.map(fieldOf)).size < equal.length;
-    if (mayBeCoincidence || isShared) {
-      questions.push(askAboutMismatch(mismatch));
-    } else {
-      mismatches.push(mismatch);
+
+    for (const source of equal) {
+      const targets = mayBeCoincidence ? targetsOfNumber(source, equal) : targetsOfUniqueId(source, equal);
+      if (targets.length === 0 || targets.some((target) => isStillEqual(source, target))) {
+        continue;
+      }
+
+      const mismatch = { item: source.versions[0]!, path: source.path, target: targets[0]!.versions[0]! };
+      if (mayBeCoincidence || isShared) {
+        questions.push(askAboutMismatch(mismatch));
+      } else {
+        mismatches.push(mismatch);
+      }
     }
   }
 
@@ -96,27 +98,24 @@ function occurrencesIn({ expected, actual }: Account): Occurrence[] {
   });
 }
 
-function findUnequalPair(equal: readonly Occurrence[]): [Occurrence, Occurrence] | undefined {
+/** All occurrences of a random ID must match the same one: the primary key, if there is one. */
+function targetsOfUniqueId(source: Occurrence, equal: readonly Occurrence[]): Occurrence[] {
   const target = equal.find(({ path }) => isPrimaryKey(path)) ?? equal[0]!;
-  const source = equal.find((each) => each !== target && !isStillEqual(each, target));
-  return source && [source, target];
+  return target === source ? [] : [target];
 }
 
 /**
  * Unrelated sequences have equal values until one skips a number. So primary keys may diverge, and any other ID need
  * only match one of those to which it may refer.
  */
-function findDanglingNumber(equal: readonly Occurrence[]): [Occurrence, Occurrence] | undefined {
-  for (const source of equal.filter(({ path }) => !isPrimaryKey(path))) {
-    const elsewhere = equal.filter(({ item }) => item.topic !== source.item.topic);
-    const primaryKeys = elsewhere.filter(({ path }) => isPrimaryKey(path));
-    const inSameField = equal.filter((each) => each !== source && fieldOf(each) === fieldOf(source));
-    const targets = primaryKeys.length > 0 ? primaryKeys : [...elsewhere, ...inSameField];
-    if (targets.length > 0 && !targets.some((target) => isStillEqual(source, target))) {
-      return [source, targets[0]!];
-    }
+function targetsOfNumber(source: Occurrence, equal: readonly Occurrence[]): Occurrence[] {
+  if (isPrimaryKey(source.path)) {
+    return [];
   }
-  return undefined;
+  const elsewhere = equal.filter(({ item }) => item.topic !== source.item.topic);
+  const primaryKeys = elsewhere.filter(({ path }) => isPrimaryKey(path));
+  const inSameField = equal.filter((each) => each !== source && fieldOf(each) === fieldOf(source));
+  return primaryKeys.length > 0 ? primaryKeys : [...elsewhere, ...inSameField];
 }
 
 function isStillEqual(first: Occurrence, second: Occurrence): boolean {
