@@ -59,6 +59,8 @@ const CAUSES = {
     'If effects are missing, their offsets were probably committed before the work was done. If they are repeated, the write is not idempotent. Use --state to see which.',
   lostState:
     'The output depends on state that is lost in a restart, or that changes when a record is processed again. Store the state together with the offsets.',
+  regeneratedId:
+    'A retry or a redelivery generates a new ID, while an earlier write keeps the first one. Read the stored ID back, or derive it from the input.',
   streams:
     'Kafka Streams processes records again after this fault, and applies them twice to its state. Set processing.guarantee=exactly_once_v2.',
   stateStore:
@@ -101,6 +103,8 @@ const LOSS_WITHOUT_CRASH: readonly (readonly [Trait, Cause])[] = [
 /** After these faults, the first retry would succeed. So an application that retries has not run out of attempts. */
 const SINGLE_FAILURES: readonly Trait[] = ['call-failed', 'call-timed-out', 'call-never-timed-out', 'refused-once'];
 
+const FAILED_CALLS: readonly Trait[] = ['call-failed', 'call-unconfirmed', 'call-timed-out', 'dependency-down'];
+
 export function causeOf(problem: Problem, accounts: readonly Account[], evidence: Evidence): string {
   return CAUSES[nameCause(problem, accounts, evidence)];
 }
@@ -126,7 +130,10 @@ function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evi
       return isUnfinished ? 'unknown' : 'deadWorker';
     case 'stale':
     case 'reordered':
-      return traits.has('two-instances') ? 'zombie' : hasFailedWrite(evidence) ? 'lateRetry' : 'unknown';
+      if (traits.has('two-instances')) {
+        return 'zombie';
+      }
+      return hasFailedWrite(evidence) || FAILED_CALLS.some((trait) => traits.has(trait)) ? 'lateRetry' : 'unknown';
     case 'check-failed':
       if (crash === undefined) return 'unknown';
       if ([...crash.committed.values()].some((offset) => offset > 0)) return 'commitOrEffect';
@@ -181,6 +188,9 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
   const { traits, crash } = evidence;
   const isTransactional = traits.has('transactions');
   if (crash !== undefined && traits.has('random-group')) return 'randomGroup';
+  if (problem === 'changed' && accounts.some(({ idMismatches }) => idMismatches.length > 0)) {
+    return 'regeneratedId';
+  }
   if (problem === 'repeated' && accounts.some(({ duplicates }) => duplicates.some(isCall))) return 'noIdempotencyKey';
   if (problem !== 'duplicated' && traits.has('call-unconfirmed')) return 'blindRetry';
   if (traits.has('call-failed') && problem === 'changed') return 'ignoredStatus';
