@@ -2,7 +2,7 @@
 import { count } from '../../common/collections/wording.ts';
 import { FEW_RECORDS } from '../input/records.ts';
 import type { ChaosFlags } from '../options.ts';
-import { nameOf } from '../outputs/item.ts';
+import { isInOutput } from '../outputs/scope.ts';
 import type { Reference } from '../reference/reference.ts';
 
 /** @param writtenTopics the topics that the application has written in runs with a fault */
@@ -32,6 +32,6 @@ function unwrittenOutputs({ init, waves, sample }: Reference, others: readonly s
   const items = [...sample.topics.values()].flat();
 
   return [...new Set([...emptyTopics, ...others])].filter(
-    (name) => !inputTopics.includes(name) && !items.some((item) => nameOf(item) === name),
+    (name) => !inputTopics.includes(name) && !items.some((item) => isInOutput(item, name)),
   );
 }
