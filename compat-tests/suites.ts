@@ -535,6 +535,12 @@ const diagnostics: Suites = {
     files: ['diagnostics/chaos/calls.test.ts'],
     short: '--short',
   },
+  'chaos-verdicts': {
+    does: 'no bug hides behind an excuse of `samsa chaos`, or behind a line that it advises',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/verdicts.test.ts'],
+    short: '--short',
+  },
   'chaos-guide': {
     does: 'docs/guides/testing/chaos.md runs as written, with PostgreSQL and Podman',
     tier: 'nightly',
