@@ -1,6 +1,6 @@
 /** Embeds a broker and prints its port. Then reads the topic named on stdin, and prints the result. */
 import { createInterface } from 'node:readline';
-import { startBroker } from 'samsa-kafka';
+import { startBroker } from '../../../dist/index.js';
 
 const broker = await startBroker();
 console.log(`at ${broker.bootstrapServers}`);
