@@ -676,3 +676,18 @@ test.each([
     expect((await broker.diagnostics.findings()).map((each) => each.code)).toEqual(code === undefined ? [] : [code]);
   },
 );
+
+test('a client that gives every record the offset delta 0 is advised to send one record per batch', async () => {
+  const { client } = await start();
+  const send = async (count: number) => {
+    const record = { key: null, value: Buffer.from('line'), timestamp: 0, offsetDelta: 0 };
+    const records = buildBatch(Array(count).fill(record), { lastOffsetDelta: count - 1 });
+    const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
+    const { responses } = await client.request(apis.produce, 9, { acks: 1, topicData });
+    return errorName(responses[0]!.partitionResponses[0]!.errorCode);
+  };
+
+  expect(await send(3)).toBe('INVALID_RECORD');
+  expect(await findingsFor(client)).toMatchObject([{ advice: expect.stringContaining('one record per batch') }]);
+  expect(await send(1)).toBe('NONE');
+});

@@ -2,6 +2,9 @@ import { count, shellCommand } from '../../../common/collections/wording.ts';
 import { nameOf, termsOf } from '../libraries.ts';
 import { type Detector, type Found, found, type IncidentOf, incidentsOf } from './detector.ts';
 
+/** Kafka's messages for wrong offset deltas, in the records or in the batch header. */
+const WRONG_OFFSETS = /does not have incremental offsets|Inconsistent batch offset range/;
+
 /** The broker has rejected a batch for good. A producer that ignores its delivery reports never notices. */
 export const recordRejected: Detector = (evidence) =>
   incidentsOf(evidence, 'rejected').filter(isPermanent).map(describe);
@@ -11,17 +14,40 @@ function isPermanent({ client, error, records }: IncidentOf<'rejected'>): boolea
   return !(error === 'MESSAGE_TOO_LARGE' && records > 1 && client.family === 'java');
 }
 
-function describe({ client, topic, error, message, bytes, maxBytes, records }: IncidentOf<'rejected'>): Found {
-  const isTooLarge = error === 'MESSAGE_TOO_LARGE' && bytes > maxBytes;
+function describe(incident: IncidentOf<'rejected'>): Found {
+  const { client, topic, error, message, bytes, maxBytes, records } = incident;
   const what = records === 1 ? 'A record' : `A batch of ${count(records, 'record')}`;
-  const why = isTooLarge ? `It has ${bytes} bytes, and max.message.bytes of the topic is ${maxBytes}.` : message;
   const rejected = `${what} that ${nameOf(client)} sent to ${topic} was rejected with ${error}.`;
+  const why = isTooLarge(incident)
+    ? `It has ${bytes} bytes, and max.message.bytes of the topic is ${maxBytes}.`
+    : message;
   const text = `${rejected} ${why}`.trim().replace(/\.?$/, '.');
-  let advice = 'Correct the record, and check the result of each send.';
-  if (isTooLarge)
-    advice = `Send less at once, set ${termsOf(client).compression}, or run: ${shellCommand`samsa config set topic ${topic} max.message.bytes=${2 ** Math.ceil(Math.log2(bytes))}`}`;
-  else if (error === 'INVALID_TIMESTAMP')
-    advice =
-      'Correct the clock that is wrong: a virtual machine, such as Docker Desktop or WSL, can fall behind while it sleeps. If both are right, correct the timestamp, which is in milliseconds.';
-  return found(client, { code: 'record-rejected', status: 'warning', topic, text, advice });
+
+  return found(client, { code: 'record-rejected', status: 'warning', topic, text, advice: adviceFor(incident) });
+}
+
+function isTooLarge({ error, bytes, maxBytes }: IncidentOf<'rejected'>): boolean {
+  return error === 'MESSAGE_TOO_LARGE' && bytes > maxBytes;
+}
+
+function adviceFor(incident: IncidentOf<'rejected'>): string {
+  const { client, topic, error, message, bytes, records } = incident;
+  if (isTooLarge(incident)) {
+    const limit = 2 ** Math.ceil(Math.log2(bytes));
+    const command = shellCommand`samsa config set topic ${topic} max.message.bytes=${limit}`;
+    return `Send less at once, set ${termsOf(client).compression}, or run: ${command}`;
+  }
+  if (error === 'INVALID_TIMESTAMP') {
+    return (
+      'Correct the clock that is wrong: a virtual machine, such as Docker Desktop or WSL, can fall behind while it ' +
+      'sleeps. If both are right, correct the timestamp, which is in milliseconds.'
+    );
+  }
+  if (records > 1 && WRONG_OFFSETS.test(message)) {
+    return (
+      'The client library numbers the records of a batch incorrectly, so consumers would skip some of them. ' +
+      'Configure it to send one record per batch, and report the bug to its maintainers.'
+    );
+  }
+  return 'Correct the record, and check the result of each send.';
 }
