@@ -29,8 +29,8 @@ export interface Strength {
 const DAY_MS = 86_400_000;
 let serial = 1;
 
-export function authority(commonName = 'test authority'): Authority {
-  const keys = sharedKeys(commonName);
+export function authority(commonName = 'test authority', keyName = commonName): Authority {
+  const keys = sharedKeys(keyName);
   const subject = [{ name: 'commonName', value: commonName }];
   const certificate = unsigned(keys.publicKey, subject, subject);
   certificate.setExtensions([{ name: 'basicConstraints', cA: true, critical: true }]);
@@ -56,7 +56,7 @@ export function authority(commonName = 'test authority'): Authority {
 
 /**
  * Generating a key takes up to a second of CPU time, so all certificates in a process share one key pair. Certificate
- * authorities share a key pair if they have the same name.
+ * authorities share a key pair if they have the same `keyName`.
  */
 const shared = new Map<string, ReturnType<typeof newKeys>>();
 function sharedKeys(owner: string, modulusLength = 2048): ReturnType<typeof newKeys> {

@@ -18,10 +18,11 @@ export async function listenersTls(
   clock: Clock,
   logger: Logger,
   expiry: CertificateExpiry,
+  hasPeers: () => boolean,
 ): Promise<ListenersTls | null> {
   if (!config.listeners.some(({ securityProtocol }) => securityProtocol.endsWith('SSL'))) return null;
   const { ListenersTls } = await import('../security/listener-tls.ts');
-  return ListenersTls.load(config, clock, logger, expiry);
+  return ListenersTls.load(config, clock, logger, expiry, hasPeers);
 }
 
 /** Sets up the SASL listeners. Returns an empty map, without importing the SASL code, if no listener uses SASL. */

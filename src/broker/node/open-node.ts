@@ -165,9 +165,13 @@ export async function openNode(
       .warnings()
       .map(({ text, advice }) => ({ status: 'warning', text: `node ${config.nodeId} has ${text}`, advice })),
   );
+  let isLoaded = false;
+  // Until the metadata is loaded, assume that there are other nodes.
+  const hasPeers = (): boolean => !isLoaded || nodeIdsOf(metadata).some((id) => id !== config.nodeId);
   const nodeConnections = new NodeConnections({
     config,
     certificates,
+    hasPeers,
     ports: { clock: livenessClock, random, network },
     settings: () => view.current().settings,
     logger: loggers.named('samsa.network'),
@@ -218,7 +222,7 @@ export async function openNode(
     'TLS file checks',
     await watchTlsFiles(settings, reload, isRefused, clock, loggers.named('samsa.network')),
   );
-  const tls = await listenersTls(config, clock, loggers.named('samsa.network'), certificates);
+  const tls = await listenersTls(config, clock, loggers.named('samsa.network'), certificates, hasPeers);
   await nodeConnections.preload();
   const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
   const sockets = new SocketServer({
@@ -281,7 +285,6 @@ export async function openNode(
   });
   running.add('metadata log', () => metadata.close());
   const acls = authorizerConfig(config.settings);
-  let isLoaded = false;
   const deadLetterPrefix = () => view.current().settings.text('errors.deadletterqueue.topic.name.prefix') ?? '';
   const authorizer = (image: () => MetadataImage): Authorizer | null =>
     acls === null
@@ -342,4 +345,10 @@ export async function openNode(
     failedDirs: locked.failed,
     unlessAborted: (work) => unlessAborted(work, signal),
   };
+}
+
+/** The IDs of all voters and registered nodes, including any that are down. */
+function nodeIdsOf(metadata: NodeParts['metadata']): number[] {
+  const { brokers, controllers } = metadata.image();
+  return [...metadata.quorum.voters.map(({ voterId }) => voterId), ...brokers.keys(), ...controllers.keys()];
 }

@@ -50,6 +50,8 @@ export interface NodeConnectionsOptions {
    * to the controllers but have no controller listener that would monitor it. Without it, `reload` does nothing.
    */
   readonly certificates?: CertificateExpiry;
+  /** Whether the cluster has other nodes, which must accept a renewed certificate. Default: it has. */
+  readonly hasPeers?: () => boolean;
   readonly logger: Logger;
 }
 
@@ -143,9 +145,9 @@ export class NodeConnections {
   async #loadTls(listener: string, replaced?: ClientTls): Promise<ClientTls> {
     const { nodeTls } = await import('../../common/security/client-tls.ts');
     const { checkPeersAccept } = await import('../security/peer-trust.ts');
-    const { config, settings, ports } = this.#options;
+    const { config, settings, ports, hasPeers = () => true } = this.#options;
     const tls = await nodeTls(settings(), listener, { cert: replaced?.cert, nowMs: ports.clock.now() });
-    if (replaced !== undefined) await checkPeersAccept(config, settings(), listener, replaced, tls);
+    if (replaced !== undefined && hasPeers()) await checkPeersAccept(config, settings(), listener, replaced, tls);
     if (tls.cert !== undefined) this.#options.certificates?.track(listener, tls.cert);
     return tls;
   }

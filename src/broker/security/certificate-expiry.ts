@@ -16,7 +16,8 @@ const WARNING_PERIOD_MS = 30 * DAY_MS;
  */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const ADVICE = 'Renew it. The node reloads a changed keystore file within a minute.';
-const REFUSAL_ADVICE = 'Correct the files before you restart the node. It loads them as soon as they are usable.';
+const REFUSAL_ADVICE =
+  'Correct the files before you restart this node alone. It loads them as soon as they are usable.';
 
 export interface TrackedCertificate {
   readonly listener: string;

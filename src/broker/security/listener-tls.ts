@@ -24,6 +24,7 @@ interface Listener {
   readonly name: string;
   readonly isSasl: boolean;
   readonly mapper: SslPrincipalMapper;
+  readonly hasPeers: () => boolean;
   current: ListenerTls;
 }
 
@@ -42,12 +43,16 @@ export class ListenersTls {
     this.#logger = logger;
   }
 
-  /** Loads the TLS configuration of all TLS listeners. Rejects with `ConfigError` if one is invalid. */
+  /**
+   * Loads the TLS configuration of all TLS listeners. Rejects with `ConfigError` if one is invalid.
+   * @param hasPeers whether the cluster has other nodes, which must accept a renewed certificate
+   */
   static async load(
     config: BrokerConfig,
     clock: Clock,
     logger: Logger,
     expiry: CertificateExpiry,
+    hasPeers: () => boolean,
   ): Promise<ListenersTls> {
     const loaded: Listener[] = [];
     for (const { name, securityProtocol } of config.listeners) {
@@ -57,7 +62,7 @@ export class ListenersTls {
       const current = await listenerTls(name, ssl);
       warnOfOldCertificates(logger, name, current);
       expiry.track(name, current.cert);
-      loaded.push({ config, name, isSasl, mapper: principalMapper(ssl), current });
+      loaded.push({ config, name, isSasl, mapper: principalMapper(ssl), hasPeers, current });
     }
     return new ListenersTls(loaded, clock, logger, expiry);
   }
@@ -123,6 +128,6 @@ async function changed(listener: Listener, settings: Settings, nowMs: number): P
   }
   checkSameNames(current.cert, tls.cert, ssl);
   checkValidity(current.cert, tls.cert, nowMs);
-  await checkPeersAccept(config, settings, name, current, tls);
+  if (listener.hasPeers()) await checkPeersAccept(config, settings, name, current, tls);
   return tls;
 }

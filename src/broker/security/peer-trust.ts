@@ -31,7 +31,8 @@ export async function checkPeersAccept<Tls extends ListenerTls | ClientTls>(
       throw new ConfigError(`Other nodes would reject the new certificate (${after[role]}). ${needs}.`);
     }
     if (mixed[role] !== undefined) {
-      const advice = 'Keep its CA until all nodes have loaded new certificates';
+      const advice =
+        'Put both CAs in the truststore until all nodes have loaded new certificates, or restart all nodes at once';
       throw new ConfigError(`The new truststore rejects the current certificate (${mixed[role]}). ${advice}.`);
     }
   }

@@ -131,3 +131,17 @@ test("a client listener loads a public certificate, which has no clientAuth usag
   await write('node.pem', key + cert);
   await inTime(() => lines.join('\n')).toContain('reloaded the listener certificates');
 });
+
+test('a single node loads a renewed self-signed certificate on its inter-broker listener', async () => {
+  const first = authority('localhost');
+  const second = authority('localhost', 'renewed key');
+  const { write, settings, clock, inTime } = await tlsFiles(first);
+  await write('ca.pem', first.cert);
+  const lines: string[] = [];
+  await startTestBroker({ ...settings, 'inter.broker.listener.name': 'SSL' }, undefined, lines, { clock });
+
+  await write('node.pem', second.key + second.cert);
+  await write('ca.pem', second.cert);
+  await inTime(() => lines.join('\n')).toMatch(/reloaded the listener certificates|keeping the previous/);
+  expect(lines.join('\n')).not.toContain('keeping the previous');
+});

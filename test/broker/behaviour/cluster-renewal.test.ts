@@ -130,3 +130,15 @@ test('the CA is rotated in the documented order', { tags: 'long' }, async () => 
   expect(await nodes.warnings('')).toEqual([]);
   await nodes.expectNoFailedWrite();
 });
+
+test('a CA that is replaced together with the certificate is refused, with a way out', { tags: 'long' }, async () => {
+  const nodes = await clusterUnderTraffic();
+  const renewed = nextCa.issue(NODE);
+  nodes.install(IDS, renewed, nextCa.cert);
+  await expect.poll(() => nodes.warnings('the current certificate'), { interval: 500 }).toHaveLength(6);
+  expect((await nodes.warnings(''))[0]!.text).toMatch(/both CAs in the truststore.*restart all nodes/);
+
+  await nodes.renew(renewed, ca.cert + nextCa.cert);
+  await nodes.restart(0);
+  await nodes.expectNoFailedWrite();
+});
