@@ -4,6 +4,7 @@
  */
 export const TAGS = {
   // Envelope
+  clientListener: 10_000,
   metadataOffset: 10_000,
   // BrokerHeartbeat
   unreachableBrokers: 10_000,

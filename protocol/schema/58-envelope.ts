@@ -1,5 +1,5 @@
 import { TAGS } from '../samsa/tags.ts';
-import { api, bytes, int16, int64, nestedMessage } from './table.ts';
+import { api, bytes, int16, int64, nestedMessage, string } from './table.ts';
 
 export const ENVELOPE = api({
   name: 'Envelope',
@@ -11,6 +11,8 @@ export const ENVELOPE = api({
     requestData: bytes('0+'),
     requestPrincipal: bytes('0+', { nullable: '0+' }),
     clientHostAddress: bytes('0+'),
+    /** Samsa extension. The listener on which the broker received the request, for the audit log. */
+    clientListener: string('0+', { tagged: '0+', tag: TAGS.clientListener, ignorable: true }),
   },
   response: {
     responseData: nestedMessage('0+', { nullable: '0+', default: null }),

@@ -48,7 +48,7 @@ export async function startTestBroker(
   settings: Record<string, string> = {},
   directory?: string,
   lines?: string[],
-  ports: Pick<BrokerOptions, 'clock' | 'tracing' | 'observers'> = {},
+  ports: Partial<Pick<BrokerOptions, 'clock' | 'tracing' | 'observers' | 'logger'>> = {},
   finish: Finish = onTestFinished,
 ): Promise<TestBroker> {
   const dir = directory ?? (await mkdtemp(join(tmpdir(), 'samsa-test-')));

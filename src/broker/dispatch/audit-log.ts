@@ -73,7 +73,7 @@ export class AuditLog {
       refusals.length > 0 && (response === null || errors.some((error) => error.endsWith('_AUTHORIZATION_FAILED')));
     if (!isRefused && !isChange) return;
     const api = apiName(handler.request.name);
-    const { clientId, listenerName: listener } = context;
+    const { clientId, clientListener: listener } = context;
     const [user, address] = [principalName(context.principal), context.clientHost.slice(1)];
     const names = isChange ? yield* namesIn(request) : undefined;
     const allowed = decisions.findLast(({ isAllowed }) => isAllowed);

@@ -98,7 +98,7 @@ export class LocalClients {
       newestVersions: this.#newestVersions,
       openOther: isDirect
         ? BrokerConnection.open
-        : (other) => brokerClient.connectAs(user, other, listener.listenerName),
+        : (other) => brokerClient.connectAs({ ...user, clientListener: listener.listenerName }, other),
       serve: principal === undefined ? serve : servedAs(principal, serve),
       identity: { ...listener, clientHost, clientPort },
       maxRequestBytes: config.socketRequestMaxBytes,

@@ -72,6 +72,7 @@ export class ConnectionRequestContext implements RequestContext {
   readonly clientHost: string;
   readonly clientPort: number;
   readonly listenerName: string;
+  readonly clientListener: string;
   readonly securityProtocol: RequestContext['securityProtocol'];
   readonly principal: Principal;
   readonly session: ClientSession;
@@ -106,6 +107,7 @@ export class ConnectionRequestContext implements RequestContext {
     this.clientHost = clientHost;
     this.clientPort = connection.clientPort;
     this.listenerName = connection.listenerName;
+    this.clientListener = connection.listenerName;
     this.securityProtocol = connection.securityProtocol;
     this.principal = principal;
     this.session = session;

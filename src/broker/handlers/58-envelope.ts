@@ -15,10 +15,14 @@ export const envelope = handler({
   access: { cluster: 'CLUSTER_ACTION' },
   forwarding: 'never',
 
-  async handle({ requestData, requestPrincipal, clientHostAddress }, context, broker) {
+  async handle(request, context, broker) {
+    const { requestData, requestPrincipal, clientHostAddress } = request;
     const principal = principalOf(requestPrincipal);
     const clientHost = `/${addressOf(clientHostAddress)}`;
-    const forwarded = contextWithin(context, { principal, clientHost, isForwarded: true });
+    // Apache Kafka's brokers do not send the client's listener.
+    const clientListener = request.clientListener || context.listenerName;
+    const forwarded = contextWithin(context, { principal, clientHost, clientListener, isForwarded: true });
+
     const responseData = await broker.dispatchForwarded(requestData, forwarded);
     const metadataOffset = (broker.quorum.highWatermark ?? 0) - 1;
     return { errorCode: ErrorCode.NONE, responseData, metadataOffset };

@@ -31,6 +31,8 @@ export interface RequestContext {
   readonly clientHost: string;
   readonly clientPort: number;
   readonly listenerName: string;
+  /** The listener that the client connected to. It differs from `listenerName` if a Samsa broker forwarded the request. */
+  readonly clientListener: string;
   readonly securityProtocol: SecurityProtocol;
   readonly principal: Principal;
   readonly session: ClientSession;

@@ -70,12 +70,12 @@ export class BrokerClient {
   }
 
   /**
-   * Opens a connection to the broker that advertises the given address on `listenerName`. Requests on the connection
-   * are sent on behalf of `user`.
+   * Opens a connection to the broker that advertises the given address on the listener of `user`. Requests on
+   * the connection are sent on behalf of that user.
    */
-  async connectAs(user: User, { host, port }: Address, listenerName: string): Promise<BrokerLink> {
+  async connectAs(user: User, { host, port }: Address): Promise<BrokerLink> {
     const broker = [...this.#image().brokers.values()].find(({ endpoints }) =>
-      endpoints.some((at) => at.name === listenerName && at.host === host && at.port === port),
+      endpoints.some((at) => at.name === user.clientListener && at.host === host && at.port === port),
     );
     if (broker === undefined) throw new ConnectionError(`no broker has the address ${hostAndPort(host, port)}`);
     const link = await this.#brokersForUsers.open(broker);

@@ -46,7 +46,10 @@ export interface ControllerChannelOptions extends ActiveControllerOptions {
 }
 
 /** The parts of the request context that are forwarded to the controller. */
-type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'principal'>;
+type ForwardedContext = Pick<
+  RequestContext,
+  'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'clientListener' | 'principal'
+>;
 
 /** The timeout for requests to the controller, which is the same as in Kafka. */
 const REQUEST_TIMEOUT_MS = 60_000;

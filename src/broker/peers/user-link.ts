@@ -19,6 +19,7 @@ export interface User {
    * specific hosts.
    */
   readonly clientHost: string;
+  readonly clientListener: string;
 }
 
 export function envelopeOf<Req extends Message>(
@@ -30,6 +31,7 @@ export function envelopeOf<Req extends Message>(
     requestData: encodeRequest(request, user, body),
     requestPrincipal: encodePrincipal(user.principal),
     clientHostAddress: addressBytes(user.clientHost.slice(1)),
+    clientListener: user.clientListener,
   };
 }
 

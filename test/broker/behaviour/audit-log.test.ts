@@ -3,7 +3,7 @@ import { AclOperation, AclPermission, PatternType, ResourceType } from '../../..
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { createFacade } from '../../../src/broker/node/create-facade.ts';
-import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { HttpServer } from '../../../src/services/http/server/http-server.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -48,6 +48,15 @@ it('an administrative change is logged once, with the user and the affected reso
   expect(others).toEqual([]);
   for (const part of ['"orders","retention.ms"', 'is allowed by super.users']) expect(line).toContain(part);
   expect(line).not.toContain('987654321');
+});
+
+it("the record of a forwarded request names the client's listener", async () => {
+  const records: object[] = [];
+  const logger: Logger = { ...silentLogger, debug: (fields) => void records.push(fields), child: () => logger };
+  const { connect } = await startTestBroker({ 'samsa.log.level': 'debug' }, undefined, undefined, { logger });
+  const client = await connect();
+  await client.request(api.createTopics, 7, { topics: [{ name: 'new', numPartitions: 1, replicationFactor: 1 }] });
+  expect(records.filter((each) => 'decisions' in each)).toMatchObject([{ api: 'CreateTopics', listener: 'PLAINTEXT' }]);
 });
 
 it('a repeated authorization failure is logged once per minute, with the ACL that denied access or a note that no ACL matched', async () => {

@@ -169,6 +169,7 @@ describe('a forwarded client request', () => {
       const forwarded = controllers.channel.forward(api, request, {
         ...context,
         clientHost: '/192.0.2.7',
+        clientListener: 'PLAINTEXT',
         principal: zoe,
       });
       await expect(controllers.time.finish(forwarded, 1000)).rejects.toMatchObject(expected);
@@ -179,7 +180,14 @@ describe('a forwarded client request', () => {
 describe("a client's forwarded requests", () => {
   const forward = ({ channel }: Controllers, name: string, signal?: AbortSignal) => {
     const principal = { type: 'User', name, tokenAuthenticated: false };
-    const context = { apiVersion: 6, correlationId: 1, clientId: name, clientHost: '/10.0.0.1', principal };
+    const context = {
+      apiVersion: 6,
+      correlationId: 1,
+      clientId: name,
+      clientHost: '/10.0.0.1',
+      clientListener: 'PLAINTEXT',
+      principal,
+    };
     return channel.forward([deleteTopicsRequest, deleteTopicsResponse], {}, context, signal);
   };
 
