@@ -33,7 +33,7 @@ export function crc32c(data: Buffer, start = 0, end = data.length): number {
 }
 
 /** CRC-32 (IEEE) of `data[start, end)` as an unsigned 32-bit number: the checksum of legacy messages. */
-export function crc32(data: Buffer, start = 0, end = data.length): number {
+export function crc32(data: Uint8Array, start = 0, end = data.length): number {
   return process.getBuiltinModule('node:zlib').crc32(data.subarray(start, end));
 }
 

@@ -17,7 +17,7 @@ import { requestError } from '../errors.ts';
 import type { Message } from '../messages.ts';
 import type { Delivery, ProduceOutcome } from '../produce/delivery.ts';
 import { IdempotentProducer } from '../produce/idempotent-producer.ts';
-import { type ProduceOptions, Producer } from '../produce/producer.ts';
+import { type DeliveryOptions, type ProduceOptions, Producer } from '../produce/producer.ts';
 import {
   type CreatedTopic,
   type CreateTopicsOptions,
@@ -122,7 +122,7 @@ export class LocalClient {
    * Appends messages to a topic, preserving order within each partition. Returns a result for each message. Messages
    * without a partition are partitioned as in the Java client. Rejects on topic-level errors.
    */
-  produce(topic: string, messages: readonly Message[], options: ProduceOptions = {}): Promise<ProduceOutcome[]> {
+  produce(topic: string, messages: readonly Message[], options: DeliveryOptions = {}): Promise<ProduceOutcome[]> {
     return this.#tracedSend(topic, messages.length, async () => {
       if (messages.length === 0) return [];
       return this.#producer.deliver(await this.prepare(topic, messages, options), options);
@@ -130,7 +130,7 @@ export class LocalClient {
   }
 
   /** Prepares messages for `deliver`, the same way `produce` does. Rejects with the same errors. */
-  prepare(topic: string, messages: readonly Message[], options: ProduceOptions = {}): Promise<Delivery> {
+  prepare(topic: string, messages: readonly Message[], options: DeliveryOptions = {}): Promise<Delivery> {
     return this.#producer.prepare(topic, messages, options);
   }
 

@@ -5,6 +5,7 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { errorOf, requestError } from '../errors.ts';
 import { recordSizeBound } from '../messages.ts';
+import { HELD_BACK, isRejection } from './rejections.ts';
 
 /** The maximum uncompressed batch size. A batch is split if the topic's `max.message.bytes` is smaller. */
 const BATCH_BYTES = 512 * 1024;
@@ -68,9 +69,6 @@ export type BatchResponses = ReadonlyMap<number, BatchResponse | KafkaError>;
  */
 export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchResponses>;
 
-/** Errors that a single bad record can cause for its whole batch, e.g. a keyless record in a compacted topic. */
-const ERRORS_OF_ONE_RECORD = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP'];
-
 const UNWRITTEN = { baseOffset: -1, logAppendTimeMs: -1 };
 
 /** A batch of records for one partition. The records are identified by their indexes in the full record list. */
@@ -91,15 +89,19 @@ export class Delivery {
   readonly topic: string;
   readonly #placed: readonly PlacedRecord[];
   readonly #outcomes: ProduceOutcome[];
-  readonly #splitErrors: readonly string[];
+  readonly #failsAlone: boolean;
+  readonly #ordered: boolean;
   #waiting: Map<number, Batch[]>;
 
   /**
    * @param failsAlone whether to also split batches that are rejected for containing an invalid record, so that one
    * caller's bad record does not cause another caller's records to fail
+   * @param ordered whether a partition stops at its first failed record, so that a retry keeps the order. With
+   * `failsAlone`, it continues after an invalid record, but not after other errors.
    */
-  constructor(topic: string, placed: readonly PlacedRecord[], { failsAlone = false } = {}) {
-    this.#splitErrors = failsAlone ? ERRORS_OF_ONE_RECORD : ['MESSAGE_TOO_LARGE'];
+  constructor(topic: string, placed: readonly PlacedRecord[], { failsAlone = false, ordered = false } = {}) {
+    this.#failsAlone = failsAlone;
+    this.#ordered = ordered;
     this.topic = topic;
     this.#placed = placed;
     this.#outcomes = placed.map(({ partition, record: { timestamp }, refusal: error = null }) => ({
@@ -153,7 +155,7 @@ export class Delivery {
         const response = given ?? pending(this.topic, partition);
         const error = response instanceof KafkaError ? response : errorOf(response);
         const behind = waiting.get(partition) ?? [];
-        if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
+        if (error !== null && this.#splitsOn(error) && batch.places.length > 1) {
           // It is safe to split the batch. If it was already written, the broker rejects both halves, because they
           // reuse its sequence numbers.
           waiting.set(partition, [...halves(batch), ...behind]);
@@ -161,11 +163,33 @@ export class Delivery {
           waiting.delete(partition);
           unsettled.set(partition, [{ ...batch, mayBeWritten: true }, ...behind]);
           for (const each of [batch, ...behind]) this.#settle(each, response, error);
-        } else this.#settle(batch, response, error);
+        } else {
+          this.#settle(batch, response, error);
+          if (error !== null && this.#stopsOn(error)) {
+            waiting.delete(partition);
+            this.#holdBack(behind);
+          }
+        }
       }
     }
     this.#waiting = unsettled;
     return this.#outcomes;
+  }
+
+  #splitsOn({ error }: KafkaError): boolean {
+    return this.#failsAlone || this.#ordered ? isRejection(error) : error === 'MESSAGE_TOO_LARGE';
+  }
+
+  #stopsOn({ error }: KafkaError): boolean {
+    const isSkipped = this.#failsAlone && isRejection(error);
+    return this.#ordered && !isSkipped;
+  }
+
+  #holdBack(batches: readonly Batch[]): void {
+    const error = new KafkaError(HELD_BACK, 'not sent, because an earlier record for the partition failed');
+    for (const batch of batches) {
+      this.#settle(batch, error, error);
+    }
   }
 
   #settle({ places }: Batch, response: BatchResponse | KafkaError, error: KafkaError | null): void {

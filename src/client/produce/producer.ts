@@ -18,7 +18,7 @@ import {
   type SendBatches,
 } from './delivery.ts';
 import { IdempotentProducer } from './idempotent-producer.ts';
-import { partitionForKey, StickyPartitions } from './partitioner.ts';
+import { PARTITIONERS, type PartitionerName, StickyPartitions } from './partitioner.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 const NEW_PARTITION_BACKOFF_MS = 20;
@@ -39,7 +39,14 @@ export interface ProduceOptions {
   readonly failsAlone?: boolean;
 }
 
-interface ProducerOptions extends ProduceOptions {
+export interface DeliveryOptions extends ProduceOptions {
+  /** Default: the Java client's partitioner. */
+  readonly partitioner?: PartitionerName | undefined;
+  /** Whether a failed message holds back the later ones for its partition. See `Delivery`. Default: false. */
+  readonly ordered?: boolean | undefined;
+}
+
+interface ProducerOptions extends DeliveryOptions {
   /** How long a topic's partition count is cached. Caching it avoids a Metadata request for every send. Default: 0. */
   readonly metadataMaxAgeMs?: number;
   /** How long `deliver` waits for a leader to create a partition that the metadata already lists. Default: 0. */
@@ -95,29 +102,31 @@ export class Producer {
     return outcomes;
   }
 
-  /**
-   * Prepares messages for delivery. Messages without an explicit partition are partitioned as by the Java client's
-   * default partitioner. Rejects on topic-level errors.
-   */
+  /** Assigns partitions to the messages that have none. Rejects on topic-level errors. */
   async prepare(
     topic: string,
     messages: readonly Message[],
-    { allowAutoTopicCreation = true, failsAlone = false }: ProduceOptions = this.#options,
+    {
+      allowAutoTopicCreation = true,
+      failsAlone = false,
+      ordered = false,
+      partitioner = 'murmur2_random',
+    }: DeliveryOptions = this.#options,
   ): Promise<Delivery> {
     const length = this.#knownCount(topic, messages) ?? (await this.#countPartitions(topic, allowAutoTopicCreation));
     const nowMs = this.#cluster.ports.clock.now();
+    const partitionOf = PARTITIONERS[partitioner];
     const placed = messages.map((message) => {
       const record = toRecord(message, nowMs);
       const partition =
         message.partition ??
-        (record.key === null
-          ? this.#sticky.next(topic, length, recordSizeBound(record))
-          : partitionForKey(record.key, length));
+        partitionOf(record.key, length) ??
+        this.#sticky.next(topic, length, recordSizeBound(record));
       if (partition >= 0 && partition < length) return { partition, record };
       const why = `${topic} has no partition ${partition}; its partition count is ${length}`;
       return { partition, record, refusal: new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why) };
     });
-    return new Delivery(topic, placed, { failsAlone });
+    return new Delivery(topic, placed, { failsAlone, ordered });
   }
 
   #knownCount(topic: string, messages: readonly Message[]): number | undefined {

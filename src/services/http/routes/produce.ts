@@ -3,6 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
 import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
+import { PARTITIONER_NAMES } from '../../../client/produce/partitioner.ts';
 import { cancelScheduled } from '../../../client/samsa/scheduling.ts';
 import type { HttpContext } from '../context.ts';
 import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages/messages.ts';
@@ -45,17 +46,18 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
     }),
     async (request, reply) => {
       const { body } = request;
+      const { partitioner, ordered } = body;
       const { 'idempotency-key': key } = request.headers;
       if ((body.records?.length ?? 0) > MANY_RECORDS) context.checkMayWrite(request, body.topic);
       const messagesFor = async (client: LocalClient) =>
         encoded(await messagesOf(body, context), body, client, request, context);
       if (key === undefined) {
         const client = context.clientOf(request);
-        const produce = async () => client.produce(body.topic, await messagesFor(client));
+        const produce = async () => client.produce(body.topic, await messagesFor(client), { partitioner, ordered });
         return send(reply, responseOf(await holdingShare(request, context, produce)));
       }
       return respondOnce(context, request, reply, key, (client, unfinished) =>
-        writeOnce(client, body.topic, messagesFor, producers, unfinished),
+        writeOnce(client, body, messagesFor, producers, unfinished),
       );
     },
   );
@@ -82,6 +84,17 @@ function bodySchema(maxItems: number) {
     topic: topicName,
     ...record.properties,
     records: { type: 'array', minItems: 1, maxItems, items: record },
+    partitioner: {
+      type: 'string',
+      enum: PARTITIONER_NAMES,
+      description:
+        "How records without a `partition` are placed. The default, `murmur2_random`, matches the Java client; `consistent_random` is librdkafka's default",
+    },
+    ordered: {
+      type: 'boolean',
+      description:
+        'Stops each partition at its first rejected record, so that a retry keeps the order. Its later records fail with OPERATION_NOT_ATTEMPTED',
+    },
     keySchema: schemaChoice,
     valueSchema: schemaChoice,
   });
@@ -115,13 +128,13 @@ function responseOf(outcomes: readonly ProduceOutcome[]): CachedResponse | Kafka
  */
 async function writeOnce(
   client: LocalClient,
-  topic: string,
+  { topic, partitioner, ordered }: ProduceBody,
   messagesFor: (client: LocalClient) => Promise<readonly Message[]>,
   producers: Producers,
   unfinished: UnfinishedProduce | undefined,
 ): Promise<Outcome<UnfinishedProduce>> {
   const { delivery, lease } = unfinished ?? {
-    delivery: await client.prepare(topic, await messagesFor(client)),
+    delivery: await client.prepare(topic, await messagesFor(client), { partitioner, ordered }),
     lease: await producers.acquire(client),
   };
   const outcomes = await client.deliver(delivery, lease.producer);
