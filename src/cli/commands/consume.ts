@@ -36,6 +36,8 @@ export interface ConsumeFlags {
   readonly isolation?: Isolation;
 }
 
+/** As in kcat and the console, so that a copy does not turn aborted records into ordinary ones. */
+const DEFAULT_ISOLATION = 'read_committed';
 const DEFAULT_FORMAT = '%s\\n';
 
 /** Prints a batch of messages. Resolves to false if standard output has been closed. */
@@ -106,7 +108,7 @@ async function consumePartitions(
   const { cluster } = session;
   const select = await selector(session, flags);
   const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
-  const isolation = flags.isolation ?? 'read_uncommitted';
+  const isolation = flags.isolation ?? DEFAULT_ISOLATION;
   const offsets = await resolveOffsets(cluster, partitions, start, isolation);
   const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...timeoutOf(session, flags) });
   reader.assign(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each))! })));
@@ -114,11 +116,33 @@ async function consumePartitions(
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   while (!signal.aborted && left > 0 && reader.positions().length > 0) {
     for (const batch of await reader.poll()) {
+      reportDeleted(session, batch, offsets.get(partitionName(batch))!);
+      offsets.set(partitionName(batch), batch.nextOffset);
       left = await printBatch({ ...batch, messages: await select(batch.messages) }, left, print);
       // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
       // arrived after the command started, as kcat does.
-      if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) reader.drop(batch);
+      if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) {
+        reportOpenTransaction(session, batch);
+        reader.drop(batch);
+      }
     }
+  }
+}
+
+/** The reader skips to the log start offset if retention overtakes it. */
+function reportDeleted({ stderr }: Session, batch: ReadBatch, expectedOffset: number): void {
+  if (expectedOffset >= 0 && batch.fetchOffset > expectedOffset) {
+    const range = `offsets ${expectedOffset} to ${batch.fetchOffset - 1} of ${partitionName(batch)}`;
+    stderr.write(`samsa: ${range} were deleted before they could be read\n`);
+  }
+}
+
+function reportOpenTransaction({ stderr }: Session, batch: ReadBatch): void {
+  if (batch.endOffset < batch.highWatermark) {
+    stderr.write(
+      `samsa: ${partitionName(batch)} ends at offset ${batch.endOffset}, where a transaction is still open. ` +
+        'Later messages can be read once it commits or aborts.\n',
+    );
   }
 }
 
@@ -164,7 +188,7 @@ async function consumeAsMember(
   }
   // Fail fast if the topic does not exist; a group member would wait for it indefinitely.
   for (const topic of topics) await cluster.topic(topic);
-  const isolation = flags.isolation ?? 'read_uncommitted';
+  const isolation = flags.isolation ?? DEFAULT_ISOLATION;
   const consumer = new GroupConsumer(cluster, {
     groupId: flags.group,
     topics,
@@ -175,7 +199,7 @@ async function consumeAsMember(
   const signal = session.printSignal();
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   try {
-    const atEnd = new Set<string>();
+    const atEnd = new Map<string, ReadBatch>();
     while (!signal.aborted && left > 0) {
       const batches = await consumer.poll().catch((failure: unknown) => {
         // Without `--exit-at-end`, keep retrying until the cluster recovers. The error has already been printed.
@@ -184,11 +208,16 @@ async function consumeAsMember(
       });
       for (const batch of batches) {
         left = await printBatch(batch, left, print, (offset) => consumer.seek(batch, offset));
-        if (batch.nextOffset >= batch.endOffset) atEnd.add(partitionName(batch));
+        if (batch.nextOffset >= batch.endOffset) atEnd.set(partitionName(batch), batch);
         else atEnd.delete(partitionName(batch));
       }
       const mine = consumer.assignment();
-      if (flags.exitAtEnd === true && mine.length > 0 && mine.every((each) => atEnd.has(partitionName(each)))) break;
+      if (flags.exitAtEnd === true && mine.length > 0 && mine.every((each) => atEnd.has(partitionName(each)))) {
+        for (const batch of atEnd.values()) {
+          reportOpenTransaction(session, batch);
+        }
+        break;
+      }
     }
   } finally {
     await consumer.close();

@@ -83,6 +83,7 @@ export interface FetchedPartition extends TopicPartition {
   readonly nextOffset: number;
   /** The high watermark or last stable offset, depending on the isolation level. */
   readonly endOffset: number;
+  readonly highWatermark: number;
 }
 
 /** Reads partitions from their leaders. */
@@ -228,13 +229,22 @@ async function withMessages(
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
   const isCommitted = isolation === 'read_committed';
-  const endOffset = isCommitted ? response.lastStableOffset : response.highWatermark;
+  const { highWatermark } = response;
+  const endOffset = isCommitted ? response.lastStableOffset : highWatermark;
   // Batches that need no decompression are filtered as a whole, so that a large one is not fetched again for each excerpt.
   const stored = response.records;
   const skippedFrom = wants !== undefined && stored.length <= 2 * maxBytes ? uncompressedFrom(stored) : undefined;
   if (skippedFrom !== undefined && !(await wants?.(stored))) {
     const { nextOffset, leftOut } = passOver(stored, position.offset);
-    return { ...withoutMessages(position, null), nextOffset, leftOut, skippedFrom, bytes: stored.length, endOffset };
+    return {
+      ...withoutMessages(position, null),
+      nextOffset,
+      leftOut,
+      skippedFrom,
+      bytes: stored.length,
+      endOffset,
+      highWatermark,
+    };
   }
   const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
   const abortedTransactions = isCommitted ? (response.abortedTransactions ?? []) : null;
@@ -265,6 +275,7 @@ async function withMessages(
       headers,
     })),
     endOffset,
+    highWatermark,
   };
 }
 
@@ -322,5 +333,6 @@ function withoutMessages({ topic, partition, offset }: Position, error: KafkaErr
     fetchOffset: offset,
     nextOffset: offset,
     endOffset: -1,
+    highWatermark: -1,
   };
 }

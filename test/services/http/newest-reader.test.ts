@@ -76,7 +76,16 @@ class Broker {
       const endOffset = this.partitions[partition]!.end;
       const bytes = found.reduce((sum, { value }) => sum + value!.length, 0);
       const read = { messages: found, leftOut: 0, bytes };
-      return { topic, partition, error: null, ...read, fetchOffset: offset, nextOffset, endOffset };
+      return {
+        topic,
+        partition,
+        error: null,
+        ...read,
+        fetchOffset: offset,
+        nextOffset,
+        endOffset,
+        highWatermark: endOffset,
+      };
     });
   }
 
