@@ -58,6 +58,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   produce: [
     'echo hello | samsa produce orders',
     'samsa produce orders --key-delimiter : < lines.txt',
+    'samsa produce orders --json -X partitioner=consistent_random < failed.jsonl',
     `echo '{"id":1}' | samsa produce orders --schema orders-value`,
     'echo reminder | samsa produce emails --delay 2h',
   ],

@@ -53,13 +53,13 @@ export const consoleProducer: Tool = (args, environment) => {
       }
     }
     const stdin = Readable.from(lines(), { objectMode: false });
-    await produce({ ...session, stdin }, topic, {
+    const produceCode = await produce({ ...session, stdin }, topic, {
       // Samsa's producer always waits for a response.
       acks: (properties.get('acks') ?? 'all').trim().replace(/^0$/, '1'),
       batchMessages: options.has('sync') ? 1 : undefined,
       parseLine: (line) => parseLine(line.toString(), format).message,
     });
-    return exitCode;
+    return produceCode === ExitCode.OK ? exitCode : produceCode;
   });
 };
 

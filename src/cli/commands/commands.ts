@@ -426,6 +426,7 @@ function addProduceCommand(program: Command, run: Run): void {
     .description('send each line of standard input as a message; with --json a line is {"key", "value", "headers" …}')
     .argument('<topic>')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
+    .option('--same-partition', 'with --json, send each line to its "partition"')
     .option('-k, --key <text>', 'the key of every message')
     .option('-K, --key-delimiter <text>', 'the separator between key and value')
     .option('-D, --delimiter <text>', 'the message delimiter', '\\n')
@@ -436,6 +437,8 @@ function addProduceCommand(program: Command, run: Run): void {
       choice('none', 'gzip', 'snappy', 'lz4', 'zstd'),
     )
     .option('--acks <n>', 'all or 1', 'all')
+    .option('--skip-rejected', 'report and skip messages that the topic rejects, instead of stopping')
+    .option('--resume <file>', 'continue a failed run with the same input; its error message names the file')
     .option('--delay <duration>', 'deliver the messages after this time, such as 90s or 2h, and print their IDs')
     .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
@@ -501,7 +504,11 @@ function withMessageOptions(command: Command): Command {
     .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')
     .option('--no-decode', 'print keys and values as raw bytes')
     .option(...SCHEMAS_TOPIC)
-    .option('--isolation <level>', 'read_uncommitted or read_committed', choice('read_uncommitted', 'read_committed'));
+    .option(
+      '--isolation <level>',
+      'read_committed (default) or read_uncommitted',
+      choice('read_uncommitted', 'read_committed'),
+    );
 }
 
 /**

@@ -2,21 +2,32 @@
 import { addAbortSignal, PassThrough, pipeline, Readable } from 'node:stream';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
+import { isTransientFailure } from '../../client/cluster.ts';
 import { parseTime } from '../../client/consume/offset-spec.ts';
 import type { Message } from '../../client/messages.ts';
+import { isOriginHeader, originsOf } from '../../client/produce/dead-letter-origin.ts';
+import type { ProduceOutcome } from '../../client/produce/delivery.ts';
+import { PARTITIONER_NAMES, type PartitionerName } from '../../client/produce/partitioner.ts';
 import { Producer } from '../../client/produce/producer.ts';
+import { isRejection } from '../../client/produce/rejections.ts';
 import { cancelScheduled } from '../../client/samsa/scheduling.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { count } from '../../common/collections/wording.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { parseJsonLine } from '../../services/http/messages/json-lines.ts';
 import { toMessage } from '../../services/http/messages/messages.ts';
+import { ExitCode } from '../exit-code.ts';
+import { ImportProgress } from './import-progress.ts';
 import { unescaped } from './message-format.ts';
 import { type SchemaFlags, Schemas } from './schemas.ts';
-import { parseAssignment, type Session, UsageError } from './session.ts';
+import { type ClientFlags, clientProperties, explain, parseAssignment, type Session, UsageError } from './session.ts';
 
-export interface ProduceFlags extends SchemaFlags {
+export interface ProduceFlags extends SchemaFlags, ClientFlags {
   readonly partition?: number;
+  readonly samePartition?: boolean;
+  readonly skipRejected?: boolean;
+  readonly resume?: string;
   readonly key?: string;
   readonly keyDelimiter?: string;
   readonly delimiter?: string;
@@ -37,46 +48,147 @@ const READ_AHEAD_BYTES = 512 * 1024;
 const METADATA_MAX_AGE_MS = 1000;
 const BATCH_MESSAGES = 10_000;
 const BATCH_BYTES = 4 * 1024 * 1024;
+const PARTITIONER_NOTE =
+  'samsa: partitioning by key as in the Java client. For a topic that librdkafka writes, use ' +
+  '-X partitioner=consistent_random; to keep the partition numbers, use --same-partition.\n';
 
 /**
  * Sends each line of standard input as a message. With `--json`, each line must be in the format that `samsa consume
- * --json` prints.
+ * --json` prints. Resolves to the exit code.
  */
-export async function produce(session: Session, topic: string, flags: ProduceFlags): Promise<void> {
+export async function produce(session: Session, topic: string, flags: ProduceFlags): Promise<number> {
   const { cluster, output, stdin } = session;
   const acks = parseAcks(flags.acks ?? 'all');
   const schedule = scheduleOf(flags);
-  const ids: string[] = [];
   const delimiter = delimiterBytes(flags.delimiter ?? '\\n', '--delimiter');
+  const partitioner = partitionerOf(session, flags);
+  const { skipRejected = false } = flags;
+  const progress = new ImportProgress(topic, flags.resume);
   const producer = new Producer(cluster, {
     acks,
+    partitioner,
+    ordered: true,
+    failsAlone: skipRejected,
     compression: flags.compression ?? 'none',
     metadataMaxAgeMs: METADATA_MAX_AGE_MS,
   });
+
   // Look up the topic first, so that an unavailable topic is reported before the user types any input.
-  await cluster.topic(topic, true);
-  const parse = flags.parseLine ?? (output.isJson ? jsonMessage(flags) : textMessage(flags));
+  const { partitions } = await cluster.topic(topic, true);
+  const target = { topic, partitioner, numPartitions: partitions.length };
+  const parse = flags.parseLine ?? (output.isJson ? jsonMessage(session, target, flags) : textMessage(flags));
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
-  let written = 0;
-  for await (const lines of batchesOf(stdin, delimiter, cluster.ports.clock, session.signal(), flags.batchMessages)) {
-    const parsed = lines.map((line, at) => parse(line, written + at + 1));
-    const messages = await encode(parsed, written + 1);
-    const outcomes = await producer.send(
-      topic,
-      messages.map((message) => Object.assign(message, schedule)),
-    );
-    for (const { id } of outcomes) {
-      if (id === undefined) continue;
-      if (output.isJson) ids.push(id);
-      else output.line(id);
+  const batches = batchesOf(stdin, delimiter, cluster.ports.clock, session.signal(), flags.batchMessages);
+
+  const totals: Totals = { written: 0, skipped: 0, ids: [] };
+  const isDone = ({ error }: ProduceOutcome) => error === null || (skipRejected && isRejection(error.error));
+  try {
+    for await (const batch of progress.remaining(batches)) {
+      const { lines, numbers } = batch;
+      const parsed = lines.map((line, at) => parse(line, numbers[at]!));
+      const encoded = await encode(parsed, numbers);
+      const messages = encoded.map((message) => Object.assign(message, schedule));
+      const outcomes = await producer.send(topic, messages);
+
+      progress.record(batch, (at) => isDone(outcomes[at]!));
+      outcomes.forEach((outcome, at) => {
+        if (isDone(outcome)) {
+          reportLine(session, totals, outcome, numbers[at]!);
+        }
+      });
+      if (!outcomes.every(isDone)) {
+        throw batchFailure(outcomes, numbers, isDone);
+      }
     }
-    const failed = outcomes.find(({ error }) => error !== null);
-    written += outcomes.filter(({ error }) => error === null).length;
-    if (failed?.error) {
-      throw new KafkaError(failed.error.error, `${failed.error.message}; ${written} messages were already written`);
+  } catch (failure) {
+    if (failure instanceof Error && failure.name === 'AbortError') {
+      throw failure;
     }
+
+    const { text, code } = explain(failure);
+    session.stderr.write(`samsa: ${text}\nThis run wrote ${count(totals.written, 'message')}.\n`);
+    // Typed input cannot be replayed, and `kafka-console-producer` lacks the flags.
+    if (stdin.isTTY !== true && flags.parseLine === undefined) {
+      adviseOnFailure(session, failure, progress);
+    }
+    return code;
   }
-  output.json({ topic, written, ...(ids.length > 0 && { ids }) });
+
+  const { written, skipped, ids } = totals;
+  output.json({ topic, written, ...(skipped > 0 && { skipped }), ...(ids.length > 0 && { ids }) });
+  return ExitCode.OK;
+}
+
+interface Totals {
+  written: number;
+  skipped: number;
+  /** The IDs of delayed messages. */
+  readonly ids: string[];
+}
+
+/** Counts a line that was written or skipped, and prints its ID or its error, if any. */
+function reportLine({ output, stderr }: Session, totals: Totals, { id, error }: ProduceOutcome, number: number): void {
+  if (error !== null) {
+    totals.skipped += 1;
+    stderr.write(`samsa: skipped line ${number}: ${error.error}: ${error.message}\n`);
+    return;
+  }
+
+  totals.written += 1;
+  if (id !== undefined && output.isJson) {
+    totals.ids.push(id);
+  } else if (id !== undefined) {
+    output.line(id);
+  }
+}
+
+/** Names the first failed line. An unknown outcome takes precedence, because the user must learn of the risk. */
+function batchFailure(
+  outcomes: readonly ProduceOutcome[],
+  numbers: readonly number[],
+  isDone: (outcome: ProduceOutcome) => boolean,
+): KafkaError {
+  const unknownAt = outcomes.findIndex(({ error }) => mayBeWritten(error));
+  const at = unknownAt >= 0 ? unknownAt : outcomes.findIndex((outcome) => !isDone(outcome));
+  const cause = outcomes[at]!.error!;
+  return new KafkaError(cause.error, `line ${numbers[at]}: ${cause.message}`, { cause });
+}
+
+function mayBeWritten(failure: unknown): boolean {
+  const name = failure instanceof KafkaError ? failure.error : undefined;
+  return name === 'UNKNOWN_SERVER_ERROR' || (isTransientFailure(failure) && name !== 'UNKNOWN_TOPIC_OR_PARTITION');
+}
+
+function adviseOnFailure({ stderr }: Session, failure: unknown, progress: ImportProgress): void {
+  if (mayBeWritten(failure)) {
+    stderr.write('Unacknowledged messages may have been written too, and another run would repeat them.\n');
+  }
+  if (progress.hasBegun) {
+    stderr.write(
+      `To send the rest, fix the cause and repeat the command on the same input with --resume "${progress.save()}"\n`,
+    );
+  }
+  if (failure instanceof KafkaError && isRejection(failure.error)) {
+    stderr.write(
+      `To leave out the lines that the topic rejects, ${progress.hasBegun ? 'also ' : ''}add --skip-rejected\n`,
+    );
+  }
+}
+
+/** Checks the flags that choose partitions, and returns the partitioner that the user has configured, if any. */
+function partitionerOf({ env, output }: Session, flags: ProduceFlags): PartitionerName | undefined {
+  if (flags.samePartition === true && (!output.isJson || flags.partition !== undefined)) {
+    throw new UsageError('--same-partition needs --json, and cannot be used with --partition');
+  }
+
+  const properties = clientProperties(flags, env);
+  // kcat accepts librdkafka's topic properties with or without the prefix.
+  const given = properties.get('topic.partitioner') ?? properties.get('partitioner');
+  const name = PARTITIONER_NAMES.find((each) => each === given);
+  if (given !== undefined && name === undefined) {
+    throw new UsageError(`partitioner=${given} is invalid: expected one of ${PARTITIONER_NAMES.join(', ')}`);
+  }
+  return name;
 }
 
 /** `samsa cancel`: cancels delayed messages by ID. */
@@ -135,23 +247,62 @@ function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
   };
 }
 
+interface Target {
+  readonly topic: string;
+  readonly numPartitions: number;
+  readonly partitioner: PartitionerName | undefined;
+}
+
 /**
- * Returns a parser for JSON input lines. The parser ignores each line's `partition` and `offset`, which refer to the
- * cluster that the message was consumed from.
+ * Returns a parser for JSON input lines. A line's `partition` refers to the topic that it was consumed from, so it
+ * applies only with `--same-partition`. Unless the user has chosen otherwise, a dead letter returns to its partition.
  */
-function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Message {
-  const { partition, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
+function jsonMessage(
+  { stderr }: Session,
+  target: Target,
+  flags: ProduceFlags,
+): (line: Buffer, number: number) => Message {
+  const { samePartition = false, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
   if ([givenKey, keyDelimiter, header, emptyAsNull].some((flag) => flag !== undefined)) {
     throw new UsageError(
       '--key, --key-delimiter, --header and --empty-as-null cannot be used with --json: set these fields on each line',
     );
   }
+
+  let needsNote = target.numPartitions > 1;
   return (line, number) => {
     const where = `line ${number}`;
-    const { key, value, headers, timestamp, keySchema, valueSchema } = parseJson(line, where);
+    const {
+      topic,
+      partition: sourcePartition,
+      key,
+      value,
+      headers,
+      timestamp,
+      keySchema,
+      valueSchema,
+    } = parseJson(line, where);
     if (keySchema && flags.keySchema === undefined) throw lacksSchema(where, 'key', `--key-schema ${keySchema.id}`);
     if (valueSchema && flags.schema === undefined) throw lacksSchema(where, 'value', `--schema ${valueSchema.id}`);
-    return toMessage({ key, value, headers, timestamp, partition }, `${where}: `);
+    if (samePartition && sourcePartition === undefined) {
+      throw new UsageError(`${where} has no "partition", which --same-partition needs`);
+    }
+
+    const partition = samePartition ? sourcePartition : flags.partition;
+    const message = toMessage({ key, value, headers, timestamp, partition }, `${where}: `);
+    if (partition !== undefined || target.partitioner !== undefined) {
+      return message;
+    }
+
+    // In a copy of the original topic, the headers are left over from an earlier redrive.
+    if (topic !== target.topic && message.headers.some(isOriginHeader)) {
+      message.partition = originsOf(message.headers).find((origin) => origin.topic === target.topic)?.partition;
+    }
+    if (needsNote && sourcePartition !== undefined && message.key !== null && message.partition === undefined) {
+      needsNote = false;
+      stderr.write(PARTITIONER_NOTE);
+    }
+    return message;
   };
 }
 

@@ -57,10 +57,10 @@ export class Schemas {
   }
 
   /**
-   * Returns a function that encodes a batch of messages; that function also takes the input line number of the batch's
-   * first message. Rejects immediately if a requested schema does not exist.
+   * Returns a function that encodes a batch of messages; that function also takes the input line number of each
+   * message. Rejects immediately if a requested schema does not exist.
    */
-  async encoder(flags: SchemaFlags): Promise<(messages: Message[], firstLine: number) => Promise<Message[]>> {
+  async encoder(flags: SchemaFlags): Promise<(messages: Message[], lineNumbers: number[]) => Promise<Message[]>> {
     const { schema, keySchema, protoMessage: message } = flags;
     if (schema === undefined && message !== undefined) throw new UsageError('--proto-message needs --schema');
     if (schema === undefined && keySchema === undefined) return async (messages) => messages;
@@ -70,12 +70,12 @@ export class Schemas {
     };
     const { SchemaValues } = await import('../../services/schema-registry/load.ts');
     const values = await SchemaValues.read(await this.registry(), this.#cluster, TASK_OPTIONS);
-    const encode = (messages: Message[], firstLine: number) =>
+    const encode = (messages: Message[], lineNumbers: number[]) =>
       values.encodeAll(messages, choices, {
         maxBytes: MAX_ENCODED_BYTES,
-        where: (at) => `line ${firstLine + at}: the `,
+        where: (at) => `line ${lineNumbers[at]}: the `,
       });
-    await encode([], 1);
+    await encode([], []);
     return encode;
   }
 

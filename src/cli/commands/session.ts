@@ -165,7 +165,8 @@ function likelyCause(failure: ConnectionError): string {
   return 'Is a broker running there?';
 }
 
-function explain(failure: unknown): { text: string; code: number } {
+/** Returns the message and the exit code for a failed command. */
+export function explain(failure: unknown): { text: string; code: number } {
   if (failure instanceof UsageError || failure instanceof ClientConfigError) {
     return { text: failure.message, code: ExitCode.USAGE };
   }

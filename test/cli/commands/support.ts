@@ -14,11 +14,13 @@ export interface CliOptions {
   readonly signal?: AbortSignal;
   /** Called after each write with all output so far. */
   readonly onOutput?: (text: string) => void;
+  /** Each write completes only when this resolves, as with a slow reader of a pipe. */
+  readonly drain?: () => Promise<unknown>;
 }
 
 /** Runs `samsa …` in this process against the broker on `port`. */
 export async function cli(port: number, args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
-  const { stdin = '', env = {}, signal = new AbortController().signal, onOutput } = options;
+  const { stdin = '', env = {}, signal = new AbortController().signal, onOutput, drain } = options;
   let stdout = '';
   let stderr = '';
   let code = 0;
@@ -38,7 +40,11 @@ export async function cli(port: number, args: readonly string[], options: CliOpt
         write: (text, done) => {
           stdout += text.toString();
           onOutput?.(stdout);
-          done?.();
+          if (drain === undefined) {
+            done?.();
+          } else {
+            void drain().then(() => done?.());
+          }
         },
       },
       stderr: {

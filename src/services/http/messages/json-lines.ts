@@ -11,7 +11,9 @@ import type { JsonRecord } from './messages.ts';
 /**
  * `keySchema` and `valueSchema` identify the schemas that `samsa consume --json --decode` used to decode the message.
  */
-type JsonLine = JsonRecord & { readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number } };
+type JsonLine = JsonRecord & { readonly topic?: unknown } & {
+  readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number };
+};
 
 const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
 /** The properties that `samsa consume --json` prints. */
