@@ -142,8 +142,8 @@ describe('topics', () => {
     const { body } = await call('GET', '/topics/a');
     expect(body.configs).toEqual({ 'retention.ms': '60000', 'cleanup.policy': 'compact' });
     expect(body.partitions).toEqual([
-      { partition: 0, leader: 1, replicas: [1], inSyncReplicas: [1], earliest: 0, latest: 0 },
-      { partition: 1, leader: 1, replicas: [1], inSyncReplicas: [1], earliest: 0, latest: 1 },
+      { partition: 0, leader: 1, replicas: [1], inSyncReplicas: [1], earliest: 0, latest: 0, lastStable: 0 },
+      { partition: 1, leader: 1, replicas: [1], inSyncReplicas: [1], earliest: 0, latest: 1, lastStable: 1 },
     ]);
     expect((await call('GET', '/topics')).body.topics).toEqual([made.body]);
 

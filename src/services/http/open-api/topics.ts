@@ -70,6 +70,11 @@ const details = {
     inSyncReplicas: { type: 'array', items: { type: 'integer' } },
     earliest: { ...knownOffset, description: 'The first offset, or null if the partition has no leader' },
     latest: { ...knownOffset, description: 'The offset of the next message, or null if the partition has no leader' },
+    lastStable: {
+      ...knownOffset,
+      description:
+        'The offset at which `read_committed` reads end, or null if the partition has no leader. It is below `latest` while a transaction is open',
+    },
   }),
   configs: {
     type: ['object', 'null'],

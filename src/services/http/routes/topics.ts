@@ -151,6 +151,8 @@ async function describe(
     client.listOffsets(name, indexes, LATEST_TIMESTAMP),
     configsOf(client, name),
   ]);
+  // Read this after `latest`, so that it is lower only if a transaction is open.
+  const lastStable = await client.listOffsets(name, indexes, LATEST_TIMESTAMP, 'read_committed');
   const tiers = await topicTiers(client.cluster, topic, configs ?? []);
   const own = configs?.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
   return {
@@ -162,6 +164,7 @@ async function describe(
       inSyncReplicas: isrNodes,
       earliest: earliest.get(partitionIndex) ?? null,
       latest: latest.get(partitionIndex) ?? null,
+      lastStable: lastStable.get(partitionIndex) ?? null,
     })),
     configs: own === undefined ? null : Object.fromEntries(own.map(({ name: key, value }) => [key, value])),
     ...(tiers === undefined ? {} : { tiers }),
