@@ -1,6 +1,8 @@
+import { isOriginHeader, type Origin, originsOf } from '../../src/client/produce/dead-letter-origin.ts';
 import type { consumeQuery, page } from '../../src/services/http/open-api/consume.ts';
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
 import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
+import { fromBase64 } from '../format/hex.ts';
 import { ApiError, get, post } from './request.ts';
 import { describeTopic } from './topics.ts';
 
@@ -65,26 +67,64 @@ type Written = FromSchema<typeof writtenOffsets>['offsets'][number];
  * Produces a message, and resolves once it has been written. Checks first that the topic exists, because the broker
  * would otherwise create it automatically.
  */
-export async function produce(topic: string, message: NewMessage): Promise<Written> {
+export async function produce(topic: string, message: NewMessage, partitioner?: Partitioner): Promise<Written> {
   await describeTopic(topic);
-  const { offsets } = await post<FromSchema<typeof writtenOffsets>>('produce', { topic, ...message });
+  const { offsets } = await post<FromSchema<typeof writtenOffsets>>('produce', { topic, partitioner, ...message });
   const [written] = offsets;
   if (written?.detail !== undefined) throw new Error(written.detail);
   return written!;
 }
 
-/** Produces copies of raw messages, with new timestamps. The result for a message that failed has a `detail`. */
-export async function produceCopies(topic: string, messages: readonly Message[]): Promise<readonly Written[]> {
+/** The default partitioners of the two most common client families, as options of a select. */
+export const PARTITIONERS = [
+  { value: 'murmur2_random', label: 'By key, as the Java client (murmur2)' },
+  { value: 'consistent_random', label: 'By key, as librdkafka (CRC-32)' },
+] as const;
+
+type Partitioner = (typeof PARTITIONERS)[number]['value'];
+
+/** How a copy gets its partition: from a partitioner, its dead-letter headers, or the partition that it is in. */
+export type Placement = Partitioner | 'original' | 'same';
+
+/** Produces copies of raw messages, with new timestamps. Each partition stops at its first failed message. */
+export async function produceCopies(
+  topic: string,
+  messages: readonly Message[],
+  placement: Placement,
+): Promise<readonly Written[]> {
   await describeTopic(topic);
-  const records = messages.map(({ key, value, headers }) => ({ key, value, headers }));
-  return (await post<FromSchema<typeof writtenOffsets>>('produce', { topic, records })).offsets;
+
+  const partitioner = PARTITIONERS.find(({ value }) => value === placement)?.value;
+  const records = messages.map((message) => {
+    const { key, value, headers } = message;
+    if (partitioner !== undefined) {
+      return { key, value, headers };
+    }
+    const partition = placement === 'same' ? message.partition : originalPartitionOf(message, topic);
+    return { key, value, headers, partition };
+  });
+  return (await post<FromSchema<typeof writtenOffsets>>('produce', { topic, records, partitioner, ordered: true }))
+    .offsets;
 }
 
-/** The headers in which Spring for Apache Kafka and Kafka Connect name the topic that a dead letter came from. */
-const ORIGIN_HEADERS = ['kafka_dlt-original-topic', 'kafka_original-topic', '__connect.errors.topic'];
+export function messageOrigins(message: Message): Origin[] {
+  const headers = headersOf(message).filter(isOriginHeader);
+  return originsOf(headers.map(({ key, value }) => ({ key, value: bytesOf(value) })));
+}
 
-/** Spring adds a header for each retry topic, so the first one has the original topic. */
 export function originalTopicOf(message: Message): string | undefined {
-  const name = headersOf(message).find(({ key }) => ORIGIN_HEADERS.includes(key))?.value;
-  return typeof name === 'string' && !name.startsWith('_') ? name : undefined;
+  const name = messageOrigins(message)[0]?.topic;
+  return name?.startsWith('_') ? undefined : name;
+}
+
+/** The partition of `topic` that a dead letter came from, if its headers name one. */
+export function originalPartitionOf(message: Message, topic: string): number | undefined {
+  return messageOrigins(message).find((origin) => origin.topic === topic)?.partition;
+}
+
+function bytesOf(data: Data): Uint8Array | null {
+  if (data === null) {
+    return null;
+  }
+  return typeof data === 'string' ? new TextEncoder().encode(data) : fromBase64(data.base64);
 }

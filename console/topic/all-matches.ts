@@ -1,6 +1,9 @@
 /** Reads all messages of a view in offset order, one page at a time, for an export or a redrive (ADR 0261). */
-import { type Message, type Position, readMessages } from '../api/messages.ts';
-import { describeTopic } from '../api/topics.ts';
+import { type Message, readMessages } from '../api/messages.ts';
+import { ApiError } from '../api/request.ts';
+import { describeTopic, type Partition } from '../api/topics.ts';
+import { count } from '../format/numbers.ts';
+import { type Offsets, parseOffsets } from '../format/offsets.ts';
 import type { View } from './message-list.ts';
 
 const PAGE = 1000;
@@ -9,31 +12,77 @@ interface Page {
   readonly messages: readonly Message[];
   /** How much of the offset range has been read. */
   readonly percent: number;
+  /** Describes the offsets that were deleted before they could be read, if any. */
+  readonly deleted: string | undefined;
 }
 
-export type ReadMatches = (form: 'raw' | 'decoded', signal: AbortSignal) => AsyncGenerator<Page>;
+interface Matches {
+  /** The partitions of the view, as they were when the end offsets were fixed. */
+  readonly partitions: readonly Partition[];
+  readonly read: (form: 'raw' | 'decoded', signal: AbortSignal) => AsyncGenerator<Page>;
+}
 
 /** Fixes the end offsets, so that no read includes later messages, such as dead letters that have failed again. */
-export async function allMatches(topic: string, view: View): Promise<ReadMatches> {
-  const { search, since, until, offset = 0 } = view;
-  const ranges = (await describeTopic(topic)).partitions
-    .filter(({ partition }) => partition === (view.partition ?? partition))
-    .map(({ partition, earliest, latest }) => {
-      if (earliest !== null && latest !== null) return { partition, earliest, latest };
+export async function allMatches(topic: string, view: View): Promise<Matches> {
+  const { search, until, offset = 0 } = view;
+  const details = await describeTopic(topic);
+  const partitions = details.partitions.filter(({ partition }) => partition === (view.partition ?? partition));
+  const bounds = partitions.map(({ partition, earliest, lastStable }) => {
+    if (earliest === null || lastStable === null) {
       throw new Error(`Partition ${partition} has no leader. Try again later, or select another partition.`);
-    })
-    .filter(({ earliest, latest }) => earliest < latest);
-  return async function* (form, signal) {
-    for (const [done, { partition, earliest, latest }] of ranges.entries()) {
-      let next: Position = since === undefined ? { offset: offset > earliest ? offset : 'earliest' } : { since };
-      for (let fraction = 0; fraction < 1; ) {
-        const request = { ...next, partition, search, until, max: PAGE, raw: form === 'raw' };
-        const page = await readMessages(topic, request, signal);
-        next = page.next;
-        fraction = page.more ? Math.min(1, (Number(next.offset) - earliest) / (latest - earliest)) : 1;
-        const messages = page.messages.filter((message) => message.offset < latest);
-        yield { messages, percent: Math.floor((100 * (done + fraction)) / ranges.length) };
+    }
+    return { partition, start: Math.max(earliest, offset), end: lastStable };
+  });
+  const starts = await offsetsSince(topic, view);
+  const ranges = bounds
+    .map((range) => ({ ...range, start: starts.get(range.partition) ?? range.start }))
+    .filter(({ start, end }) => start < end);
+
+  const read: Matches['read'] = async function* (form, signal) {
+    for (const [done, { partition, start, end }] of ranges.entries()) {
+      for (let next = start; next < end; ) {
+        const request = { offset: next, partition, search, until, max: PAGE, raw: form === 'raw' };
+        let messages: readonly Message[] = [];
+        let deleted: string | undefined;
+        try {
+          const page = await readMessages(topic, request, signal);
+          messages = page.messages.filter((message) => message.offset < end);
+          next = page.more ? Math.min(end, Number(page.next.offset)) : end;
+        } catch (failure) {
+          next = Math.min(end, await offsetAfterDeletion(failure, topic, partition, next));
+          deleted = `offsets ${count(request.offset)} to ${count(next - 1)} of partition ${partition}`;
+        }
+
+        const fraction = (next - start) / (end - start);
+        yield { messages, deleted, percent: Math.floor((100 * (done + fraction)) / ranges.length) };
       }
     }
   };
+  return { partitions, read };
+}
+
+/** Returns the offsets at which the view's time range starts, by reading an empty range. */
+async function offsetsSince(topic: string, { since, partition }: View): Promise<Offsets> {
+  if (since === undefined) {
+    return new Map();
+  }
+  const { next } = await readMessages(topic, { partition, since, until: since });
+  return partition === undefined ? parseOffsets(String(next.offset)) : new Map([[partition, Number(next.offset)]]);
+}
+
+/** Returns the log start offset if a read failed because `offset` was deleted. Rethrows any other failure. */
+async function offsetAfterDeletion(
+  failure: unknown,
+  topic: string,
+  partition: number,
+  offset: number,
+): Promise<number> {
+  if (failure instanceof ApiError && failure.error === 'OFFSET_OUT_OF_RANGE') {
+    const { partitions } = await describeTopic(topic);
+    const earliest = partitions.find((each) => each.partition === partition)?.earliest ?? 0;
+    if (earliest > offset) {
+      return earliest;
+    }
+  }
+  throw failure;
 }

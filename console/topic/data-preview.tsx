@@ -2,10 +2,12 @@ import { memo } from 'react';
 import type { Data } from '../api/messages.ts';
 import { fromBase64, hex } from '../format/hex.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
-import { excerpt } from './excerpt.ts';
+import { excerpt, splitBefore } from './excerpt.ts';
 
 /** The preview length for binary data, in base64 characters (48 bytes). */
 const PREVIEW_CHARACTERS = 64;
+/** The width that is reserved for the text after a match. */
+const AFTER_CHARACTERS = 3;
 
 interface DataPreviewProps {
   readonly data: Data;
@@ -26,9 +28,16 @@ export const DataPreview = memo(function DataPreview({ data, search }: DataPrevi
     );
   }
   const { before, found, after } = excerpt(data, search);
+  const { start, context } = splitBefore(before);
+  const reserved = context.length + found.length + AFTER_CHARACTERS;
   return (
     <>
-      <VisibleText text={before} />
+      {start !== '' && (
+        <span className="excerpt-start" style={{ maxWidth: `max(2ch, 100% - ${reserved}ch)` }}>
+          <VisibleText text={start} />
+        </span>
+      )}
+      <VisibleText text={context} />
       {found !== '' && (
         <mark>
           <VisibleText text={found} />

@@ -1,11 +1,13 @@
 import { Button } from '@mantine/core';
 import { useEffect, useRef, useState } from 'react';
+import { someOf } from '../../src/common/collections/wording.ts';
 import { canWrite } from '../app/mode.ts';
 import { csv, jsonLines } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 import { allMatches } from './all-matches.ts';
 import type { View } from './message-list.ts';
+import { openTransactionNote } from './open-transactions.ts';
 import { Redrive } from './redrive.tsx';
 
 /** How long the object URL stays valid, which must be long enough for the browser to start the download. */
@@ -14,12 +16,14 @@ const KEPT_MS = 10_000;
 interface DownloadProps {
   readonly topic: string;
   readonly view: View;
+  readonly isEmpty: boolean;
 }
 
 /** Downloads or redrives all messages of the view, including those that are not shown yet. */
-export function Download({ topic, view }: DownloadProps) {
+export function Download({ topic, view, isEmpty }: DownloadProps) {
   const [progress, setProgress] = useState<string>();
   const [failure, setFailure] = useState<Error>();
+  const [note, setNote] = useState('');
   const [redriven, setRedriven] = useState<View>();
   const reading = useRef<AbortController>(undefined);
   useEffect(() => () => reading.current?.abort(), []);
@@ -27,50 +31,65 @@ export function Download({ topic, view }: DownloadProps) {
     reading.current = new AbortController();
     const { signal } = reading.current;
     setFailure(undefined);
+    setNote('');
     setProgress('Exporting');
     try {
-      const read = await allMatches(topic, view);
+      const { read, partitions } = await allMatches(topic, view);
       // The browser can move blobs to disk, which it cannot do with strings.
       const parts: Blob[] = [];
+      const gaps: string[] = [];
       let found = 0;
-      for await (const { messages, percent } of read(extension === 'csv' ? 'decoded' : 'raw', signal)) {
+      for await (const { messages, percent, deleted } of read(extension === 'csv' ? 'decoded' : 'raw', signal)) {
         parts.push(new Blob([extension === 'csv' ? csv(messages, parts.length === 0) : jsonLines(messages)]));
         found += messages.length;
+        if (deleted !== undefined) {
+          gaps.push(deleted);
+        }
         setProgress(`Exporting: ${counted(found, 'message')}, ${percent}%`);
       }
+
       save(`${topic}.${extension}`, parts);
+      const gapNote = gaps.length > 0 && `Messages were deleted before the export reached them: ${someOf(gaps)}.`;
+      setNote([openTransactionNote('The export', partitions), gapNote].filter(Boolean).join(' '));
     } catch (cause) {
       if (!signal.aborted && cause instanceof Error) setFailure(cause);
     }
     setProgress(undefined);
   };
   return (
-    <div className="download">
-      <span className="muted" aria-live="polite">
-        {progress ?? `Export all ${view.search === '' ? 'messages' : 'matches'}`}
-      </span>
-      {progress === undefined ? (
-        <>
-          <Button variant="default" onClick={() => download('jsonl')}>
-            JSON lines
-          </Button>
-          <Button variant="default" onClick={() => download('csv')}>
-            CSV
-          </Button>
-          {canWrite && (
-            <Button variant="default" onClick={() => setRedriven(view)}>
-              Send to a topic
+    <>
+      <div className="download">
+        <span className="muted" aria-live="polite">
+          {progress ?? 'Export all'}
+        </span>
+        {progress === undefined ? (
+          <>
+            <Button variant="default" disabled={isEmpty} onClick={() => download('jsonl')}>
+              JSON lines
             </Button>
-          )}
-        </>
-      ) : (
-        <Button variant="default" onClick={() => reading.current?.abort()}>
-          Cancel
-        </Button>
+            <Button variant="default" disabled={isEmpty} onClick={() => download('csv')}>
+              CSV
+            </Button>
+            {canWrite && (
+              <Button variant="default" disabled={isEmpty} onClick={() => setRedriven(view)}>
+                Send to a topic
+              </Button>
+            )}
+          </>
+        ) : (
+          <Button variant="default" onClick={() => reading.current?.abort()}>
+            Cancel
+          </Button>
+        )}
+      </div>
+      {note !== '' && (
+        <p className="alarm warning" role="status">
+          {note}
+        </p>
       )}
       {failure !== undefined && <Failure failure={failure} />}
       {redriven !== undefined && <Redrive topic={topic} view={redriven} onClose={() => setRedriven(undefined)} />}
-    </div>
+    </>
   );
 }
 

@@ -13,13 +13,21 @@ export interface Excerpt {
 export function excerpt(text: string, search: string): Excerpt {
   const [at, length] = firstFound(text, search);
   if (at < 0) return { before: '', found: '', after: oneLine(text.slice(0, LENGTH)) };
-  const from = at <= BEFORE ? 0 : at - BEFORE;
+  const from = at <= LENGTH ? 0 : at - BEFORE;
   const end = at + length;
   return {
     before: `${from === 0 ? '' : '…'}${oneLine(text.slice(from, at))}`,
     found: text.slice(at, end),
     after: oneLine(text.slice(end, end + LENGTH)),
   };
+}
+
+/** Splits the text before a match into its start, which a narrow column may cut, and the context of the match. */
+export function splitBefore(before: string): { readonly start: string; readonly context: string } {
+  const characters = [...before];
+  // The extra character is the ellipsis of an excerpt that has been cut already.
+  const at = Math.max(0, characters.length - BEFORE - 1);
+  return { start: characters.slice(0, at).join(''), context: characters.slice(at).join('') };
 }
 
 /**

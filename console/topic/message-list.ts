@@ -3,6 +3,7 @@ import { headersOf, type Message, type Position, readMessages } from '../api/mes
 import { describeTopic, type Partition } from '../api/topics.ts';
 import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
 import { type Arrived, followTopic } from './live-tail.ts';
+import { openTransactionNote } from './open-transactions.ts';
 
 const PAGE = 50;
 /** The maximum number and total size of the messages that the list keeps during a live tail. */
@@ -33,6 +34,8 @@ export interface ListState {
   readonly end: Offsets | undefined;
   /** The partitions that were left out because they had no leader. */
   readonly skipped: readonly number[];
+  /** Why the list ends before the end offsets, if it does. */
+  readonly endNote: string | undefined;
 }
 
 const EMPTY: ListState = {
@@ -44,6 +47,7 @@ const EMPTY: ListState = {
   failure: undefined,
   end: undefined,
   skipped: [],
+  endNote: undefined,
 };
 
 export class MessageList {
@@ -84,7 +88,7 @@ export class MessageList {
         return;
       }
       this.#next = { order, partition, ...this.#start(end, shown[0]) };
-      await this.#read(signal, { ...EMPTY, end, skipped });
+      await this.#read(signal, { ...EMPTY, end, skipped, endNote: openTransactionNote('This list', shown) });
     } catch (failure) {
       this.#fail(failure, signal);
     }

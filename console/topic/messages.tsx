@@ -65,7 +65,14 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
         messages={messages}
         isLive={state.isLive}
         onLive={setLive}
-      />
+      >
+        <Download key={topic} topic={topic} view={view} isEmpty={messages.length === 0} />
+      </Toolbar>
+      {state.endNote !== undefined && !state.isLive && (
+        <p className="alarm warning list-note" role="status">
+          {state.endNote}
+        </p>
+      )}
       <Skipped
         partitions={state.skipped}
         details={details}
@@ -84,7 +91,6 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
           />
           {failure !== undefined && <Failure failure={failure} retry={() => list.open()} />}
           <ListEnd state={state} view={view} topic={details} onMore={() => list.more()} onPause={() => list.pause()} />
-          {messages.length > 0 && <Download topic={topic} view={view} />}
         </div>
         {selected !== undefined && (
           <MessageDetails

@@ -1,6 +1,15 @@
 import { ActionIcon, Button, Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
-import { type Data, type Header, headersOf, type Message, originalTopicOf, produce } from '../api/messages.ts';
+import {
+  type Data,
+  type Header,
+  headersOf,
+  type Message,
+  originalPartitionOf,
+  originalTopicOf,
+  PARTITIONERS,
+  produce,
+} from '../api/messages.ts';
 import { listSubjects } from '../api/schemas.ts';
 import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
@@ -48,19 +57,25 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
   const origin = original && originalTopicOf(original);
   const target = chosen ?? [...topics].find((name) => name === origin) ?? topic;
   const { data: details } = useLoaded(`target ${target}`, (signal) => describeTopic(target, signal));
-  const [partition, setPartition] = useState('');
+  const [chosenPartition, setPartition] = useState<string>();
+  const isRedrive = original !== undefined && target !== topic && key.data === original.key;
+  const originalPartition = isRedrive ? originalPartitionOf(original, target) : undefined;
+  const suggested = details?.partitions.find((each) => each.partition === originalPartition)?.partition;
+  const partition = chosenPartition ?? String(suggested ?? PARTITIONERS[0].value);
+  const partitioner = PARTITIONERS.find((each) => each.value === partition)?.value;
   const [headers, setHeaders] = useState<readonly Row[]>(() =>
     original === undefined ? [] : ownHeaders(original).map((header, id) => ({ ...header, id })),
   );
   const send = async (): Promise<void> => {
-    const written = await produce(target, {
+    const message = {
       key: key.data,
       keySchema: key.schema,
       value: value.data,
       valueSchema: value.schema,
       headers: headers.map(({ key: name, value: content }) => ({ key: name, value: content })),
-      ...(partition === '' ? {} : { partition: Number(partition) }),
-    });
+      ...(partitioner === undefined && { partition: Number(partition) }),
+    };
+    const written = await produce(target, message, partitioner);
     notify(`Sent to ${target === topic ? '' : `${target}, `}partition ${written.partition}, offset ${written.offset}`);
     onSent();
     onClose();
@@ -69,14 +84,19 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
     setHeaders(headers.map((header) => (header.id === id ? { ...header, ...change } : header)));
   return (
     <Modal opened onClose={onClose} size="lg" title={original === undefined ? 'Send a message' : 'Send again'}>
-      <Form action="Send" onSubmit={send} onClose={onClose}>
+      <Form
+        action="Send"
+        isDisabled={originalPartition !== undefined && details === undefined}
+        onSubmit={send}
+        onClose={onClose}
+      >
         {original !== undefined && (
           <NativeSelect
             label="Topic"
             value={target}
             onChange={(event) => {
               setTarget(event.currentTarget.value);
-              setPartition('');
+              setPartition(undefined);
             }}
             data={[...new Set([topic, ...topics])].filter((name) => name === topic || !name.startsWith('__')).sort()}
           />
@@ -133,7 +153,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
           value={partition}
           onChange={(event) => setPartition(event.currentTarget.value)}
           data={[
-            { value: '', label: 'Automatic (by key)' },
+            ...PARTITIONERS,
             ...Array.from({ length: details?.partitions.length ?? 0 }, (_, index) => String(index)),
           ]}
         />

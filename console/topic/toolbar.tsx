@@ -1,6 +1,6 @@
 /** Controls that select which messages to show. */
 import { ActionIcon, Button, NativeSelect, TextInput } from '@mantine/core';
-import { useEffect, useState } from 'react';
+import { type ReactNode, useEffect, useState } from 'react';
 import type { Message } from '../api/messages.ts';
 import type { Partition } from '../api/topics.ts';
 import { helpIcon, searchIcon } from '../app/icons.tsx';
@@ -20,9 +20,11 @@ interface ToolbarProps {
   readonly messages: readonly Message[];
   readonly isLive: boolean;
   readonly onLive: (isLive: boolean) => void;
+  /** The actions on the selected messages. */
+  readonly children: ReactNode;
 }
 
-export function Toolbar({ choice, choose, partitions, messages, isLive, onLive }: ToolbarProps) {
+export function Toolbar({ choice, choose, partitions, messages, isLive, onLive, children }: ToolbarProps) {
   const { from, partition, offset, time, until, search } = choice;
   const [showsHelp, setShowsHelp] = useState(false);
   const [showsColumns, setShowsColumns] = useState(false);
@@ -103,6 +105,7 @@ export function Toolbar({ choice, choose, partitions, messages, isLive, onLive }
       >
         Live
       </Button>
+      {children}
       {showsHelp && <SearchHelp />}
       {showsColumns && <ColumnPicker messages={messages} />}
     </div>
