@@ -26,9 +26,29 @@ test('accepting a repeated token request does not accept a double charge', () =>
   });
 });
 
+test('no line accepts a token request and a charge together', () => {
+  const calls = [call('POST /token'), charges[0]!];
+  const { advice } = verdict([expecting(calls)], [...calls, ...calls]);
+  expect(advice).not.toContain('accept: [');
+  expect(advice!.split('\n').slice(-2)).toEqual(['repeated in POST /token', 'repeated in POST /charges']);
+});
+
+test('with exactly-once, the advice on a duplicated event does not accept a double charge', () => {
+  const reference = [expecting(invoices), expecting(charges)];
+  const items = [invoices[0]!, ...invoices, ...charges];
+  const { advice, likelyMistake } = verdict(reference, items, {}, { exactlyOnce: true });
+  expect(lastLine(advice)).toBe('accept: [duplicated in invoices]');
+  expect(likelyMistake).not.toContain('--exactly-once');
+
+  const flags = { exactlyOnce: true, accept: ['duplicated in invoices'] };
+  expect(verdict(reference, items, {}, flags).status).toBe('passed');
+  expect(verdict(reference, [...items, charges[0]!], {}, flags).status).toBe('failed');
+});
+
 test('a printed line keeps the entries that the option already has', () => {
   const { advice } = verdict([expecting(charges)], charges.slice(1), {}, { accept: ['acks-1'] });
   expect(lastLine(advice)).toBe('accept: [acks-1, lost in POST /charges]');
+  expect(advice).toContain('Replace the line');
 });
 
 test('accepting a lost record is never advised', () => {

@@ -32,6 +32,11 @@ test('an ID that all records share is a question, because it may be that of the 
   expect(verdict([reference], [...event(3), ...event(4, 'jam')]).question).toMatch(/\nignore: \[value.id in t]$/);
 });
 
+test('a trace ID that differs from that of the row is a question, because each attempt may have its own', () => {
+  const traced = (id: number) => [record(null, { traceId: uuid(id), item: 'tea' })];
+  expect(verdict([learned(traced), learned(row)], [...traced(4), ...row(3)]).status).toBe('undecided');
+});
+
 test('the summary says whether duplicates have different IDs', () => {
   const sentAgainAs = (id: number) => verdict([learned(event)], [...event(3), ...event(id)]);
   expect(sentAgainAs(3)).toMatchObject({ summary: '1 record duplicated', excuses: [] });

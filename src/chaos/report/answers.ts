@@ -1,6 +1,6 @@
 /** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0290). */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { type ChaosFlags, linesToAdd, listLine, type Problem } from '../options.ts';
+import { type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
 import { varyingParts } from '../outputs/compare.ts';
 import type { Expected } from '../outputs/expected.ts';
 import { type Item, isCall } from '../outputs/item.ts';
@@ -15,6 +15,7 @@ const WHOLE_PARTS = ['value', 'api.path', 'api.body'];
 const INTENDED: Partial<Record<Problem, { readonly condition: string; readonly appliesTo?: (item: Item) => boolean }>> =
   {
     repeated: { condition: 'repeating this call is harmless, as for a token or a search', appliesTo: isCall },
+    duplicated: { condition: "this topic's consumers tolerate duplicates" },
     'duplicate-input': { condition: 'repeating this call is harmless', appliesTo: isCall },
     lost: { condition: 'this call is optional, as for analytics', appliesTo: isCall },
     stale: { condition: 'these calls do not overwrite each other', appliesTo: isCall },
@@ -52,12 +53,18 @@ export function adviceOn(
     return null;
   }
   const { condition, appliesTo = () => true } = intended;
-  return items.every(appliesTo)
-    ? advise(
-        condition,
-        items.map((item) => accepting(problem, item)),
-      )
-    : null;
+  if (!items.every(appliesTo)) {
+    return null;
+  }
+
+  const answers = items.map((item) => accepting(problem, item));
+  const entries = new Set(answers.map((answer) => entryOf(answer, reference)));
+  if (entries.size <= 1) {
+    return advise(condition, answers);
+  }
+  // A ready-made line would accept a double charge together with a repeated token request.
+  const heading = `Add an entry to accept in ${CONFIG_FILE} only if ${condition}. Decide for each one:`;
+  return [heading, '', ...entries].join('\n');
 }
 
 function ignoringChanges({ changes, idMismatches, expected }: Account): Answer[] {
@@ -80,7 +87,8 @@ function formatAnswers(answers: readonly Answer[], reference: readonly Expected[
       return listLine(option, [...(current[option] ?? []), ...added]);
     },
   );
-  return linesToAdd(...lines);
+  const replacesLine = answers.some(({ option }) => current[option]?.length);
+  return replacesLine ? [`Replace the line in ${CONFIG_FILE} with:`, '', ...lines].join('\n') : linesToAdd(...lines);
 }
 
 function entryOf(answer: Answer, reference: readonly Expected[]): string {

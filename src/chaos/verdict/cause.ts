@@ -74,7 +74,7 @@ const CAUSES = {
   notFenced:
     'Output is committed without its input offsets, or an old instance is not fenced. Send both in one transaction, with a stable transactional.id.',
   noTransaction:
-    'Output and offsets are not committed together. Write both in one transaction, or accept duplicates and drop --exactly-once.',
+    'Output and offsets are not committed together. Write both in one transaction, or accept the duplicates in this topic.',
   zombie:
     'The paused instance finished its work after another had taken over. Use transactions, or a version that lets the receiver reject old values.',
   lateRetry:

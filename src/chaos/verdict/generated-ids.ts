@@ -32,7 +32,7 @@ export function checkGeneratedIds(accounts: readonly Account[]): Account[] {
       }
 
       const mismatch = { item: source.versions[0]!, path: source.path, target: targets[0]!.versions[0]! };
-      if (mayBeCoincidence || isShared) {
+      if (mayBeCoincidence || isShared || TRACING.test(source.path)) {
         questions.push(askAboutMismatch(mismatch));
       } else {
         mismatches.push(mismatch);
