@@ -22,6 +22,7 @@ test('accepting a repeated token request does not accept a double charge', () =>
   expect(verdict(reference, restarted, having('duplicate-input'), flags).status).toBe('passed');
   expect(verdict(reference, [...restarted, charges[0]!], {}, flags)).toMatchObject({
     status: 'failed',
+    summary: '1 call repeated, 1 call repeated (accepted)',
     duplicates: [charges[0]],
   });
 });

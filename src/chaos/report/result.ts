@@ -82,7 +82,9 @@ export function resultOf(
   else if (questions.length > 0) status = 'undecided';
   else if (warnings.length > 0) status = 'warning';
   else if (evidence === undefined || hasOnlyTotals) status = 'skipped';
-  const summaries = [...failures, ...warnings, ...withStatus('accepted')].map(({ summary }) => summary);
+  const summaries = [...failures, ...warnings, ...withStatus('accepted')].map((each) =>
+    each.status === 'accepted' && each.problem === problem ? `${each.summary} (accepted)` : each.summary,
+  );
   // A row that the reference lacks may be pending work, such as a leased row of an outbox.
   const mayBeLate = problem === 'lost' && accounts.some(({ unexpected }) => unexpected.some(isRow));
   const caveat = mayBeLate
