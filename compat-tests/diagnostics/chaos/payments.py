@@ -71,9 +71,10 @@ def stale_put(order):
 
 
 def cancels(order):
+    """The bodies are empty. A cancellation with the whole input could be a dead letter, which is only a question."""
     path = "/intents/" + store_invoice(order, f"pi_{uuid.uuid4().hex[:14]}")
-    if not call("POST", f"{path}/capture", order, order["id"]):
-        retry(call, "POST", f"{path}/{'cancel' if is_buggy else 'capture'}", order, order["id"])
+    if not call("POST", f"{path}/capture", {}, order["id"]):
+        retry(call, "POST", f"{path}/{'cancel' if is_buggy else 'capture'}", {}, order["id"])
 
 
 def orphan_id(order):
