@@ -113,12 +113,14 @@ async function consumePartitions(
   const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...timeoutOf(session, flags) });
   reader.assign(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each))! })));
   const signal = session.printSignal();
+  const reportWait = transactionWaitReporter(session, flags);
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   while (!signal.aborted && left > 0 && reader.positions().length > 0) {
     for (const batch of await reader.poll()) {
       reportDeleted(session, batch, offsets.get(partitionName(batch))!);
       offsets.set(partitionName(batch), batch.nextOffset);
       left = await printBatch({ ...batch, messages: await select(batch.messages) }, left, print);
+      reportWait(batch);
       // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
       // arrived after the command started, as kcat does.
       if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) {
@@ -144,6 +146,22 @@ function reportOpenTransaction({ stderr }: Session, batch: ReadBatch): void {
         'Later messages can be read once it commits or aborts.\n',
     );
   }
+}
+
+/** Explains only the first wait, because a topic with transactional producers nearly always has an open transaction. */
+function transactionWaitReporter({ stderr }: Session, { exitAtEnd }: ConsumeFlags): (batch: ReadBatch) => void {
+  let hasReported = false;
+  return (batch) => {
+    const isWaiting =
+      exitAtEnd !== true && batch.nextOffset >= batch.endOffset && batch.endOffset < batch.highWatermark;
+    if (!isWaiting || hasReported) return;
+
+    hasReported = true;
+    stderr.write(
+      `samsa: waiting for an open transaction in ${partitionName(batch)}. ` +
+        'To see messages before it ends, use --isolation read_uncommitted.\n',
+    );
+  };
 }
 
 /** Returns a function that applies `--search`. As in the console, messages with a schema are searched as JSON. */
@@ -197,6 +215,7 @@ async function consumeAsMember(
     ...timeoutOf(session, flags),
   });
   const signal = session.printSignal();
+  const reportWait = transactionWaitReporter(session, flags);
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   try {
     const atEnd = new Map<string, ReadBatch>();
@@ -208,6 +227,7 @@ async function consumeAsMember(
       });
       for (const batch of batches) {
         left = await printBatch(batch, left, print, (offset) => consumer.seek(batch, offset));
+        reportWait(batch);
         if (batch.nextOffset >= batch.endOffset) atEnd.set(partitionName(batch), batch);
         else atEnd.delete(partitionName(batch));
       }

@@ -92,9 +92,19 @@ export class ImportProgress {
 
   /** Saves the progress and returns the path of its file. */
   save(): string {
-    this.#file ??= join(mkdtempSync(join(tmpdir(), 'samsa-produce-')), 'progress.json');
+    this.#file ??= join(temporaryDirectory(), 'progress.json');
     writeFileSync(this.#file, JSON.stringify(this.#state));
     return this.#file;
+  }
+}
+
+function temporaryDirectory(): string {
+  try {
+    return mkdtempSync(join(tmpdir(), 'samsa-produce-'));
+  } catch (failure) {
+    // A container with a read-only root file system, as in the Helm chart, can still write to shared memory.
+    if (process.platform !== 'linux') throw failure;
+    return mkdtempSync('/dev/shm/samsa-produce-');
   }
 }
 

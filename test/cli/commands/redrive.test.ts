@@ -1,6 +1,8 @@
 /** Tests that a copy or a redrive with the CLI keeps each key's partition and order, and reports what it leaves out. */
+import { rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import fc from 'fast-check';
-import { afterAll, assert, expect, test } from 'vitest';
+import { afterAll, assert, expect, onTestFinished, test, vi } from 'vitest';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { LocalClient } from '../../../src/client/local/local-client.ts';
 import { startBroker } from '../../../src/index.ts';
@@ -84,6 +86,20 @@ test('an import that stopped at a malformed line can be resumed', async () => {
   expect(await valuesOf('malformed')).toEqual(['a', 'b']);
 });
 
+// Only Linux has /dev/shm.
+test.runIf(process.platform === 'linux')(
+  'an import can be resumed without a writable temporary directory',
+  async () => {
+    vi.stubEnv('TMPDIR', join(import.meta.dirname, 'missing'));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { stderr } = await samsa('produce read-only --json', '{"value":"a"}\n{"value":');
+    onTestFinished(() => rmSync(dirname(progressFile(stderr)!), { recursive: true }));
+    await resume('read-only', stderr, '{"value":"a"}\n{"value":"b"}');
+
+    expect(await valuesOf('read-only')).toEqual(['a', 'b']);
+  },
+);
+
 const SPRING = {
   'kafka_dlt-original-topic': ['spring', 'spring-retry'],
   'kafka_dlt-original-partition': [{ base64: 'AAAAAw==' }, { base64: 'AAAABA==' }],
@@ -129,6 +145,24 @@ test.each(['plain', 'grouped -G g'])('consume %s omits aborted records and repor
 
   await expect.poll(() => samsa(`consume ${topic} -e`)).toMatchObject({ stdout: 'committed\n', stderr: '' });
   expect((await samsa(`consume ${topic} -e --isolation read_uncommitted`)).stdout).toBe('committed\naborted\n');
+});
+
+test.each(['held', 'held-group -G h'])('consume %s says that it waits for an open transaction', async (args) => {
+  const topic = args.split(' ')[0]!;
+  await broker.produce(topic, { value: 'committed' });
+
+  let consuming: ReturnType<typeof cli> | undefined;
+  await broker.transaction(async (transaction) => {
+    await transaction.send(topic, { value: 'later' });
+    await new Promise<void>((onPrinted) => {
+      consuming = cli(broker.port, `consume ${args} --count 2`.split(' '), { drain: async () => onPrinted() });
+    });
+  });
+
+  expect(await consuming).toMatchObject({
+    stdout: 'committed\nlater\n',
+    stderr: expect.stringContaining(`waiting for an open transaction in ${topic}-0`),
+  });
 });
 
 test('consume reports records that are deleted before it reaches them', async () => {
