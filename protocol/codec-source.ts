@@ -291,10 +291,13 @@ ${cases.join('\n')}
     let size = this.flexible ? 1 : 0;
     for (const field of Object.values(fields)) {
       if (!this.#present(field)) continue;
-      if (field.kind === 'array') size += 1;
-      else if (field.kind === 'struct')
+      if (field.kind === 'array') {
+        size += 1;
+      } else if (field.kind === 'struct') {
         size += isNullable(field, this.#version) ? 1 : this.#minimumBytes(field.fields!);
-      else size += MINIMUM_BYTES[field.kind];
+      } else {
+        size += MINIMUM_BYTES[field.kind];
+      }
     }
     return size;
   }

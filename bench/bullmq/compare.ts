@@ -144,8 +144,9 @@ async function rateOf(label: string, pid: number, count: () => number, available
   });
   await until('the first job', () => count() > 0);
   const runFor = async (durationMs: number, maxJobs: number) => {
-    for (const endMs = performance.now() + durationMs; performance.now() < endMs && count() < maxJobs; )
+    for (const endMs = performance.now() + durationMs; performance.now() < endMs && count() < maxJobs; ) {
       await sleep(20);
+    }
   };
   await runFor(measuredMs / 3, available / 4);
   const before = sample();

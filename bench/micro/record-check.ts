@@ -59,8 +59,9 @@ function batchOf(batchBytes: number, recordBytes: number, compression: Compressi
   const rows = [];
   for (let n = 0; n < batchBytes / recordBytes; n++) {
     let text = '';
-    for (let at = n; text.length < recordBytes - 12; at += 7919)
+    for (let at = n; text.length < recordBytes - 12; at += 7919) {
       text += `{"user":"user-${at % 1000}","amount":${(at * 48271) % 65537}}`;
+    }
     rows.push({
       timestamp: rules.nowMs + n,
       key: Buffer.from(`${n}`),

@@ -136,7 +136,8 @@ export class Topics {
 
   async #delete(name: string) {
     const { responses } = await this.#raw.request('DeleteTopics', 6, { topics: [{ name }], timeoutMs: 30_000 });
-    if (responses[0]!.errorCode !== 0)
+    if (responses[0]!.errorCode !== 0) {
       throw new Error(`topic ${name} was not deleted: error ${responses[0]!.errorCode}`);
+    }
   }
 }

@@ -49,6 +49,7 @@ step("the console gets the activity of Samsa's broker only", async () => {
       [2, true],
     ],
   );
-  for (const path of ['/findings', '/clients', '/cluster/throttled'])
+  for (const path of ['/findings', '/clients', '/cluster/throttled']) {
     assert.equal((await fetch(url + path)).status, 200, path);
+  }
 });

@@ -143,8 +143,9 @@ step('Ctrl-C shuts down all nodes gracefully', async () => {
   nodes.process.kill('SIGINT');
   assert.equal(await nodes.ended, 0);
   assert.ok(pids.every(isGone));
-  for (const id of [1, 2, 3])
+  for (const id of [1, 2, 3]) {
     assert.ok(existsSync(join(data, `node${id}`, '.kafka_cleanshutdown')), nodes.lines.join('\n'));
+  }
 });
 
 step('the cluster restarts with a fourth node and keeps its records', async () => {

@@ -132,8 +132,9 @@ async function unregisterOne({ cluster, tools }: Run) {
   for (const node of controllers) await until(`node ${node.id} to know ${gone.id}`, () => isKnown(node));
   await gone.stop();
   await toolOutput(tools, `kafka-cluster unregister-controller --id ${gone.id}`);
-  for (const node of controllers)
+  for (const node of controllers) {
     await until(`node ${node.id} to forget ${gone.id}`, async () => !(await isKnown(node)));
+  }
 }
 
 /** The IDs of all registered controllers, as reported by one of them. */

@@ -77,8 +77,9 @@ export async function startSeaweedFs() {
     /** Reads and discards an object. Resolves with its size. */
     async download(key: string) {
       let bytes = 0;
-      for await (const chunk of (await client.getObject({ Bucket, Key: key })).Body as AsyncIterable<Buffer>)
+      for await (const chunk of (await client.getObject({ Bucket, Key: key })).Body as AsyncIterable<Buffer>) {
         bytes += chunk.length;
+      }
       return bytes;
     },
     async stop() {
@@ -87,8 +88,9 @@ export async function startSeaweedFs() {
       await exited;
       rmSync(data, { recursive: true, force: true });
       // Remove the socket files from /tmp, since SeaweedFS has no flag to put them elsewhere.
-      for (const name of SERVICES)
+      for (const name of SERVICES) {
         rmSync(`/tmp/seaweedfs-${name}-grpc-${flags[`${name}.port.grpc`]}.sock`, { force: true });
+      }
     },
   };
   try {

@@ -126,8 +126,9 @@ async function follow(page: string, printed: string[]): Promise<void> {
   const [, , start = ''] = blocks.shift()!;
   const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
   // Where a page starts the published package, `npm start` runs this commit instead.
-  if (![expected, 'npx samsa-kafka\n'].includes(start.replaceAll(/ +#.*/g, '')))
+  if (![expected, 'npx samsa-kafka\n'].includes(start.replaceAll(/ +#.*/g, ''))) {
     throw new Error(`the first block is ${start}`);
+  }
   // Start the broker in its own process group, so that it can be killed together with all of its child processes.
   const broker = spawn('npm', ['start', '--', '--port', String(port)], {
     cwd: clone,
@@ -149,8 +150,9 @@ async function follow(page: string, printed: string[]): Promise<void> {
 function pasted(language: string, block: string): string {
   if (language === 'text') return ''; // sample output
   if (block.includes('npm run demo')) return ''; // The demos have their own tests.
-  if (language === 'sh')
+  if (language === 'sh') {
     return `echo ${JSON.stringify(`--- ${block.split('\n')[0]!.replaceAll(/[^\w -]/g, ' ')}`)}\n${block}`;
+  }
   const name = /^\/\/ (\S+)\n/.exec(block)?.[1];
   if (language !== 'js' || name === undefined) throw new Error(`a block of ${language} has no file's name: ${block}`);
   return `cat > ${name} <<'END OF BLOCK'\n${block}END OF BLOCK`;

@@ -150,10 +150,11 @@ function Part<Data>({ title, loaded: { data, failure, reload }, buttons, childre
 
 function Progress({ operation, onStopped }: { readonly operation: Operation | null; readonly onStopped: () => void }) {
   const [failure, setFailure] = useState<Error>();
-  if (operation === null)
+  if (operation === null) {
     return (
       <p className="muted">No operations have run on this broker. Operations keep running if you close this page.</p>
     );
+  }
   const { title, state, moves, done, bytes: all, copiedBytes, steps, error } = operation;
   const stop = (): void => {
     setFailure(undefined);

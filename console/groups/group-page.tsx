@@ -131,8 +131,9 @@ function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
     known.length < offsets.length ? `at least ${behind}` : behind,
   ];
   const uncommitted = offsets.filter(({ offset, lag }) => offset === null && (lag ?? 0) > 0).length;
-  if (uncommitted > 0)
+  if (uncommitted > 0) {
     facts.push(`${counted(uncommitted, 'partition')} without a committed offset counted from the start`);
+  }
   if (assignor !== '' && members.length > 0) facts.push(`${assignor} assignor`);
   return facts.join(', ');
 }

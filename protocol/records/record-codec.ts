@@ -26,8 +26,9 @@ const NO_HEADERS: readonly RecordHeader[] = Object.freeze([]);
  * `INVALID_RECORD` if the bytes end before the last record does, or if any bytes are left over.
  */
 export function* readRecords(open: () => Buffer, count: number, base: RecordBase): Generator<Record> {
-  if (count < 0)
+  if (count < 0) {
     throw new KafkaError('INVALID_RECORD', `the batch at offset ${base.offset} has a negative record count (${count})`);
+  }
   if (count === 0) return;
   const reader = new Reader(open());
   for (let i = 0; i < count; i++) {

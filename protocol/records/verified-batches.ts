@@ -59,8 +59,9 @@ export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: n
     if (typeof next === 'object' && next.magic >= 2 && next.baseOffset < batch.nextOffset) {
       // The two batches overlap. If there is also a gap before the current batch, then its base offset is the corrupt
       // one.
-      if (batch.magic >= 2 && batch.baseOffset > offset)
+      if (batch.magic >= 2 && batch.baseOffset > offset) {
         throw new CorruptBatchError(partition, offset, `unexpected base offset ${batch.baseOffset}`);
+      }
       next = `unexpected base offset ${next.baseOffset}`;
     }
     yield batch;

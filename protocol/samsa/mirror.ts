@@ -118,8 +118,9 @@ function checked(batch: BatchView): { readonly workBytes: number; readonly messa
     if (sizeInBytes > MAX_LEGACY_BYTES) throw new KafkaError('INVALID_RECORD', `it has ${sizeInBytes} bytes`);
     const messages = batch.legacyMessages(MAX_LEGACY_BYTES, MAX_LEGACY_MESSAGES);
     const isOrdered = messages.every(({ offset }, at) => offset < (messages[at + 1]?.offset ?? lastOffset + 1));
-    if (!isOrdered || batch.lastOffsetDelta >= MAX_APPEND_OFFSETS || !messages.every(({ isValid }) => isValid))
+    if (!isOrdered || batch.lastOffsetDelta >= MAX_APPEND_OFFSETS || !messages.every(({ isValid }) => isValid)) {
       throw new KafkaError('INVALID_RECORD', 'it contains invalid offsets or checksums');
+    }
     const workBytes = messages.reduce(
       (sum, { key, value }) => sum + LEGACY_MESSAGE_WORK + (key?.length ?? 0) + (value?.length ?? 0),
       sizeInBytes,

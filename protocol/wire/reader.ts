@@ -157,8 +157,9 @@ export class Reader {
     }
     const value = this.varlongBits();
     const number = Number(value);
-    if (!Number.isSafeInteger(number))
+    if (!Number.isSafeInteger(number)) {
       throw new DecodeError(`varlong at byte ${start} is ${value}, outside ±(2^53 − 1)`);
+    }
     return number;
   }
 
@@ -271,8 +272,9 @@ export class Reader {
   /** Reads a string's length; −1 for null. */
   stringLength(compact: boolean): number {
     const length = compact ? this.uvarint() - 1 : this.int16();
-    if (length > 0x7fff)
+    if (length > 0x7fff) {
       throw new DecodeError(`string of ${length} bytes before byte ${this.position} exceeds the limit of 32767`);
+    }
     if (length < -1) throw new DecodeError(`negative string length ${length} before byte ${this.position}`);
     return length;
   }

@@ -30,8 +30,9 @@ export function npm(given, cwd) {
     shell: !viaNpm && command !== 'npm',
   });
   if (done.error !== undefined) throw done.error;
-  if (done.status !== 0)
+  if (done.status !== 0) {
     stop(`npm ${given[0]} failed (exit code ${done.status ?? done.signal}); its output above explains why.`);
+  }
 }
 
 /**

@@ -53,8 +53,9 @@ function prepare(remote = execFileSync('git', ['remote', 'get-url', 'origin'], {
   ];
   for (const [path, pattern, replacement] of edits) {
     const text = files.get(path) ?? read(path);
-    if (text.search(pattern) === -1)
+    if (text.search(pattern) === -1) {
       stop(`nothing in ${path} matches ${pattern}. Update the edit in scripts/release/.`);
+    }
     files.set(path, text.replace(pattern, replacement));
   }
   manifest.repository = { type: 'git', url: gitUrlOf(repository) };

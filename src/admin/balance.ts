@@ -73,8 +73,9 @@ export async function previewBalance(
         `broker ${id} and its partitions are skipped`,
         'Its log directories are cordoned, or it is in samsa.balance.excluded.brokers.',
       );
-    } else if (availableBytes === 0)
+    } else if (availableBytes === 0) {
       warn(`broker ${id} receives no replicas because it is low on disk space`, 'Enlarge the disk, or delete records.');
+    }
   }
   const copied = new Set(moves.filter(({ bytes }) => bytes > 0).map(partitionName));
   const busy = layout.partitions.find(

@@ -36,8 +36,9 @@ export async function lastCopyCheck(
     const removed = removedBy(move).filter((id) => !kept.includes(id));
     if (removed.length === 0) return undefined;
     const [best] = kept.filter((id) => reports.get(id) !== null).sort((a, b) => missingBelow(a) - missingBelow(b));
-    if (best === undefined)
+    if (best === undefined) {
       return `broker ${kept[0]} did not report whether it has all records. Check that it responds, and that you have DescribeConfigs on the cluster`;
+    }
     const better = removed.find((id) => missingBelow(id) < missingBelow(best));
     if (better === undefined) return undefined;
     return `broker ${best} lacks the records below offset ${missingBelow(best)}, and broker ${better} may have the only copy. Keep that replica, or delete those records first`;

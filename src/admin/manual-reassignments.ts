@@ -51,16 +51,18 @@ export async function planManualReassignments(
     if (now === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`);
     if (seen.has(name)) throw invalid('it is listed twice');
     seen.add(name);
-    if (to.length === 0 || new Set(to).size < to.length)
+    if (to.length === 0 || new Set(to).size < to.length) {
       throw invalid('the replica list must be non-empty and free of duplicates');
+    }
     const from = now.replicas;
     if (to.join() === from.join()) return [];
     const added = to.filter((id) => !from.includes(id));
     const absent = added.find((id) => !isLive(id));
     if (absent !== undefined) throw invalid(`the cluster has no live broker ${absent}`);
     if (now.leader < 0) throw invalid('it has no leader');
-    if (added.length === 0 && !to.some((id) => now.isr.includes(id)))
+    if (added.length === 0 && !to.some((id) => now.isr.includes(id))) {
       throw invalid('none of these replicas is in sync');
+    }
     return [{ topic, partition, from, to, bytes: now.bytes * added.length }];
   });
   const lossBy = await lastCopyCheck(cluster, moves, isLive);

@@ -103,12 +103,13 @@ async function changeRates(
     const configs = await describeConfigs(cluster, broker, { keys: RATES });
     const own = configs.filter(({ configSource }) => configSource === ConfigSource.DYNAMIC_BROKER_CONFIG);
     const names = RATES.filter((name) => isWanted(own.find((config) => config.name === name)?.value));
-    if (names.length > 0)
+    if (names.length > 0) {
       await alterConfigs(
         cluster,
         broker,
         names.map((name) => ({ name, value, configOperation })),
       );
+    }
   }
 }
 

@@ -204,8 +204,9 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
     // A move of a deleted partition needs no special handling, because the controller skips it.
     if (now === undefined) return undefined;
     if (target !== undefined) return target === move.to.join() ? undefined : 'another reassignment is in progress';
-    if (![move.from.join(), move.to.join()].includes(now.replicaNodes.join()))
+    if (![move.from.join(), move.to.join()].includes(now.replicaNodes.join())) {
       return 'its replicas have changed since planning';
+    }
     const down = addedBy(move).find((id) => !isLive(id));
     if (down !== undefined) return `broker ${down} is down`;
     return now.leaderId < 0 ? 'it has no leader' : lossBy(move, now.leaderId, now.isrNodes);

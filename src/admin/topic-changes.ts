@@ -149,8 +149,9 @@ export async function changeTopics(
       if (partitions !== null) await addPartitions(cluster, topic, partitions.to).catch(unlessDeleted);
     }
   } catch (failure) {
-    for (const [topic, { own }] of lowered)
+    for (const [topic, { own }] of lowered) {
       await writeConfigs(cluster, topic, [{ name: MIN_ISR, to: own }]).catch(unlessDeleted);
+    }
     throw failure;
   }
   if (lacking.length === 0) return;

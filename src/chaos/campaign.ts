@@ -62,8 +62,9 @@ export class Campaign {
     onProgress(`Running the application ${flags.drive === undefined ? 'twice' : 'three times'} without faults`);
     const reference = await establishReference(this.#setup);
     this.#host.onResult('passed', describeReference(reference));
-    for (const part of unusedIgnores(reference, flags.ignore))
+    for (const part of unusedIgnores(reference, flags.ignore)) {
       onProgress(`--ignore ${part} matches nothing in the output`);
+    }
     this.#adopt(reference);
     const { profile } = reference;
     const trials =

@@ -173,8 +173,9 @@ async function withLockedDirectories<T>(config: StorageConfig, work: () => Promi
         { cause },
       );
     } catch (failure) {
-      for (const path of missing.filter((each) => !made.failed.has(each)))
+      for (const path of missing.filter((each) => !made.failed.has(each))) {
         if (fs.startup.list(path).every(({ name }) => name === LOCK_FILE)) await removeDirectory(path, fs, made);
+      }
       throw failure;
     } finally {
       await made.release();
@@ -229,10 +230,12 @@ export function info(options: StorageOptions): Promise<number> {
       write(`Found metadata in ${path}: cluster.id=${clusterId} node.id=${nodeId}${id} version=1`);
     }
     for (const [path, { nodeId, clusterId }] of found) {
-      if (nodeId !== config.nodeId)
+      if (nodeId !== config.nodeId) {
         problems.push(`${path} belongs to node ${nodeId}, and this is node ${config.nodeId}`);
-      if (!sameClusterId(clusterId, found[0]![1].clusterId))
+      }
+      if (!sameClusterId(clusterId, found[0]![1].clusterId)) {
         problems.push(`${path} belongs to a different cluster, ${clusterId}`);
+      }
     }
     if (problems.length > 0) write(problems.length === 1 ? 'Found problem:' : 'Found problems:');
     for (const problem of problems) write(`  ${problem}`);

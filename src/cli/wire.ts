@@ -114,8 +114,9 @@ function objectIn(line: Buffer): Members {
   } catch (cause) {
     throw new SyntaxError('the line is not JSON', { cause });
   }
-  if (value === null || typeof value !== 'object' || Array.isArray(value))
+  if (value === null || typeof value !== 'object' || Array.isArray(value)) {
     throw new TypeError('the line is not a JSON object');
+  }
   return new Map(Object.entries(value));
 }
 
@@ -137,8 +138,9 @@ function hexIn(members: Members): Buffer {
   if (hex === undefined) throw new TypeError('hex is missing');
   const bytes = Buffer.from(hex, 'hex');
   // Check the length, because `Buffer.from` silently stops at the first invalid hex digit.
-  if (bytes.length * 2 !== hex.length)
+  if (bytes.length * 2 !== hex.length) {
     throw new TypeError(`hex has an invalid digit pair at position ${bytes.length * 2}`);
+  }
   return bytes;
 }
 

@@ -66,8 +66,9 @@ export function throwIfTopicFailed(topic: Parameters<typeof topicErrorOf>[0]): v
 /** Converts a request failure to a `KafkaError`. Rethrows errors unrelated to the broker. */
 export function requestError(failure: unknown): KafkaError {
   if (failure instanceof KafkaError) return failure;
-  if (failure instanceof ConnectionError)
+  if (failure instanceof ConnectionError) {
     return new KafkaError('NETWORK_EXCEPTION', failure.message, { cause: failure });
+  }
   throw failure;
 }
 

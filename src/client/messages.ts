@@ -58,8 +58,9 @@ export interface ConsumedMessage {
 
 /** Converts a message to a record. Throws a descriptive `TypeError` for invalid input. */
 export function toRecord(message: Message, nowMs: number): NewRecord {
-  if (typeof message !== 'object' || message === null)
+  if (typeof message !== 'object' || message === null) {
     throw new TypeError(`a message must be an object, { value: … }, not ${kindOf(message)}`);
+  }
   const { key, value, headers, partition = null, timestamp } = message;
   if (partition !== null && !Number.isInteger(partition)) {
     throw new TypeError(

@@ -192,8 +192,9 @@ export abstract class EmbeddedClient {
     rejectUnknown('produce', options, PRODUCE_OPTIONS);
     // The cast is safe because keys and values without a schema are validated when they are converted to records.
     return produceMessages(given as Message | readonly Message[], async (messages) => {
-      if ((options.keySchema ?? options.valueSchema) === undefined)
+      if ((options.keySchema ?? options.valueSchema) === undefined) {
         return this.client.produce(topic, messages, options);
+      }
       const { encodeMessages } = await import('./schema-encoding.ts');
       const encoded = await encodeMessages(this.runningBroker(), this.openLink().cluster, topic, messages, options);
       return this.client.produce(topic, encoded, options);
@@ -376,8 +377,9 @@ export abstract class EmbeddedClient {
     const recorded = (await this.findings({ cleared: true })).filter(counts);
     const final = (await unresolved()).length === 0 ? [] : await sleep(this.wallClock, IN_FLIGHT_MS).then(unresolved);
     const mistakes = mergeFindings([...final, ...recorded]);
-    if (mistakes.length > 0)
+    if (mistakes.length > 0) {
       throw new Error(['the broker has found mistakes in the application', ...listFindings(mistakes, 20)].join('\n'));
+    }
   }
 
   async #suspicions(): Promise<Found[]> {

@@ -35,8 +35,9 @@ export function listFindings(findings: readonly Listed[], limit = MAX_LISTED): s
 export function checkCodes(codes: readonly FindingCode[]): void {
   if (!Array.isArray(codes)) throw new TypeError('ignore must be a list of finding codes');
   for (const code of codes) {
-    if (!FINDING_CODES.includes(code))
+    if (!FINDING_CODES.includes(code)) {
       throw new TypeError(`there is no finding ${code}.${didYouMean(String(code), FINDING_CODES)}`);
+    }
   }
 }
 
@@ -105,10 +106,11 @@ export function appendLines(failure: unknown, lines: readonly string[]): void {
   if (typeof message !== 'string') return;
   const longer = [message, ...lines].join('\n');
   Reflect.set(failure, 'message', longer);
-  if (typeof stack === 'string' && message !== '')
+  if (typeof stack === 'string' && message !== '') {
     Reflect.set(
       failure,
       'stack',
       stack.replace(message, () => longer),
     );
+  }
 }

@@ -105,8 +105,9 @@ export async function launch({
     intercept(intercepted) {
       // After the broker has failed, report the underlying cause to the built-in client. Other clients get
       // KAFKA_STORAGE_ERROR.
-      if (failure !== undefined && intercepted.context.clientId === OWN_CLIENT_ID)
+      if (failure !== undefined && intercepted.context.clientId === OWN_CLIENT_ID) {
         throw new CloseConnection(failure.message);
+      }
       return intercept(intercepted);
     },
     ...ports,

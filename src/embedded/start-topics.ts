@@ -36,7 +36,8 @@ export async function createMissingTopics(
 ): Promise<void> {
   if (topics.length === 0) return;
   for (const created of await client.createTopics(topics)) {
-    if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
+    if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) {
       throwIfFailed(created, `CreateTopics for ${created.name}`);
+    }
   }
 }

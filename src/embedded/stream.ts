@@ -72,8 +72,9 @@ async function* read(
   try {
     const partitions = partition === undefined ? await partitionsOf(client, topic) : [partition];
     const next = new Map<number, number>();
-    for (const each of partitions)
+    for (const each of partitions) {
       next.set(each, await startOffset(client, { topic, partition: each }, offset, isolation));
+    }
     while (!signal.aborted) {
       const positions = [...next].map(([each, position]) => ({ topic, partition: each, offset: position }));
       const fetched = await client.fetch({ partitions: positions, maxWaitMs: WAIT_MS, isolation, signal });

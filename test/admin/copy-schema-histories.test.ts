@@ -50,8 +50,9 @@ class Registry {
   /** Returns the subjects, and those that they refer to. */
   withReferences(subjects: Iterable<string>): Set<string> {
     const all = new Set(subjects);
-    for (const subject of all)
+    for (const subject of all) {
       for (const { references } of this.versions([subject])) for (const each of references) all.add(each.subject);
+    }
     return all;
   }
 
@@ -127,11 +128,13 @@ function run(seed: number): number {
     const before = ownVersions();
     const outcome = sync(source, destination, { mode, selectsTopic }, share);
     expect(ownVersions(), 'own versions').toEqual(before);
-    for (const [type, subject, value] of ownSettings.values())
+    for (const [type, subject, value] of ownSettings.values()) {
       expect(destination.setting(type, subject), 'own setting').toBe(value);
+    }
     if (share < 1) return;
-    for (const { subject, id } of source.versions())
+    for (const { subject, id } of source.versions()) {
       seenIds.set(contextOf(subject), Math.max(id, seenIds.get(contextOf(subject)) ?? 0));
+    }
     expect(sync(source, destination, { mode, selectsTopic }), 'second sync').toEqual({ ...outcome, appended: 0 });
     if (own.length === 0) expect(outcome.problem, 'problem without a cause').toBeUndefined();
     if (outcome.problem !== undefined) return;
@@ -161,23 +164,32 @@ function run(seed: number): number {
   for (let step = 0; step < 60; step++) {
     const [subject, type, roll] = [pick(SUBJECTS), pick(['CONFIG', 'MODE'] as const), random.float()];
     const scope = chance(0.3) ? '' : subject;
-    if (step === restoreAt) syncAndCheck('restore');
-    else if (roll < 0.32) register(source, subject, idStep);
-    else if (roll < 0.56) remove(source, subject);
-    else if (roll < 0.58)
+    if (step === restoreAt) {
+      syncAndCheck('restore');
+    } else if (roll < 0.32) {
+      register(source, subject, idStep);
+    } else if (roll < 0.56) {
+      remove(source, subject);
+    } else if (roll < 0.58) {
       source.append([{ key: JSON.stringify({ keytype: 'CLEAR_SUBJECT', subject, magic: 0 }), value: '{}' }]);
-    else if (roll < 0.68) configure(source, type, scope, true);
+    } else if (roll < 0.68) {
+      configure(source, type, scope, true);
+    }
     // Compaction can revive what CLEAR_SUBJECT has removed, which is a property of the source and not of the copy.
-    else if (roll < 0.73 && !source.log.some(({ key }) => key.includes('CLEAR'))) source.compact(!losesTombstones);
-    else if (roll < 0.77) destination.compact(false);
-    else if (roll < 0.82 && isShared) {
+    else if (roll < 0.73 && !source.log.some(({ key }) => key.includes('CLEAR'))) {
+      source.compact(!losesTombstones);
+    } else if (roll < 0.77) {
+      destination.compact(false);
+    } else if (roll < 0.82 && isShared) {
       const id = register(destination, subject, 1) ?? Number.POSITIVE_INFINITY;
       own.push([subject, destination.versions([subject]).at(-1)!.version]);
       expect(id, 'new ID').toBeGreaterThan(seenIds.get(contextOf(subject)) ?? 0);
     } else if (roll < 0.86 && isShared && destination.setting(type, scope) === undefined) {
       configure(destination, type, scope, false);
       ownSettings.set(type + scope, [type, scope, destination.setting(type, scope)]);
-    } else if (step > restoreAt) syncAndCheck('mirror', chance(0.3) ? pick([0, 0.5]) : 1);
+    } else if (step > restoreAt) {
+      syncAndCheck('mirror', chance(0.3) ? pick([0, 0.5]) : 1);
+    }
   }
   syncAndCheck('mirror');
   return comparedSyncs;

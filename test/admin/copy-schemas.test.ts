@@ -102,8 +102,9 @@ test('the state of a whole registry is copied, including its highest possible ID
 
 test('the highest IDs are only raised', () => {
   const local = highest({ '.': 5, '.own': 7 });
-  for (const ids of [null, { '.': 1 }, { '.': 2 ** 53 - 1 }])
+  for (const ids of [null, { '.': 1 }, { '.': 2 ** 53 - 1 }]) {
     expect(select([highest(ids)], [local]).records).toEqual([]);
+  }
   expect(select([highest({ '.': 6 })], [local]).records).toEqual([highest({ '.': 6, '.own': 7 })]);
 });
 

@@ -20,8 +20,9 @@ test('headers are compared by name, unless they are ignored', () => {
   const [first, second] = [record('a', '1', { x: '1', id: '1' }), record('a', '1', { id: '2', x: '1' })];
   expect(difference([first], [record('a', '1', { id: '1', x: '1' })])).toEqual(NONE);
   expect(difference([first], [second]).unexpected).toEqual([second]);
-  for (const part of ['headers', 'headers.id'])
+  for (const part of ['headers', 'headers.id']) {
     expect(difference([first], [second], { ignored: [part] })).toEqual(NONE);
+  }
   expect(difference([first], [second], { ignored: ['headers.x'] }).unexpected).toEqual([second]);
 });
 

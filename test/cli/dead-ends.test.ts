@@ -55,8 +55,9 @@ test('a mirror topic refuses the changes that belong in its source', async () =>
     'topic alter orders -c retention.ms=1d',
     'config set topic orders retention.ms=1d',
     'topic alter orders -p 2',
-  ])
+  ]) {
     expect(await run(...line.split(' ')), line).toMatchObject(failure(/in the source.*samsa mirror promote old/));
+  }
   await json('topic', 'alter', 'orders', '-c', 'min.insync.replicas=1');
   await source.json('topic', 'alter', 'orders', '-c', 'retention.ms=1d');
   await json('mirror', 'promote', 'old', '--idle', '0');
@@ -68,8 +69,9 @@ test('consume -e names an interrupted restore', async () => {
   const [directory, { run, json }] = [await backupOfOrders(), await startNode()];
   using _interruption = vi.spyOn(MirrorPartitionWriter.prototype, 'skipTo').mockRejectedValueOnce(new Error('killed'));
   expect(await run('restore', '--from', directory)).toMatchObject({ code: 1 });
-  for (const more of [[], ['-G', 'billing']])
+  for (const more of [[], ['-G', 'billing']]) {
     expect(await run('consume', 'orders', '-e', ...more)).toMatchObject(failure(/interrupted.*same samsa restore/));
+  }
   await json('restore', '--from', directory);
   expect(await run('consume', 'orders', '-e')).toEqual({ code: 0, stdout: 'a\nb\n', stderr: '' });
 });
@@ -78,8 +80,9 @@ test("a backup into a broker's log directory is refused", async () => {
   const parent = temporaryDirectory();
   const dataDir = join(parent, 'data');
   const { run, json } = await startNode({ storage: { directory: dataDir }, topics: { orders: 1 } });
-  for (const to of [dataDir, join(dataDir, 'backups', 'daily')])
+  for (const to of [dataDir, join(dataDir, 'backups', 'daily')]) {
     expect((await run('backup', '--to', to)).stderr).toContain('is a log directory');
+  }
   expect(readdirSync(dataDir)).not.toContain('backups');
   await json('backup', '--to', join(parent, 'data-backups'));
 });

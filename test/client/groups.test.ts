@@ -12,8 +12,9 @@ test('group lag is reported even while a partition has no leader', async () => {
   const partitions = [0, 1].map((partition) => ({ topic: 't', partition, offset: 0 }));
   await commitOffsets(whole, 'g', partitions);
   const described = await whole.metadata(['t']);
-  for (const each of described.topics[0]!.partitions)
+  for (const each of described.topics[0]!.partitions) {
     if (each.partitionIndex === 1) Object.assign(each, { leaderId: -1 });
+  }
   const cluster = watchedClient(client, (request) =>
     request === 'MetadataRequest' ? Promise.resolve(described) : undefined,
   ).cluster.apart();

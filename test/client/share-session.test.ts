@@ -46,8 +46,9 @@ async function holdingThree(errorFor: (ranges: string[]) => number) {
   const { deliveries } = await session.fetch([partition], 3, 0);
   const results = async (promises: Promise<void>[]): Promise<string[]> => {
     const settled = Promise.allSettled(promises);
-    while (session.hasAcknowledgements)
+    while (session.hasAcknowledgements) {
       await Promise.all([session.acknowledge(), clock.advance(0).then(() => clock.advance(100))]);
+    }
     return (await settled).map((each) => (each.status === 'fulfilled' ? 'ok' : each.reason.error));
   };
   return { locks: deliveries.map(({ lock }) => lock), requests, results, session, clock };

@@ -350,8 +350,9 @@ test('timestamps in seconds are a warning, with a command for those who ran npx 
   const command = `config set topic orders retention.ms=-1 -b ${broker.bootstrapServers}`;
   const doctor = async (env: NodeJS.ProcessEnv) => (await cli(1, ['doctor', broker.bootstrapServers], { env })).stdout;
   const overHttp = (await callOn(broker.httpUrl, 'GET', '/findings')).body.findings[0].advice;
-  for (const shown of [findings[0]!.advice, lines.join(), overHttp, await doctor({ npm_command: 'exec' })])
+  for (const shown of [findings[0]!.advice, lines.join(), overHttp, await doctor({ npm_command: 'exec' })]) {
     expect(shown).toContain(`: npx samsa-kafka ${command}`);
+  }
   expect(await doctor({})).toContain(`: samsa ${command}`);
 
   await follow(findings[0]!.advice, 'config');
@@ -393,11 +394,12 @@ test('a queue that one long job blocks names that job, until it is done', async 
     topics: { jobs: 1 },
   });
   await broker.produce('jobs', values('long'));
-  for (let i = 0; i < 15; i++)
+  for (let i = 0; i < 15; i++) {
     await broker.produce(
       'jobs',
       Array.from({ length: 10 }, () => ({ value: 'short' })),
     );
+  }
   let finish = (): void => {};
   const long = new Promise<void>((resolve) => {
     finish = resolve;

@@ -114,8 +114,9 @@ test.skipIf(lacksTar)(
       if (damaged !== undefined) writeFileSync(path, damaged);
       // Without these files, startup recovers every log as it would after a crash.
       if (random.oneIn(2)) {
-        for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
+        for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint']) {
           rmSync(join(copy, name), { force: true });
+        }
       }
       const logged: unknown[] = [];
       const refusal = await run(copy, logged, (broker) => use(broker, random));

@@ -23,8 +23,9 @@ function decode(vector: Vector): object | null {
   const value = decodeOrNull(vector);
   const tookMs = performance.now() - startMs;
   const { message, version, bytes } = vector;
-  if (isLong && tookMs > SLOW_MS)
+  if (isLong && tookMs > SLOW_MS) {
     throw new Error(`${message.name} ${version} took ${tookMs} ms: ${bytes.toString('hex')}`);
+  }
   return value;
 }
 

@@ -160,13 +160,15 @@ function groupByName(all: Vector[]): Map<string, Vector[]> {
  * equal the default, and our JSON leaves such fields out.
  */
 function withDefaults(ours: Json, theirs: Json): Json {
-  if (Array.isArray(ours) && Array.isArray(theirs))
+  if (Array.isArray(ours) && Array.isArray(theirs)) {
     return ours.map((entry, i) => withDefaults(entry, theirs[i] ?? null));
+  }
   if (ours === null || theirs === null || typeof ours !== 'object' || typeof theirs !== 'object') return ours;
   if (Array.isArray(ours) || Array.isArray(theirs)) return ours;
   const merged: { [name: string]: Json } = {};
-  for (const [name, value] of Object.entries(theirs))
+  for (const [name, value] of Object.entries(theirs)) {
     merged[name] = name in ours ? withDefaults(ours[name]!, value) : value;
+  }
   for (const [name, value] of Object.entries(ours)) if (!(name in theirs)) merged[name] = value;
   return merged;
 }

@@ -77,8 +77,9 @@ test.skipIf('repository' in packageJson)('guides and recipes name the published 
 
 test.skipIf('repository' in packageJson)('a quick start uses an optional registry only once it is enabled', () => {
   const pages = ['docs/getting-started/quick-start-python.md', 'integrations/python/README.md'];
-  for (const page of [...pages, 'docs/getting-started/installing.md'])
+  for (const page of [...pages, 'docs/getting-started/installing.md']) {
     expect(read(page)).not.toContain('pip install samsa-kafka');
+  }
   prepare('7.8.10', { pypi: true });
   for (const page of pages) expect(read(page)).toContain('pip install samsa-kafka');
   expect(read('docs/getting-started/quick-start-java.md')).toContain('-Dfile=release/samsa-junit-7.8.10.jar');

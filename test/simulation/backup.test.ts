@@ -346,10 +346,11 @@ describe('a restore', () => {
       client.close();
       // Running the restore again fails only if the killed attempt had already made its last change, in which case the
       // topic exists.
-      if (wasKilled)
+      if (wasKilled) {
         await world
           .restore({ renames: renamed(name) })
           .catch((error) => expect(error.message).toContain('never overwrites a topic'));
+      }
       expect([await world.read(name), await world.read(name, 1)]).toEqual([['1:b'], ['0:c']]);
       expect(await world.finish(readGroupOffsets(world.client, new Set([name])))).toMatchObject([{ offset: 2 }]);
       expect(world.nodes[0]!.broker.replicas.get({ topic: name, partition: 0 }).log.config.mirror).toBeNull();

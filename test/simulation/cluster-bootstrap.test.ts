@@ -29,8 +29,9 @@ async function found(seed: number): Promise<NewNodes> {
     if (!isCalm) nodes.trouble();
   });
   // A quorum of two voters cannot survive the loss of a disk.
-  if (ids.length > 2)
+  if (ids.length > 2) {
     nodes.time.after(nodes.between([0, TROUBLE_MS]), () => nodes.loseDisk(nodes.pick(nodes.machines)));
+  }
   await nodes.run(TROUBLE_MS);
   isCalm = true;
   nodes.calm();

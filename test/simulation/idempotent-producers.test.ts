@@ -17,8 +17,9 @@ describe('three brokers on simulated machines', { tags: 'long' }, () => {
     'store acknowledged records exactly once and in order, whichever random seed is used',
     forSeeds(SEEDS),
     async () => {
-      for (const { acknowledged } of await overSeeds(SEEDS, runIdempotentProducers))
+      for (const { acknowledged } of await overSeeds(SEEDS, runIdempotentProducers)) {
         expect(acknowledged).toBeGreaterThan(0);
+      }
     },
   );
 

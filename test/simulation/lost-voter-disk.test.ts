@@ -53,8 +53,9 @@ class Voters extends NewNodes {
   async expectTopicEverywhere(): Promise<void> {
     this.calm();
     await this.form(IDS);
-    for (const broker of this.brokers.values())
+    for (const broker of this.brokers.values()) {
       expect(broker.credentials.image().topicsByName.has('orders')).toBe(true);
+    }
   }
 }
 

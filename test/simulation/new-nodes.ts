@@ -63,8 +63,9 @@ export class NewNodes extends World {
           .map(({ replicaId }) => replicaId)
           .sort()
           .join() === ids.join()
-      )
+      ) {
         return currentVoters;
+      }
       await this.sleep(100);
     }
   }

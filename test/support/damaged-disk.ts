@@ -68,8 +68,9 @@ export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly ki
     }
     if (round % 20 === 0) await client.createTopics([{ name: `empty-${round}`, numPartitions: 3 }]);
   }
-  for (const groupId of GROUPS)
+  for (const groupId of GROUPS) {
     await commitOffsets(client.cluster, groupId, [{ topic: 'orders', partition: 0, offset: groupId.length }]);
+  }
   // Enable compaction only now, so that it runs once and is complete when its checkpoint appears. If the kill
   // interrupted a compaction, startup would complete it and correctly drop records that the checker expects.
   await alterConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name: 'customers' }, [

@@ -76,8 +76,9 @@ export async function startIdentityProvider(tls?: ServerOptions) {
   const listener: RequestListener = async (request, response) => {
     const [path, location] = request.url!.split('?');
     if (path === '/redirect') return void response.writeHead(307, { location }).end();
-    if (path === '/keys' && !/\*\/\*|application\/jwk-set\+json/.test(request.headers.accept ?? '*/*'))
+    if (path === '/keys' && !/\*\/\*|application\/jwk-set\+json/.test(request.headers.accept ?? '*/*')) {
       return void response.writeHead(406).end();
+    }
     const [status, body] = result(request.url, request.headers.authorization, (await request.toArray()).join(''));
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   };

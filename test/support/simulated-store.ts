@@ -88,8 +88,9 @@ export class SimulatedStore {
       const { latencyMs, bytesPerSecond, unreachable } = this.faults;
       await wait(clock, unreachable ? TIMEOUT_MS : latencyMs + (bytes / bytesPerSecond) * 1000, signal);
       if (unreachable) throw new StoreError('unreachable', `${NAME} is not responding`);
-      if (this.#random.float() < this.faults[lost])
+      if (this.#random.float() < this.faults[lost]) {
         throw new StoreError('unreachable', `the connection to ${NAME} was lost`);
+      }
     };
     await travel(sentBytes, 'lostBefore');
     const result = effect();

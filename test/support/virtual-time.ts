@@ -76,8 +76,9 @@ export class VirtualTime implements Clock {
       this.#pop();
       if (event.run === null) continue;
       atOnce = event.atMs === this.#elapsedMs ? atOnce + 1 : 0;
-      if (atOnce > MAX_EVENTS_AT_ONCE)
+      if (atOnce > MAX_EVENTS_AT_ONCE) {
         throw new Error(`virtual time is stuck at ${event.atMs} ms: endless loop of zero-delay timers`);
+      }
       this.#elapsedMs = event.atMs;
       this.#events++;
       event.run();

@@ -40,8 +40,9 @@ export function createLines(folder: string, sources: Record<string, number>, obs
   function inSink() {
     const found = new Map<string, number[]>(names.map((name) => [name, []]));
     if (!existsSync(sinkFile)) return found;
-    for (const [, name, index] of readFileSync(sinkFile, 'utf8').matchAll(pattern))
+    for (const [, name, index] of readFileSync(sinkFile, 'utf8').matchAll(pattern)) {
       found.get(name!)!.push(Number(index));
+    }
     return found;
   }
 

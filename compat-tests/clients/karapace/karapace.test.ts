@@ -149,10 +149,11 @@ step('stopped instances leave the group', async () => {
   }
   await until('an empty group', async () => (await observer.group(groupId)).state === 'Empty', limitMs);
 });
-if (!againstKafka)
+if (!againstKafka) {
   step("Samsa's schema registry can take over Karapace's topic, and Karapace can use the topic again afterwards", () =>
     move(first),
   );
+}
 
 async function move(first: number) {
   const own = restOf(ownUrl);

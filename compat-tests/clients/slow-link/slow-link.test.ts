@@ -98,8 +98,9 @@ async function runGroup({ address, raw }: Link, name: string, { command, protoco
   try {
     for (const count of [size - 1, size]) {
       const args = [address, name, name, `group.protocol=${protocol}`];
-      while (members.length < count)
+      while (members.length < count) {
         members.push(startMember(`${name}-${members.length}`, watch, [...command, ...args]));
+      }
       await watch.when(`${name}: settling with ${count} members`, () => watch.isEven(PARTITIONS), 60_000);
     }
     await produce(raw, name);

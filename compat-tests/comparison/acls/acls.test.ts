@@ -119,8 +119,9 @@ function summary(
     Object.values(entry).some((each) => typeof each === 'string' && (OF_ONE_USER.test(each) || each.startsWith('__')));
   const shown = (field: string, value: unknown): string[] => {
     if (value === null || IGNORED.test(field)) return [];
-    if (/rrorCode$/.test(field))
+    if (/rrorCode$/.test(field)) {
       return value === 0 ? [] : [`${field === 'errorCode' ? '' : `${field}=`}${errorName(Number(value))}`];
+    }
     if (/uthorizedOperations$/.test(field)) return value === -(2 ** 31) ? [] : [`${field}=${value}`];
     if (field === 'topicId') return value === NO_ID ? [] : [`id=${namesById.get(String(value)) ?? 'other'}`];
     if (field === 'committedOffset') return [`offset=${value}`];
@@ -134,17 +135,19 @@ function summary(
     Object.entries(value)
       .flatMap(([field, each]) => shown(field, each))
       .join(' ') || 'ok';
-  if (isErrorOnly)
+  if (isErrorOnly) {
     return (
       struct(response)
         .match(/\b[A-Z]+_[A-Z_]+/g)
         ?.join(' ') ?? 'ok'
     );
-  if (isCreation)
+  }
+  if (isCreation) {
     return errorName((response as ResponseOf<'Metadata'>).topics[0]!.errorCode).replace(
       /NONE|LEADER_NOT_AVAILABLE|UNKNOWN_TOPIC_OR_PARTITION/,
       'created',
     );
+  }
   return struct(response).replaceAll(new RegExp(`\\b${user.id}\\b`, 'g'), 'own');
 }
 

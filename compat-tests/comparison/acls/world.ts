@@ -91,8 +91,9 @@ export async function populate(ports: Record<'broker' | 'controller', number>): 
 
   await coordinatorReady(request, 'a-group');
   const offsets = both.map((name) => ({ name, partitions: [{ partitionIndex: 0, committedOffset: 1 }] }));
-  for (const groupId of ['a-group', 'secret', ...users.map(({ id }) => `a-doomed-${id}`)])
+  for (const groupId of ['a-group', 'secret', ...users.map(({ id }) => `a-doomed-${id}`)]) {
     await done('OffsetCommit', 8, { groupId, topics: offsets });
+  }
   for (const [suffix, topic] of [
     ['', 'a-topic'],
     ['-of-secret', 'secret'],

@@ -210,8 +210,9 @@ async function produces({ ask }: Target) {
   let producerId = -1;
   // Retry until a producer ID is returned, because Apache Kafka fetches its first block of producer IDs in the
   // background.
-  while (producerId < 0)
+  while (producerId < 0) {
     ({ producerId } = await ask(null, 'InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 }));
+  }
   await ask('init producer id', 'InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 });
   await ask('init with empty transactional id', 'InitProducerId', 4, {
     transactionalId: '',

@@ -278,8 +278,9 @@ async function configResources({ ask }: Target) {
     ['ssl.keystore.location', '/x'],
     ['min.insync.replicas', '2'],
   ];
-  for (const [name, value] of brokerWide)
+  for (const [name, value] of brokerWide) {
     await alter(`all brokers: ${name}=${value}`, BROKER, '', [[name, SET, value]], true);
+  }
   await alter('one broker: set min.insync.replicas', BROKER, '1', [['min.insync.replicas', SET, '2']]);
   await alter('all brokers: delete min.insync.replicas', BROKER, '', [['min.insync.replicas', DELETE, null]]);
   await alter('a broker by an unknown operation', BROKER, '', [['log.cleaner.threads', 9, '2']]);

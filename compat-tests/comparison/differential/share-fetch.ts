@@ -28,8 +28,9 @@ interface Scene extends Pick<Target, 'ask' | 'note'> {
 }
 
 export async function shareFetch(broker: Target) {
-  for (const version of [1, 2])
+  for (const version of [1, 2]) {
     await scene(broker, `acknowledged-${version}`, { sizes: [4, 4, 4, 4], version }, acknowledging);
+  }
   await scene(broker, 'sessions', { sizes: [2] }, sessions);
   await scene(broker, 'malformed', { sizes: [5] }, malformed);
   await scene(broker, 'limited', { sizes: [4, 4, 4, 4, 4] }, limits);
@@ -134,8 +135,9 @@ async function sessions({ a, b, topicId }: Scene) {
   await a.acknowledge('without a session', [], { shareSessionEpoch: 1 });
   await a.acknowledge('opens a session', [], { shareSessionEpoch: 0 });
   await a.fetch('opens with an acknowledgement', { shareSessionEpoch: 0 }, [[0, 0, ACCEPT]]);
-  for (const memberId of [null, '', 'x'.repeat(37)])
+  for (const memberId of [null, '', 'x'.repeat(37)]) {
     await a.fetch(`of member ${memberId}`, { shareSessionEpoch: 0, memberId });
+  }
   await a.fetch('without a group', { shareSessionEpoch: 0, groupId: null });
   await a.fetch('of a group without state', { shareSessionEpoch: 0, groupId: 'stateless' });
   await a.fetch('opens');

@@ -125,8 +125,9 @@ test("the Java clients' rates are within 10% of their quotas, or as low as with 
   const shares = Object.entries(limits).map(
     ([quota, limit]) => [quota, samsa[quota]! / limit, kafka[quota]! / limit] as const,
   );
-  for (const [quota, ours, theirs] of shares)
+  for (const [quota, ours, theirs] of shares) {
     console.log(`${quota}: ${ours.toFixed(3)} of the quota, Apache Kafka ${theirs.toFixed(3)}`);
+  }
   // A throttled Fetch returns no records, so the consumer reaches only about 85% of its quota with Apache Kafka too.
   for (const [quota, ours, theirs] of shares) assert.ok(ours >= Math.min(0.9, theirs - 0.03) && ours <= 1.1, quota);
 });

@@ -47,8 +47,9 @@ async function consume(command: Words, stop: AbortSignal) {
           report(id, 'record');
           if (String(message.value) === 'bad' && onBad !== 'skip') throw new Error('cannot parse');
           if (Number(workMs) > 0) await sleep(Number(workMs));
-          if (commit === 'record')
+          if (commit === 'record') {
             await consumer.commitOffsets([{ topic, partition, offset: String(Number(message.offset) + 1) }]);
+          }
         },
       });
       while (!stop.aborted && !hasCrashed) await sleep(100);

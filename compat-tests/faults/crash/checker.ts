@@ -109,8 +109,9 @@ function checkRecord({ topic, index, name }: Partition, { offset, key, value, he
  */
 function checkWhole(partition: Partition, found: number[], readToMs: number) {
   const first = found[0] ?? partition.next;
-  for (const [at, number] of found.entries())
+  for (const [at, number] of found.entries()) {
     assert.equal(number, first + at, `${partition.name}: after ${first + at - 1}`);
+  }
   assert.equal(first + found.length, partition.next, `${partition.name}: its last record`);
   const gone = partition.batches.filter((batch) => batch.first + batch.count <= first);
   if (partition.topic === 'kept') assert.equal(first, 0, `${partition.name}: its first record`);

@@ -64,8 +64,9 @@ async function untilServed<T extends { errorCode: number }>(ask: () => Promise<T
   for (;;) {
     const response = await ask();
     if (response.errorCode === 0) return response;
-    if (!soon.has(response.errorCode) || Date.now() > deadline)
+    if (!soon.has(response.errorCode) || Date.now() > deadline) {
       throw new Error(`the coordinator returned error ${response.errorCode}`);
+    }
     await sleep(retryMs);
   }
 }

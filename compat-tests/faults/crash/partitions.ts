@@ -128,8 +128,9 @@ export class Partition {
         const code = await this.#send(raw, batch);
         if (code === 0) break;
         const isSoon = code === LEADER_NOT_AVAILABLE || code === NOT_LEADER_OR_FOLLOWER;
-        if (!isSoon || Date.now() > deadline)
+        if (!isSoon || Date.now() > deadline) {
           throw new Error(`${this.name}: the retry of batch ${batch.first} failed with error ${code}`);
+        }
         await sleep(retryMs);
       }
     }
@@ -167,8 +168,9 @@ export class Partition {
     if (response === 'closed') return undefined;
     const { errorCode, baseOffset } = response.responses[0]!.partitionResponses[0]!;
     if (errorCode !== 0 && errorCode !== DUPLICATE_SEQUENCE_NUMBER) return errorCode;
-    if (errorCode === 0 && baseOffset !== batch.first)
+    if (errorCode === 0 && baseOffset !== batch.first) {
       throw new Error(`${this.name}: batch ${batch.first} got offset ${baseOffset}`);
+    }
     this.pending = this.pending.filter((each) => each !== batch);
     // Free the batch's bytes, because an acknowledged batch is never resent.
     batch.bytes = undefined;

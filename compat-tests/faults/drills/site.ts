@@ -136,8 +136,9 @@ export class Site {
     const body = { transactionalId: null, acks, timeoutMs: 10_000, topicData };
     const { responses } = await this.request(leader, 'Produce', 9, body);
     const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!;
-    if (errorCode === 0 && acks === -1)
+    if (errorCode === 0 && acks === -1) {
       for (const [at, value] of values.entries()) this.written.set(Number(baseOffset) + at, value);
+    }
     return errorCode === 0;
   }
 
@@ -291,8 +292,9 @@ export class Site {
   /** Removes the files of the segments from `first` up to `end`, and returns their offset range. */
   removeSegments(node: ClusterNode, first: number, end: number, suffix = '.*'): OffsetRange {
     const offsets = this.segments(node);
-    for (const offset of offsets.slice(first, end))
+    for (const offset of offsets.slice(first, end)) {
       this.shell(`rm "$LOG"/${String(offset).padStart(20, '0')}${suffix}`, node);
+    }
     return [offsets[first]!, offsets.at(end)];
   }
 
@@ -309,7 +311,8 @@ async function get<T>({ address }: ClusterNode, path: string) {
 /** A Fetch response may end with part of a batch. */
 function wholeBatches(bytes: Buffer) {
   let end = 0;
-  while (end + 12 <= bytes.length && end + 12 + bytes.readInt32BE(end + 8) <= bytes.length)
+  while (end + 12 <= bytes.length && end + 12 + bytes.readInt32BE(end + 8) <= bytes.length) {
     end += 12 + bytes.readInt32BE(end + 8);
+  }
   return end === 0 ? [] : batches(bytes.subarray(0, end));
 }

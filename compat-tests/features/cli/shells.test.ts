@@ -76,8 +76,9 @@ for (const name of isShort ? ['consume', 'start'] : Object.keys(commands)) {
 
 async function checkAll(command: Invocation, cases: Streams[], closesTerminal = false): Promise<void> {
   const failures: string[] = [];
-  for (const streams of cases)
+  for (const streams of cases) {
     await check(command, streams, closesTerminal).catch((error) => failures.push(`${streams}: ${error}`));
+  }
   assert.deepEqual(failures, []);
 }
 
@@ -109,8 +110,9 @@ async function check({ line, prints, serves }: Invocation, streams: Streams, clo
   try {
     if (serves) {
       await until('the port', () => read('code') !== '' || isOpen(port), HANG_MS);
-      if (prints !== undefined && ['terminal', 'pipe', 'file'].includes(streams[1]))
+      if (prints !== undefined && ['terminal', 'pipe', 'file'].includes(streams[1])) {
         await until('the output', () => (screen + read('1')).includes(prints), HANG_MS);
+      }
       if (closesTerminal) {
         terminal.kill('SIGKILL');
         await closed;
@@ -119,8 +121,9 @@ async function check({ line, prints, serves }: Invocation, streams: Streams, clo
     }
     assert.equal(await until('the exit', () => read('code').trim() || undefined, HANG_MS), '0', screen + read('2'));
     await closed;
-    if (prints !== undefined && ['terminal', 'pipe', 'file'].includes(streams[1]))
+    if (prints !== undefined && ['terminal', 'pipe', 'file'].includes(streams[1])) {
       await until(`${prints} in the output`, () => (screen + read('1')).includes(prints));
+    }
     assert.doesNotMatch(screen + read('2'), /Failed to|Error:|\n +at /);
   } finally {
     if (read('code') === '' && read('pid') !== '') process.kill(Number(read('pid')), 'SIGKILL');

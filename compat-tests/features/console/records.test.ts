@@ -21,8 +21,9 @@ beforeAll(async () => {
   aptInstall('kcat');
   const schema = JSON.stringify({ type: 'record', name: 'Visit', fields: [{ name: 'city', type: 'string' }] });
   await post(`${broker.url}/subjects/visits-value/versions`, { schema });
-  for (const name of ['dead', 'visits', 'imported', 'resumed'])
+  for (const name of ['dead', 'visits', 'imported', 'resumed']) {
     await post(`${broker.url}/topics`, { name, partitions: name === 'dead' ? 3 : 2 });
+  }
   const records = Array.from({ length: 1600 }, (_, at) => ({
     key: binary(`\xff${at % 7}`),
     value: at < 7 ? 'not Avro' : [visit('Linz'), null, binary('\xfe'), visit('Lyon')][at % 4],

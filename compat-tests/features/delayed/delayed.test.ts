@@ -93,8 +93,9 @@ test(`${count} messages arrive once and not early, despite kills`, async () => {
   let kills = 0;
   let spareMs = 0;
   const killing = async () => {
-    for (; !options['no-kills'] && Date.now() < firstMs + spreadMs; kills++)
+    for (; !options['no-kills'] && Date.now() < firstMs + spreadMs; kills++) {
       await sleep(random() * 10_000 * slowdown).then(kill);
+    }
   };
   const scheduling = async () => {
     const value = Buffer.alloc(1024, 'x');

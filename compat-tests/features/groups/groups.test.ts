@@ -168,8 +168,9 @@ describe.each<GroupName>(isShort ? ['mixed'] : ['consumer', 'classic', 'mixed'])
   beforeEach(({ onTestFailed }) => {
     onTestFailed(() => {
       for (const member of started) console.log(`${member.name}: ${member.errors().slice(-2000)}`);
-      for (const { member, at, kind, words } of watch.events)
+      for (const { member, at, kind, words } of watch.events) {
         if (kind !== 'read') console.log(`${at} ${member} ${kind} ${words}`);
+      }
     });
   });
 

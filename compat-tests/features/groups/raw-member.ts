@@ -53,8 +53,9 @@ export class RawMember {
         this.assignment = response.assignment?.topicPartitions ?? this.assignment;
         return response;
       }
-      if (!PASSING.has(response.errorCode))
+      if (!PASSING.has(response.errorCode)) {
         throw new Error(`${body.memberId}: ${response.errorCode} ${response.errorMessage}`);
+      }
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
   }

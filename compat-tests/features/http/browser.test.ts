@@ -187,8 +187,9 @@ async function asMember(topic: string) {
       const { partition, offset, value } = event;
       const of = state[partition]!;
       if (offset !== of.next) throw new Error(`${partition}:${offset} arrived, expected offset ${of.next}`);
-      if (records.get(`${partition}:${offset}`) !== value)
+      if (records.get(`${partition}:${offset}`) !== value) {
         throw new Error(`${partition}:${offset} has the wrong content`);
+      }
       if (of.delivered.has(offset)) again++;
       of.delivered.add(offset);
       of.next++;
@@ -237,8 +238,9 @@ async function writeThroughKills(topic: string, isReady?: (kills: number) => Pro
 async function slowPage(topic: string, open: (path: string) => void) {
   await post(`${url}/topics`, { name: topic, partitions: 1, configs: { 'max.message.bytes': 10_000_000 } });
   const records = Array.from({ length: 100 }, () => ({ value: 'x'.repeat(slowRecordBytes) }));
-  for (let written = 0; written < slowRecords; written += records.length)
+  for (let written = 0; written < slowRecords; written += records.length) {
     await post(`${url}/produce`, { topic, records });
+  }
   // Restart the broker first, because memory that it allocated for the writes would otherwise mask any growth.
   await broker.restart();
   const before = memoryBytes(broker.pid);

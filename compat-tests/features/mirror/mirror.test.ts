@@ -302,8 +302,9 @@ async function partitionContents(cluster: Side, topic: string, partition: number
     assert.ok(errorCode === 0 && bytes?.length, `${topic}-${partition} at ${fetchOffset}: error ${errorCode}`);
     for (const batch of batches(bytes)) {
       for (const { offset, timestamp, key, value } of records(batch)) {
-        if (offset >= fetchOffset)
+        if (offset >= fetchOffset) {
           lines.push(`${offset} ${timestamp} ${key?.toString('hex')} ${value?.toString('hex')}`);
+        }
       }
       fetchOffset = batch.nextOffset;
     }

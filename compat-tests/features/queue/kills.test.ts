@@ -97,8 +97,9 @@ test('workers and brokers are killed, and no worker exits by itself', async () =
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   brokerKills.push(nowMs());
   await Promise.all(cluster.nodes.map((node) => node.start()));
-  for (let partition = 0; partition < 6; partition++)
+  for (let partition = 0; partition < 6; partition++) {
     await until('a last record', () => produce(partition), TIMEOUT_MS);
+  }
   await until('the last records to be accepted', isDone, TIMEOUT_MS).catch(() => {});
   history = holdsByRecord();
   printCounts();

@@ -70,7 +70,8 @@ async function move(queue: Queue, brokerIds: number[]) {
   await queue.ask('AlterPartitionReassignments', 0, { timeoutMs: 30_000, topics: [{ name: queue.topic, partitions }] });
   for (const { address } of cluster.nodes) {
     const seen = new Queue(address, queue.topic);
-    for (const [at, id] of brokerIds.entries())
+    for (const [at, id] of brokerIds.entries()) {
       await until(`${queue.topic} to move`, async () => (await seen.leader(at)).id === id);
+    }
   }
 }

@@ -115,11 +115,12 @@ export class Worker {
   async finish(records: Polled[], typeOf: (record: Polled) => AckType = () => 'ACCEPT') {
     if (this.#mode === 'explicit') {
       const types = records.map(typeOf);
-      for (const type of new Set(types))
+      for (const type of new Set(types)) {
         await this.ack(
           type,
           records.filter((_, at) => types[at] === type),
         );
+      }
     }
     const errors = await this.commit();
     if (errors.length > 0) throw new Error(`acknowledgements were rejected with error codes ${errors}`);

@@ -215,8 +215,9 @@ async function checkValues(raw: Raw) {
     );
     return values.length === committed.length;
   };
-  for (const partition of PARTITIONS)
+  for (const partition of PARTITIONS) {
     await until(`all values of partition ${partition}`, () => hasAll(partition), limitMs);
+  }
 }
 
 /**

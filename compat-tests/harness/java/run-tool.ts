@@ -53,9 +53,11 @@ export function runTool(
     child.on('error', reject);
     child.on('close', (code, signal) => {
       clearTimeout(late);
-      if (satisfied || code === 0) resolve(out);
-      else
+      if (satisfied || code === 0) {
+        resolve(out);
+      } else {
         reject(new Error(`${mainClass} ended with ${signal ?? `exit code ${code}`}\n${out}\n${errors}`.slice(0, 4000)));
+      }
     });
     child.stdin.on('error', () => {});
     child.stdin.end(input);

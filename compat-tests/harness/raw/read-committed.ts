@@ -22,8 +22,9 @@ export async function committedValues(request: Requester, topic: string, partiti
     const aborted = new Set();
     const coming = (abortedTransactions ?? []).sort((one, other) => one.firstOffset - other.firstOffset);
     for (const batch of batches(bytes)) {
-      while (coming[0] !== undefined && coming[0].firstOffset <= batch.lastOffset)
+      while (coming[0] !== undefined && coming[0].firstOffset <= batch.lastOffset) {
         aborted.add(coming.shift()!.producerId);
+      }
       fetchOffset = batch.nextOffset;
       const all = [...records(batch)];
       if (batch.isControl) {

@@ -54,8 +54,9 @@ export class StreamsMember {
   /** Sends a heartbeat, and throws if it is rejected. */
   async beat(more: StreamsHeartbeat = {}) {
     const response = await this.#request('StreamsGroupHeartbeat', 1, { ...this.next, ...more });
-    if (response.errorCode !== 0)
+    if (response.errorCode !== 0) {
       throw new Error(`${this.next.memberId}: ${response.errorCode} ${response.errorMessage}`);
+    }
     const { activeTasks, standbyTasks, warmupTasks, memberEpoch } = response;
     const tasks = activeTasks === null ? {} : { activeTasks, standbyTasks, warmupTasks };
     this.next = { ...this.next, topology: null, memberEpoch, ...tasks };

@@ -4,8 +4,9 @@ import { BrokerProcess } from '../broker-process.ts';
 import { cleanUp } from '../cleanup.ts';
 
 // The programs that a suite starts must run as they do for users, without vitest's variables and Node options.
-for (const name of Object.keys(process.env))
+for (const name of Object.keys(process.env)) {
   if (/^(VITEST.*|SAMSA_TEST_COUNTS|TEST|NODE_ENV)$/.test(name)) delete process.env[name];
+}
 process.execArgv = [];
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 

@@ -206,8 +206,9 @@ const disconnectWhileWaiting: Prepare = async (target, topic) => {
         unread.push(sent.catch(reject));
       });
     }
-    for (let round = 0; round < 30; round++)
+    for (let round = 0; round < 30; round++) {
       await Promise.all(times(6, () => send(fetches[round % 3]!, () => sleep(400))));
+    }
     release();
     await Promise.all(unread);
     const [frame] = await exchange(target.ports.broker, user, [fetches[0]!]);
@@ -479,8 +480,9 @@ export function featureRows(): Row[] {
     row('delayed messages: 4 million in two topics', 'POLICY_VIOLATION', (target, topic) => async (user) => {
       const batch = zstd(Array(20_000).fill(recordOf({ headers })));
       const codes = [];
-      for (let i = 0; i < 202; i++)
+      for (let i = 0; i < 202; i++) {
         codes.push(...(await produce(target, user, i % 2 ? topic : `${topic}-b`, [[batch]])));
+      }
       const other = await produce(target, 'node', topic, [[buildBatch([recordOf({ headers })])]]);
       if (other[0] !== 'NONE') throw new Error(`another user got ${other}`);
       return codes;

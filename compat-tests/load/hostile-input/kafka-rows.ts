@@ -161,10 +161,11 @@ export async function exchange(
     }
     const received: Buffer[] = [];
     for (const frame of frames) socket.write(frame);
-    if (unreadUntil !== undefined)
+    if (unreadUntil !== undefined) {
       return await unreadUntil(socket)
         .then(() => socket.resetAndDestroy())
         .then(() => []);
+    }
     for await (const frame of responses) if (received.push(frame) === frames.length) break;
     if (isLate) throw new Error(`no response within ${responseTimeoutMs} ms`);
     return received;
@@ -191,7 +192,8 @@ async function* framesOf(socket: Socket): AsyncGenerator<Buffer, undefined> {
       [chunks, length] = [[bytes], bytes.length];
     }
   } catch (error) {
-    if (!['ECONNRESET', 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'].includes((error as NodeJS.ErrnoException).code ?? ''))
+    if (!['ECONNRESET', 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'].includes((error as NodeJS.ErrnoException).code ?? '')) {
       throw error;
+    }
   }
 }

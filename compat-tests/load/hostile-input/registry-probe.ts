@@ -108,8 +108,9 @@ const send = async (method: string, path: string, body?: object, limitMs = Numbe
 gc();
 writeFileSync('/proc/self/clear_refs', '5');
 const [startMib, startHeap] = [memoryMib(process.pid, 'VmRSS'), process.memoryUsage().heapUsed];
-if ((await send('GET', '/config', undefined, Number.POSITIVE_INFINITY)) !== 200 || routes.length === 0)
+if ((await send('GET', '/config', undefined, Number.POSITIVE_INFINITY)) !== 200 || routes.length === 0) {
   throw new Error(`${name}: the registry did not load: ${results[0]!.report}`);
+}
 gc();
 const stateMib = Math.round((process.memoryUsage().heapUsed - startHeap) / 2 ** 20);
 for (const each of requestsTo(routes, readNames)) await send(...each);

@@ -133,8 +133,9 @@ export function* requestsTo(routes: Route[], readNames: Set<string>): Generator<
     { topic: 't', records: marks.map((mark) => ({ value: { base64: Buffer.from(mark).toString('base64') } })) },
   ];
   yield ['GET', '/consume?topic=t&decode=true&max=1000'];
-  for (const valueSchema of [{ id: 1 }, { subject: 's' }])
+  for (const valueSchema of [{ id: 1 }, { subject: 's' }]) {
     yield ['POST', '/produce', { topic: 't', valueSchema, records: times(5000, () => ({ value: { json: 1 } })) }];
+  }
   const variants: Record<string, string[]> = {
     GET: ['', 'deleted=true&aliases=true'],
     POST: ['normalize=true&deleted=true'],
@@ -144,15 +145,18 @@ export function* requestsTo(routes: Route[], readNames: Set<string>): Generator<
   const rank = ({ method, url }: Route) => Object.keys(variants).indexOf(method) * 1000 - url.length;
   for (const { method, url } of routes.sort((a, b) => rank(a) - rank(b))) {
     let paths = [url];
-    for (const [param, name = ''] of url.matchAll(/:(\w+)/g))
+    for (const [param, name = ''] of url.matchAll(/:(\w+)/g)) {
       paths = paths.flatMap((path) => params[name]!.map((value) => path.replace(param, value)));
+    }
     for (const path of paths) {
       readNames.clear();
-      for (const query of variants[method]!)
+      for (const query of variants[method]!) {
         for (const body of bodies[method] ?? [undefined]) yield [method, `${path}?${query}`, body];
+      }
       // The offset makes a list visit everything without the cost of sending it.
-      for (const name of method === 'GET' && path === paths[0] ? readNames : [])
+      for (const name of method === 'GET' && path === paths[0] ? readNames : []) {
         for (const value of queryValues(name)) yield [method, `${path}?${name}=${value}&offset=1000000`];
+      }
       if (method !== 'PUT') continue;
       yield ['POST', '/subjects/s/versions', { schema: '"int"', id: 1, guid, version: 2 ** 30 }];
       yield [method, path, { mode: 'READWRITE' }];

@@ -118,8 +118,9 @@ function pack() {
       ),
   );
   assert.deepEqual(stray, []);
-  for (const path of ['dist/samsa-worker.js', 'dist/samsa-sandbox.js', 'dist/console/index.html'])
+  for (const path of ['dist/samsa-worker.js', 'dist/samsa-sandbox.js', 'dist/console/index.html']) {
     assert.ok(paths.includes(path));
+  }
   assert.ok(packed.size < MAX_TARBALL_BYTES, `the tarball has ${packed.size} bytes`);
   assert.ok(paths.length <= MAX_FILES, `the tarball has ${paths.length} files`);
   rmSync(clone, { recursive: true });
@@ -146,8 +147,9 @@ function install() {
 /** Adds the test files and the dependencies other than Samsa to a project. */
 function furnish(directory: string): void {
   for (const name of beside) symlinkSync(join(tools, name), join(directory, 'node_modules', name));
-  for (const name of ['vitest', '@opentelemetry'])
+  for (const name of ['vitest', '@opentelemetry']) {
     symlinkSync(join(ownTools, name), join(directory, 'node_modules', name));
+  }
   cpSync(folder('packaging/embedded', 'project'), directory, { recursive: true });
 }
 
@@ -281,7 +283,8 @@ function environment() {
 function runIn(cwd: string, command: string, args: string[], env: NodeJS.ProcessEnv) {
   const done = spawnSync(command, args, { cwd, encoding: 'utf8', timeout: 120_000, env });
   if (done.error !== undefined) throw done.error;
-  if (done.status !== 0)
+  if (done.status !== 0) {
     throw new Error(`${command} ${args.join(' ')} failed:\n${done.stdout}\n${done.stderr}`.slice(-4000));
+  }
   return done;
 }

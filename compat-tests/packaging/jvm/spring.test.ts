@@ -38,8 +38,9 @@ test('release: builds the jar, its sources, its Javadoc and its POM', () => {
   assert.match(run('jar', ['tf', artifact('-javadoc.jar')]), /SamsaTest\.html/);
   const pom = readFileSync(artifact('.pom'), 'utf8');
   // Maven Central requires these POM elements: https://central.sonatype.org/publish/requirements/
-  for (const tag of ['name', 'description', 'url', 'licenses', 'developers', 'scm'])
+  for (const tag of ['name', 'description', 'url', 'licenses', 'developers', 'scm']) {
     assert.ok(pom.includes(`\n  <${tag}>`), tag);
+  }
   assert.ok(pom.includes(`\n  <version>${version}</version>`));
   assert.doesNotMatch(pom, /SNAPSHOT|\.invalid/);
 });

@@ -74,8 +74,9 @@ beforeAll(async () => {
   network = await createNetwork(out);
   for (const directory of [cwd, bin]) mkdirSync(directory);
   writeSsh(bin);
-  for (const to of [join(cwd, 'samsa-linux-x64'), join(bin, 'samsa')])
+  for (const to of [join(cwd, 'samsa-linux-x64'), join(bin, 'samsa')]) {
     copyFileSync(join(out, fileNameOf(ownTarget())), to);
+  }
   copyFileSync(folder('..', 'deploy', 'samsa.service'), join(cwd, 'samsa.service'));
   copyFileSync(folder('..', 'deploy', 'chart', 'alerts.yaml'), join(cwd, 'alerts.yaml'));
 });

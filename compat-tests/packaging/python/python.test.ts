@@ -66,8 +66,9 @@ const project = (name: string, files: Record<string, string> = {}): Project => {
   return { cwd, env };
 };
 
-if (options.release === undefined)
+if (options.release === undefined) {
   step('builds the wheels', () => release(out, isShort ? `python-${ownTarget()}` : 'python'));
+}
 step('the wheel installs without dependencies', install);
 
 test.concurrent('20 parallel tests that use three client libraries are isolated from each other and from a running development broker', () =>

@@ -59,8 +59,9 @@ async function add(session: Session, options: Options, resources: readonly Resou
     const existing = new Set((await describeAcls(session.cluster, allAclsOf(resource))).map(entryText));
     const wanted = aclsOf(options, resource);
     for (const entry of wanted.map(entryText)) {
-      if (existing.has(entry))
+      if (existing.has(entry)) {
         print(session, `Acl (pattern=${resourceText(resource)}, entry=${entry}) already exists.`);
+      }
     }
     const added = wanted.filter((acl) => !existing.has(entryText(acl)));
     if (added.length === 0) continue;
@@ -75,8 +76,9 @@ async function remove(session: Session, options: Options, resources: readonly Re
   const isAll = !hasPrincipals(options);
   const filters = isAll ? resources.map(allAclsOf) : resources.flatMap((each) => aclsOf(options, each)).map(filterFor);
   const action = `removing ${isAll ? 'all' : 'these'} ACLs from ${resources.map(resourceText).join(', ')}`;
-  if (options.has('force') || (await isConfirmed(session, action, '--force')))
+  if (options.has('force') || (await isConfirmed(session, action, '--force'))) {
     await deleteAcls(session.cluster, filters);
+  }
 }
 
 function resourcesOf(options: Options): Resource[] {

@@ -63,8 +63,9 @@ async function versionsOf(cluster: Cluster, nodeId: number): Promise<string> {
 
 export const metadataQuorum: Tool = (args, environment) => {
   const options = new Options(args, [...CONNECTION, 'status', 'replication'], 1);
-  if (options.positionals[0] !== 'describe')
+  if (options.positionals[0] !== 'describe') {
     throw new UsageError('only describe is supported; see samsa cluster --help');
+  }
   const report = options.oneOf(['status', 'replication']);
   return whenConnected(connectionOf(options), environment, async (session) => {
     const { cluster } = session;

@@ -122,10 +122,13 @@ async function removeOffsets(session: Session, options: Options): Promise<void> 
   }
   const results = await deleteOffsets(session.cluster, id, selected).catch(ignoreGroupNotFound);
   const missing = new KafkaError('GROUP_ID_NOT_FOUND', 'The group id does not exist.');
-  if (results === undefined) print(session, `\nError: ${missing.message}`);
-  else if (results.every(({ error }) => !error))
+  if (results === undefined) {
+    print(session, `\nError: ${missing.message}`);
+  } else if (results.every(({ error }) => !error)) {
     print(session, `Request succeeded for deleting offsets from group ${id}.`);
-  else print(session, '\nError: Encountered some partition-level error, see the follow-up details.');
+  } else {
+    print(session, '\nError: Encountered some partition-level error, see the follow-up details.');
+  }
   for (const { topic, partition, error } of results ?? selected.map((each) => ({ ...each, error: missing }))) {
     rows.push([topic, partition, error === null ? 'Successful' : statusOf(error)]);
   }
@@ -194,8 +197,9 @@ async function* selectedGroups(cluster: Cluster, options: Options): AsyncGenerat
   const ids = options.oneOf(['group', 'all-groups']) === 'group' ? options.all('group') : await allGroupIds(cluster);
   for (const id of ids) {
     const group = await findGroup(cluster, id).catch(ignoreGroupNotFound);
-    if (group && !CONSUMER_TYPES.includes(group.type))
+    if (group && !CONSUMER_TYPES.includes(group.type)) {
       throw new UsageError(`${id} is a ${group.type} group; use samsa group`);
+    }
     yield [id, group];
   }
 }

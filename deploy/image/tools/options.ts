@@ -149,8 +149,9 @@ export function whenConnected(
       const endMs = clock.monotonic() + (timeoutMs ?? cluster.config.apiTimeoutMs);
       const countBrokers = async (): Promise<void> => {
         const { length } = (await cluster.metadata([])).brokers;
-        if (length < brokers)
+        if (length < brokers) {
           throw new KafkaError('LEADER_NOT_AVAILABLE', `expected ${brokers} brokers, found ${length}`);
+        }
       };
       await retry(clock, countBrokers, (failure) => {
         if (!isTransientFailure(failure) || clock.monotonic() > endMs) throw failure;

@@ -160,8 +160,9 @@ interface Header {
 }
 
 function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
-  if (data.length < HEADER_BYTES || data.readUInt32LE(0) !== MAGIC)
+  if (data.length < HEADER_BYTES || data.readUInt32LE(0) !== MAGIC) {
     throw corrupt('lz4', 'does not start with a frame header');
+  }
   const flags = data[MAGIC_BYTES]!;
   const descriptor = data[MAGIC_BYTES + 1]!;
   if ((flags & VERSION_MASK) !== VERSION || (flags & UNSUPPORTED_FLAGS) !== 0) {

@@ -14,8 +14,9 @@ let shared: Buffer | undefined;
 export function outputBuffer(size: number, isTemporary: boolean): Buffer {
   if (!isTemporary || size > MAX_BYTES) return Buffer.allocUnsafe(size);
 
-  if (shared === undefined || shared.length < size)
+  if (shared === undefined || shared.length < size) {
     shared = markReused(Buffer.allocUnsafeSlow(Math.max(size, MIN_BYTES)));
+  }
   return shared.subarray(0, size);
 }
 

@@ -55,8 +55,9 @@ export function decompressSnappy(data: Buffer, maxBytes: number, isTemporary = f
     const size = uncompressedBytes(block);
     total += size;
     if (total > maxBytes) throw tooLarge('snappy', maxBytes);
-    if (size > block.length * MAX_RATIO)
+    if (size > block.length * MAX_RATIO) {
       throw corrupt('snappy', `claims an impossible ${size} bytes in a block of ${block.length}`);
+    }
   }
   if (blocks.length === 1) return uncompress(blocks[0]!);
   const output = outputBuffer(total, isTemporary);

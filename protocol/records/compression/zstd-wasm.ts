@@ -67,8 +67,9 @@ export function wasmZstd(): Zstd {
     const from = module._malloc(data.length);
     const to = module._malloc(capacity);
     try {
-      if (from === 0 || to === 0)
+      if (from === 0 || to === 0) {
         throw new RangeError(`zstd cannot allocate ${data.length} input and ${capacity} output bytes`);
+      }
       module.HEAPU8.set(data, from);
       const size = run(module, to, from);
       if (module._ZSTD_isError(size) !== 0) throw fail(size);

@@ -217,8 +217,9 @@ export async function readObject(store: Store, ...[key, ...rest]: Parameters<Sto
   try {
     return await store.read(key, ...rest);
   } catch (cause) {
-    if (cause instanceof StoreError && cause.kind === 'missing')
+    if (cause instanceof StoreError && cause.kind === 'missing') {
       throw new DamagedObject(store, key, MISSING, { cause });
+    }
     throw cause;
   }
 }
@@ -353,8 +354,9 @@ export class Archive {
   }
 
   async #put(key: string, bytes: Buffer, options: PutOptions): Promise<void> {
-    if (bytes.length > MAX_OBJECT_BYTES)
+    if (bytes.length > MAX_OBJECT_BYTES) {
       throw new BackupError(`${key} would be too large to read: ${bytes.length} bytes, of at most ${MAX_OBJECT_BYTES}`);
+    }
     await this.store.put(key, bytesSource(bytes), options);
   }
 

@@ -166,8 +166,9 @@ async function takePass(
   const { ids, previous } = await openArchive(archive, clusterId, warn);
   const previousId = ids.at(-1) ?? null;
   let topics = await selectTopics(cluster, options, omit);
-  for (const name of await forbiddenTopics(cluster, [options.schemasTopic ?? SCHEMAS_TOPIC]))
+  for (const name of await forbiddenTopics(cluster, [options.schemasTopic ?? SCHEMAS_TOPIC])) {
     account.note(`schemas are not backed up, because this user may not describe ${name}`);
+  }
   if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
   if (previous !== undefined) await checkNotRebuilt(cluster, store, previous, ids);
   const names = topics.filter(({ role }) => role === 'data').map(({ name }) => name);
@@ -181,8 +182,9 @@ async function takePass(
   const isNew = ({ name }: Topic) =>
     !known.has(name) &&
     (name.startsWith(RETRY_TOPIC_PREFIX) || name === SCHEDULED_MESSAGES_TOPIC || ofQueues.has(name));
-  if (state.offsets.some(({ isShareGroup }) => isShareGroup))
+  if (state.offsets.some(({ isShareGroup }) => isShareGroup)) {
     topics.push(...(await selectTopics(cluster, options, omit)).filter(isNew));
+  }
   if (isSelection) await reportUnselected(cluster, names, state, account);
   const cutAfterMs = Math.floor(cluster.ports.clock.now());
   const jobs = await captureOffsets(cluster, topics);
@@ -197,10 +199,11 @@ async function takePass(
     previousId === null ? 0 : backupTimeMs(previousId) + 1,
   );
 
-  if (timeMs > cluster.ports.clock.now() + MAX_CLOCK_SKEW_MS)
+  if (timeMs > cluster.ports.clock.now() + MAX_CLOCK_SKEW_MS) {
     warn(
       `backup ${previousId} is dated in the future, and so is this one. Check the clock, because --at relies on these dates`,
     );
+  }
 
   const isFull = options.full === true;
   const found = passes.checkpoint ?? (await archive.readCheckpoint());
@@ -216,8 +219,9 @@ async function takePass(
     { previous, checkpoint, timeMs, resumesScheduler },
     warn,
   );
-  for (const { topicId, endOffset, log } of jobs)
+  for (const { topicId, endOffset, log } of jobs) {
     newOffsets.set(topicId, (newOffsets.get(topicId) ?? 0) + endOffset - log.endOffset);
+  }
   const hasScheduler = (included: readonly Topic[]) => included.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC);
   const archivedTopics = (included: readonly Topic[]) => {
     const logs = new Map(jobs.map((job) => [partitionKey(job), { ...job.log, cutOffset: job.cutOffset }]));
@@ -260,8 +264,9 @@ async function takePass(
   for (const job of previous === undefined ? jobs : []) {
     const { log } = job;
     const startOffset = getOrInsert(passes.startOffsets, partitionKey(job), () => job.startOffset);
-    if (log.startOffset > startOffset)
+    if (log.startOffset > startOffset) {
       omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
+    }
   }
   const included = topics.filter((topic) => !unreadable.has(topic));
   passes.copiedBytes += copiedBytes;
@@ -383,9 +388,11 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
   }
   for (const [name, effect] of Object.entries(WITHOUT_HISTORY)) {
     const read = () => readTopics(cluster, (each) => each === name, [name]);
-    for (const topic of (await unlessRefused(cluster, effect, warn, read)) ?? [])
-      if (name !== SCHEDULED_MESSAGES_TOPIC || (await mayReadScheduler(cluster)))
+    for (const topic of (await unlessRefused(cluster, effect, warn, read)) ?? []) {
+      if (name !== SCHEDULED_MESSAGES_TOPIC || (await mayReadScheduler(cluster))) {
         topics.push({ ...topic, role: 'history' });
+      }
+    }
   }
   return topics;
 }
@@ -535,8 +542,9 @@ async function findArchivedLogs(
   };
   const isStored = (job: Job, { segments }: ArchivedLog): boolean => {
     const lost = segments.find((each) => stored.get(segmentKey(job, each))?.sizeBytes !== each.sizeBytes);
-    if (lost !== undefined)
+    if (lost !== undefined) {
       warn(`${segmentKey(job, lost)} is missing or corrupt, so ${partitionName(job)} is copied again`);
+    }
     return lost === undefined;
   };
   const hasNewTopics = jobs.some(({ topicId }) => !previousTopics.has(topicId));

@@ -47,8 +47,9 @@ type Groups = Pick<ClusterState, 'offsets' | 'groupConfigs'>;
 /** Leaves out the largest groups beyond `maxBytes` of JSON, because any consumer could otherwise make backups fail. */
 export function groupsThatFit({ offsets, groupConfigs }: Groups, maxBytes: number, warn: Warn): Groups {
   const sizes = new Map<string, number>();
-  for (const each of [...offsets, ...groupConfigs])
+  for (const each of [...offsets, ...groupConfigs]) {
     sizes.set(each.group, (sizes.get(each.group) ?? 0) + Buffer.byteLength(JSON.stringify(each)));
+  }
   const leftOut = new Set<string>();
   let totalBytes = 0;
   for (const [group, bytes] of [...sizes].sort(([, a], [, b]) => a - b)) {
@@ -89,8 +90,9 @@ export async function addGroupConfigs(
         .filter(([name]) => existing[name] === undefined)
         .map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
       const kept = Object.keys(configs).filter((name) => (existing[name] ?? configs[name]) !== configs[name]);
-      if (kept.length > 0)
+      if (kept.length > 0) {
         warn(`group ${group} keeps its current ${kept.join(', ')}, because a restore only adds configs`);
+      }
       if (changes.length > 0) await alterConfigs(cluster, { type: ConfigResourceType.GROUP, name: group }, changes);
     });
   }

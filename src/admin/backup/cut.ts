@@ -62,8 +62,9 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
     );
   }
   const byProducer = new Map<IntegerKey, ProducerScan[]>();
-  for (const { producers } of scans.values())
+  for (const { producers } of scans.values()) {
     for (const [id, each] of producers) getOrInsert(byProducer, id, () => []).push(each);
+  }
   const estimated = await completeTransactions(byProducer, options);
   if (estimated.length > 0) {
     warnings.push(
@@ -72,8 +73,9 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
     );
   }
   for (const { source, producers } of scans.values()) {
-    if (source.requestedEnd === undefined || ![...producers.keys()].some((id) => byProducer.get(id)!.length > 1))
+    if (source.requestedEnd === undefined || ![...producers.keys()].some((id) => byProducer.get(id)!.length > 1)) {
       continue;
+    }
     warnings.push(
       `${partitionName(source)} is cut at an offset, so transactions that span partitions may be incomplete`,
     );

@@ -45,13 +45,16 @@ export async function transactionEnds(
         const { producerId, transactionStartTimestampMs: startMs, transactionLastUpdateTimestampMs: decidedMs } = state;
         const timeMs = timesMs.get(integerKey(producerId));
         if (timeMs === undefined) continue;
-        if (decidedMs <= timeMs) followed.add(producerId);
+        if (decidedMs <= timeMs) {
+          followed.add(producerId);
+        }
         // A transaction starts after the previous transaction's markers are written, and its own markers are written
         // after its commit or abort decision. Any time between its start and its decision therefore separates the two,
         // and the midpoint tolerates the most clock skew. If the two times are equal, no such time exists, so the
         // transaction is included.
-        else if (startMs < decidedMs && followed.delete(producerId))
+        else if (startMs < decidedMs && followed.delete(producerId)) {
           ends.set(integerKey(producerId), (startMs + decidedMs) / 2);
+        }
       }
     };
     const finish = (): void => {

@@ -197,8 +197,9 @@ export interface Pruned {
 export async function prune(store: Store, options: PruneOptions): Promise<Pruned> {
   const archive = new Archive(store);
   const { ids, clusterId, damagedIndex } = await archive.contents();
-  if (damagedIndex !== undefined)
+  if (damagedIndex !== undefined) {
     throw new BackupError(`${damagedIndex.message}. Take a backup to replace it, then prune`);
+  }
   if (clusterId === undefined || ids.length === 0) throw new BackupError(`${store.name} has no complete backup`);
   const { keep, keepSinceMs } = options;
   const firstNeeded =
@@ -265,11 +266,12 @@ async function lastCopies(
   for (const [at, id] of [...ids, firstKeptId].entries()) {
     const backup = await archive.readBackup(id).catch(damage);
     if (backup instanceof DamagedObject) continue;
-    if (at > 0 && backup.truncated !== undefined)
+    if (at > 0 && backup.truncated !== undefined) {
       warnings.set(
         id,
         `backup ${ids[at - 1]} has the last copy of records that ${someOf(backup.truncated)} lost afterwards`,
       );
+    }
     for (const { name, topicId, role } of backup.topics) {
       if (role === 'history' || keptTopicIds.has(topicId)) continue;
       warnings.set(topicId, `backup ${id} has the last copy of ${name} (topic ID ${topicId})`);

@@ -74,8 +74,9 @@ export class PartitionScan {
 
   /** Adds a batch to the scan. It must be called for every batch of the partition, in offset order. */
   add(batch: BatchView): void {
-    if (batch.magic >= 2 && batch.nextOffset - this.#nextOffset > batch.count)
+    if (batch.magic >= 2 && batch.nextOffset - this.#nextOffset > batch.count) {
       this.firstGap = Math.min(this.firstGap, this.#nextOffset);
+    }
     this.#nextOffset = Math.max(this.#nextOffset, batch.nextOffset);
     if (isEmpty(batch)) return;
     this.firstTimestampMs ??= batch.maxTimestamp;

@@ -94,8 +94,9 @@ export async function planRestore(
   const acls = await planAcls(planning, state, offsets);
   const quotas = planQuotas(planning, state);
   const users = isWhole ? await missingUsers(cluster, state.users, account.warn) : [];
-  if (users.length > 0)
+  if (users.length > 0) {
     account.omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
+  }
   const [log] = logs.schemas;
   const schemas =
     log && (await readArchivedRegistry(log, options.signal, (batch) => cut.scans.get(log)!.select(batch)));
@@ -112,8 +113,9 @@ async function selectLogs(planning: Planning): Promise<Logs> {
   const histories = options.history === false ? [] : source.topics.filter(({ role }) => role === 'history');
   const historyOf = (topic: string) => histories.findLast(({ name }) => name === topic)?.partitions ?? [];
   const registry = await selectRegistry(planning);
-  if (options.history === false && source.topics.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC))
+  if (options.history === false && source.topics.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC)) {
     account.omit('delayed messages are not restored, because of --no-history');
+  }
   for (const { warnings } of registry ? [...histories, registry] : histories) warnings.forEach(account.omit);
   const data = targets.flatMap((target) => target.source.partitions);
   const needsEarlierLog = options.history !== false && data.some(({ endsEarly }) => endsEarly);
@@ -228,15 +230,17 @@ function offsetsAtCut(
   const earlier = earlierOffsets.filter(isNeeded).map((each) => [offsetKey(each), each] as const);
   const known = new Map([...earlier, ...history.offsets]);
   // Without a later backup, the snapshot is from just before the restore point.
-  for (const [key, each] of laterOffsets === undefined ? earlier : [])
+  for (const [key, each] of laterOffsets === undefined ? earlier : []) {
     if (history.uncertain.has(key)) known.set(key, each);
+  }
   const next = new Map(laterOffsets?.map((each) => [offsetKey(each), each.offset]));
   const deleted = new Set(topics.filter((each) => each.deletedAfterMs !== undefined).map(({ name }) => name));
   const stale = new Set<string>();
   for (const [key, each] of laterOffsets === undefined ? [] : known) {
     if (each === null || each.isShareGroup || !isNeeded(each) || deleted.has(each.topic)) continue;
-    if ((history.uncertain.has(key) || !history.offsets.has(key)) && next.get(key) !== each.offset)
+    if ((history.uncertain.has(key) || !history.offsets.has(key)) && next.get(key) !== each.offset) {
       stale.add(each.group);
+    }
   }
   if (stale.size > 0) {
     // Only an earlier backup shows whether a commit without a topic ID was for a previous topic of the same name.
@@ -279,8 +283,9 @@ async function planAcls(planning: Planning, state: RestoredState, offsets: reado
   for (const target of targets) if (!exists(target.source)) surviving.delete(target.source.name);
   const archived = [...aclsToRestore(state.acls, existing ?? [], names, surviving, isRebuilt)];
   if (existing === null) {
-    if (archived.length > 0)
+    if (archived.length > 0) {
       account.omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
+    }
     return [];
   }
   const newGroups = new Set(offsets.map(({ group }) => group));

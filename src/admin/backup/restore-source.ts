@@ -160,8 +160,9 @@ export async function backupSource(
   } else if (isDuring && nextId === undefined) {
     warnings.push(`backup ${id} began before the requested time, and may lack the last records before it`);
   }
-  for (const each of new Set([earlier ?? backup, backup]))
+  for (const each of new Set([earlier ?? backup, backup])) {
     for (const sentence of each.omissions) warnings.push(`backup ${each.id}: ${sentence}`);
+  }
   const topics = mergeTopics(archive, backup, previous, isAfter(id)).map((topic) =>
     nextId === undefined
       ? topic
@@ -169,8 +170,9 @@ export async function backupSource(
   );
   const needsEarlier = topics.some(({ partitions }) => partitions.some(({ endsEarly }) => endsEarly));
   for (const { id: of, delayedMessages } of needsEarlier ? [previous!, backup] : [backup]) {
-    if (delayedMessages > 0)
+    if (delayedMessages > 0) {
       warnings.push(`backup ${of} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
+    }
   }
   const scheduler = needsEarlier ? previous!.topics.find(({ name }) => name === SCHEDULED_MESSAGES_TOPIC) : undefined;
   const earlierSchedulerLog = (scheduler?.partitions ?? []).map(({ cutOffset }, partition) => ({
@@ -217,8 +219,9 @@ export function stateAt(
   const [before, after] = [new Set(earlier.acls.map(aclKey)), new Set(later.acls.map(aclKey))];
   const added = later.acls.filter((acl) => !before.has(aclKey(acl)));
   const removed = earlier.acls.filter((acl) => !after.has(aclKey(acl)));
-  if (added.length + removed.length > 0)
+  if (added.length + removed.length > 0) {
     warn('ACLs were changed between the backups before and after that time, so review the restored ones');
+  }
   // Drop revoked grants on names that a new topic or group has reused. If the later backup has no ACLs at all, it may
   // have failed to read them, so none counts as revoked.
   const grants = removed.filter((acl) => !isPattern(acl) && acl.permissionType === AclPermission.ALLOW);

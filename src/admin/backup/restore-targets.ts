@@ -45,14 +45,17 @@ export function selectTargets(source: RestoreSource, options: RestoreOptions, { 
   }
   const systemTopics = new SystemTopics(options.schemasTopic ?? SCHEMAS_TOPIC);
   for (const name of byName.keys()) {
-    if (systemTopics.has(name) && !renames.has(name))
+    if (systemTopics.has(name) && !renames.has(name)) {
       throw new BackupError(`${name} is a system topic here, and cannot be restored; use --rename or --topics`);
+    }
   }
   for (const [name, newName] of renames) {
-    if (systemTopics.has(newName))
+    if (systemTopics.has(newName)) {
       throw new BackupError(`${newName} is a system topic; choose another name for ${name}`);
-    if (!byName.has(name))
+    }
+    if (!byName.has(name)) {
       throw new BackupError(`${name} cannot be renamed, because it is not among the restored topics`);
+    }
   }
   for (const key of configs.keys()) {
     if (!isPortableConfig(key)) throw new BackupError(`a restore cannot set ${key}; use samsa topic alter afterwards`);
@@ -147,17 +150,19 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
   }
   const absent = topics.filter(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const deleted = new Set(isPromoting ? absent.map(({ name }) => name!) : []);
-  if (deleted.size > 0)
+  if (deleted.size > 0) {
     omit(`topics that were deleted since the earlier run need another restore, with --topics: ${someOf(deleted)}`);
+  }
   const factor = targets[0]?.topic.replicationFactor;
   const others = topics.filter(
     ({ name, partitions }) =>
       !unused.has(name!) && partitions.some(({ replicaNodes }) => replicaNodes.length !== factor),
   );
-  if (factor !== undefined && others.length > 0)
+  if (factor !== undefined && others.length > 0) {
     warn(
       `--replication-factor does not apply to ${someOf(others.map(({ name }) => name!))}, which an earlier run has created`,
     );
+  }
   return { unfinished, isPromoting, deleted, unused };
 }
 
@@ -194,10 +199,11 @@ export async function configureUnfinished(
   // Retention also applies to an unfinished topic, and a restore cannot put records back before the log start offset.
   const starts = await listOffsets(cluster, altered, EARLIEST_TIMESTAMP);
   const shortened = altered.filter((each) => starts.get(partitionName(each))! > each.startOffset).map(partitionName);
-  if (shortened.length > 0)
+  if (shortened.length > 0) {
     omit(
       `retention has already deleted records of ${someOf(shortened)}. To get them, delete the topic and restore it again with -c`,
     );
+  }
   return effective;
 }
 

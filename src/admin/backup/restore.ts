@@ -107,8 +107,9 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     return { ...topic, configs: withSourceDefaults(topic.configs, effective) };
   };
   const missing: NewMirrorTopic[] = [];
-  for (const { topic } of isPromoting ? [] : targets)
+  for (const { topic } of isPromoting ? [] : targets) {
     if (!unfinished.has(topic.name) && !unused.has(topic.name)) missing.push(await validated(topic));
+  }
 
   const plan = await planRestore(cluster, source, targets, options, account);
   const { cut, offsets, acls, quotas } = plan;
@@ -213,18 +214,21 @@ async function withoutLocalGroups(
   const others = new Set(await otherTopics(cluster, targets));
   const local = await runningGroups(cluster);
   const unknown = new Set<string>();
-  for (const { group } of await readGroupOffsets(cluster, others, undefined, (group) => unknown.add(group)))
+  for (const { group } of await readGroupOffsets(cluster, others, undefined, (group) => unknown.add(group))) {
     local.add(group);
+  }
   const hidden = await hiddenTopics(cluster);
   if (hidden.length > 0) for (const { groupId } of await listGroups(cluster)) unknown.add(groupId);
   const unchecked = archived.map(({ group }) => group).filter((group) => unknown.has(group) && !local.has(group));
-  if (unchecked.length > 0)
+  if (unchecked.length > 0) {
     omit(
       `this user lacks Describe on some topics or groups, so existing groups keep their configs: ${someOf(unchecked)}`,
     );
+  }
   const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
-  if (kept.length > 0)
+  if (kept.length > 0) {
     note(`groups that are running or consume other topics of this cluster keep their configs: ${someOf(kept)}`);
+  }
   const copied = archived
     .filter(({ group }) => !local.has(group) && !unknown.has(group))
     .map((each) => withKnownConfigs(each, omit));

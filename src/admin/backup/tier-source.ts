@@ -48,8 +48,9 @@ export async function tierSource(
     const place = { topic, topicId, partition: Number(partition), startOffset: Number(offset) };
     getOrInsert(found, stem, () => ({ ...place, stem, hasManifest: false })).hasManifest ||= suffix !== 'log';
   }
-  if (found.size === 0)
+  if (found.size === 0) {
     throw new BackupError(`${store.name} has neither backups nor tiered segments; check the prefix`);
+  }
   const byTopic = groupBy([...found.values()], ({ topicId }) => topicId);
   if ([...byTopic.values()].reduce((sum, each) => sum + uploadedPartitions(each), 0) > MAX_PARTITIONS) {
     const { stem } = [...found.values()].reduce((a, b) => (b.partition > a.partition ? b : a));

@@ -42,8 +42,9 @@ export async function deleteUnused(cluster: Cluster, name: string): Promise<void
   await setLimit('0');
   try {
     await awaitLimit(cluster, name, '0');
-    if (!(await isEmpty(cluster, await cluster.topic(name))))
+    if (!(await isEmpty(cluster, await cluster.topic(name)))) {
       throw new BackupError(`${name} has been used since the restore began. Use --rename OLD=NEW`);
+    }
     const link = await cluster.any();
     const [deleted] = await deleteTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [name]);
     throwIfFailed(deleted!, `Replacing the empty topic ${name}`);
@@ -58,8 +59,9 @@ export async function deleteUnused(cluster: Cluster, name: string): Promise<void
 function awaitLimit(cluster: Cluster, name: string, limit: string | undefined): Promise<void> {
   return cluster.retrying(async () => {
     for (const { nodeId } of (await cluster.metadata([])).brokers) {
-      if ((await topicConfigs(await cluster.broker(nodeId), [name], SIZE_LIMIT)).get(name) !== limit)
+      if ((await topicConfigs(await cluster.broker(nodeId), [name], SIZE_LIMIT)).get(name) !== limit) {
         throw new KafkaError('REQUEST_TIMED_OUT', `broker ${nodeId} has not yet applied the change to ${name}`);
+      }
     }
   });
 }

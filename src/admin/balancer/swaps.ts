@@ -65,8 +65,9 @@ export function evenTrafficOnce(placement: Placement): boolean {
     const over = (gap: number): number => Math.max(0, Math.abs(gap) - bytesTolerance);
     let sum = over(from.bytes - to.bytes - 2 * bytes);
     for (const other of placement.loads.values()) {
-      if (other !== from && other !== to)
+      if (other !== from && other !== to) {
         sum += over(from.bytes - bytes - other.bytes) + over(to.bytes + bytes - other.bytes);
+      }
     }
     return sum;
   };
@@ -91,11 +92,12 @@ export function evenTrafficOnce(placement: Placement): boolean {
 export function evenLeaderTrafficOnce(placement: Placement): boolean {
   const led = ({ id, partitions }: Load): Placed[] => [...partitions].filter(({ replicas }) => replicas[0] === id);
   const sums = new Map<Load, number>();
-  for (const load of placement.loads.values())
+  for (const load of placement.loads.values()) {
     sums.set(
       load,
       led(load).reduce((sum, { before }) => sum + before.traffic, 0),
     );
+  }
   const trafficOf = (load: Load): number => sums.get(load)!;
   const tolerance = toleranceOf(placement, 'traffic', trafficOf);
   const shared = (from: Load, to: Load): Placed[] =>

@@ -56,8 +56,9 @@ export async function topicsOfLocalQueues(
     const topics = topicsOfQueue(queue, configs).map((name) => (name === chosen ? unified(name) : name.toLowerCase()));
     if (!topics.some((topic) => added.has(topic))) continue;
     const consumed = await cluster.retrying(() => consumedTopics(cluster, queue));
-    if (hiddenTopics.length > 0 || consumed.some((topic) => local.has(topic)))
+    if (hiddenTopics.length > 0 || consumed.some((topic) => local.has(topic))) {
       for (const topic of topics) reserved.add(topic);
+    }
   }
   return new Set(newTopics.filter((name) => spellingsOf(name).some((each) => reserved.has(each))));
 }

@@ -25,8 +25,9 @@ export async function hiddenTopics(cluster: Cluster): Promise<string[]> {
     }
     const names = new Set<string>();
     for (const { brokerId } of brokers.filter(({ isFenced }) => !isFenced)) {
-      for (const directory of await describeLogDirs(await cluster.broker(brokerId)))
+      for (const directory of await describeLogDirs(await cluster.broker(brokerId))) {
         for (const { name } of directory.topics) names.add(name);
+      }
     }
     for (const { name } of topics) names.delete(name!);
     return [...names];

@@ -194,8 +194,9 @@ class PendingMessages {
  * which one response could take minutes and gigabytes to decode.
  */
 function schedulerRecords(batch: BatchView): Iterable<Record> {
-  if (batch.magic >= 2 && batch.compression === 'none' && batch.count <= MAX_BATCH_RECORDS && !hasHeaders(batch))
+  if (batch.magic >= 2 && batch.compression === 'none' && batch.count <= MAX_BATCH_RECORDS && !hasHeaders(batch)) {
     return inlineRecords(batch);
+  }
   throw new KafkaError(
     'INVALID_RECORD',
     `refusing to copy delayed messages from a batch that no scheduler has written, at offset ${batch.lastOffset}`,

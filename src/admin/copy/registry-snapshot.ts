@@ -95,8 +95,9 @@ export class RegistrySnapshot {
   #clearDeleted({ subject, context }: Pick<Entry, 'subject' | 'context'>): void {
     for (const entry of this.entries.values()) {
       const isInScope = subject === null ? context === '*' || entry.context === context : entry.subject === subject;
-      if (isInScope && entry.schema?.isDeleted)
+      if (isInScope && entry.schema?.isDeleted) {
         this.entries.set(entry.key, { ...entry, value: null, schema: undefined });
+      }
     }
   }
 

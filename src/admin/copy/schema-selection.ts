@@ -136,8 +136,9 @@ function selectedSubjects(entries: readonly Entry[], selectsTopic: SchemaScope['
   }
   // The loop also visits the subjects that it adds.
   for (const subject of selected) {
-    for (const { schema } of bySubject.get(subject) ?? [])
+    for (const { schema } of bySubject.get(subject) ?? []) {
       for (const referred of schema?.referredSubjects ?? []) selected.add(referred);
+    }
   }
   return selected;
 }

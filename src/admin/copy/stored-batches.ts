@@ -57,8 +57,9 @@ export function toLeader<T>(cluster: Cluster, place: TopicPartition, send: (lead
       return await send(leader);
     } catch (failure) {
       cluster.forgetLeader(place.topic, place.partition);
-      if (failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION')
+      if (failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION') {
         await cluster.topic(place.topic);
+      }
       throw failure;
     }
   });

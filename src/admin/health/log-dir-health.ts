@@ -69,9 +69,11 @@ export async function queryLogDirs(
   const logDirs = new Map<number, readonly LogDir[]>();
   const unreachable = new Set<number>();
   for (const [at, response] of responses.entries()) {
-    if (response.status === 'fulfilled') logDirs.set(ids[at]!, response.value);
-    else if (response.reason instanceof ConnectionError || response.reason === late.signal.reason)
+    if (response.status === 'fulfilled') {
+      logDirs.set(ids[at]!, response.value);
+    } else if (response.reason instanceof ConnectionError || response.reason === late.signal.reason) {
       unreachable.add(ids[at]!);
+    }
   }
   return { logDirs, unreachable };
 }

@@ -97,8 +97,9 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
     destination,
     new Set(different.filter((each) => !ahead.has(each)).map(({ group }) => group)),
   );
-  for (const group of used)
+  for (const group of used) {
     notes.push(`group ${group} has consumed in this cluster, so it is not rewound to its position in the source`);
+  }
   const changes = different.filter((each) => ahead.has(each) || !used.has(each.group));
   await ledger.add(await mapInSlices(source, changes, ledgerItem));
   for (const { group, reason, isRefused } of await writeGroupOffsets(destination, changes)) {
@@ -208,10 +209,11 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       const mayAdd = (name: string) => local[name] === undefined && !running.has(group);
       const mayChange = (name: string) => !shared.has(group) && (mayAdd(name) || ledger.has(configItem(group, name)));
       const kept = different.filter((name) => !mayChange(name) && configs[name] !== undefined);
-      if (kept.length > 0)
+      if (kept.length > 0) {
         notes.push(
           `group ${group} has its own topics, members or configs in this cluster, so it does not get ${someOf(kept)}`,
         );
+      }
       const changes = different.filter(mayChange).map((name) => ({
         name,
         value: configs[name] ?? null,

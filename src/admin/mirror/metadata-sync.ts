@@ -108,8 +108,9 @@ export class MetadataSync {
     const slices = source.ports.timeBudget?.slices().begin();
     for (const topic of topics) {
       if (slices?.isOver) await slices.pause();
-      if ((isProtected && mayCreate(topic.name)) || localTopic(topic.name))
+      if ((isProtected && mayCreate(topic.name)) || localTopic(topic.name)) {
         await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
+      }
     }
     const sync = {
       source,
@@ -247,15 +248,17 @@ export class MetadataSync {
       notes.push(`the source's schema IDs may be given to other schemas: ${reasonOf(failure)}`);
     });
     if (outcome === undefined) {
-      for (const name of schemasTopic === null ? [] : await forbiddenTopics(source, [schemasTopic]))
+      for (const name of schemasTopic === null ? [] : await forbiddenTopics(source, [schemasTopic])) {
         notes.push(`schemas are not copied, because the source's user lacks DESCRIBE on ${name}`);
+      }
       return;
     }
     const { skipped, notCopied, omission, subjects } = outcome;
     if (skipped !== undefined) notes.push(skipped);
     notes.push(...notCopied);
-    if (omission !== undefined)
+    if (omission !== undefined) {
       problems.push(`${omission}. Delete them permanently in the source, or promote with --force`);
+    }
     copied.subjects = subjects;
   }
 }

@@ -97,14 +97,17 @@ export async function startMirror(
   const topics = canCheck ? await checkSource(cluster, name, definition, source, account) : null;
   const selects = selectsTopic(definition);
   const kept = (topics ?? []).map((topic) => topic.name).filter((topic) => !selects(topic));
-  if (kept.length > 0)
+  if (kept.length > 0) {
     account.warn(
       `the mirror keeps copying ${someOf(kept)}, which it no longer selects; to drop a topic, delete it here`,
     );
-  for (const topic of topics ?? [])
+  }
+  for (const topic of topics ?? []) {
     adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(account.omit);
-  if (canCheck)
+  }
+  if (canCheck) {
     (await delayedMessageWarnings(source, cluster, topics?.map((topic) => topic.name) ?? [])).forEach(account.warn);
+  }
   neverMirrored(definition).forEach(account.note);
   // `coordinatorToken` expects the ID at the end.
   const text = JSON.stringify({ ...stored, id: randomUuid(cluster.ports.random) });

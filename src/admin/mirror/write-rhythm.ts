@@ -29,8 +29,9 @@ export async function nextWriteExpectedByMs(
     const offset = Math.max(firstOffsets.get(name)!, endOffsets.get(name)! - MAX_OFFSETS);
     for (const { isControl, producerId, maxTimestamp } of await fetchBatches(cluster, place, offset)) {
       if (isControl || maxTimestamp < sinceMs) continue;
-      for (const key of [place.topic, `${place.topic} ${producerId}`])
+      for (const key of [place.topic, `${place.topic} ${producerId}`]) {
         getOrInsert(writes, key, () => []).push(maxTimestamp);
+      }
     }
   }
   let expectedMs = 0;

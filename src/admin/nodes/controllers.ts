@@ -87,8 +87,9 @@ export async function addController(
   if (earlier === undefined && !hadVote && (await choosesVoters(cluster, leaderId))) {
     throw refuse(`the active controller manages the voters. ${BY_HAND}`);
   }
-  if (observer === undefined)
+  if (observer === undefined) {
     throw refuse('it is not fetching from the active controller. Start it and let it catch up.');
+  }
   const [{ name } = { name: 'CONTROLLER' }] = nodes.find(({ nodeId }) => nodeId === leaderId)?.listeners ?? [];
   const advertised = await controllerListeners(cluster, id);
   if (advertised?.length === 0) throw refuse('it is only a broker. Restart it with process.roles=broker,controller.');
@@ -100,8 +101,9 @@ export async function addController(
   // responds there.
   for (const { host, port } of listeners) {
     const owner = nodes.find((node) => node.listeners.some((own) => own.host === host && own.port === port))?.nodeId;
-    if (owner !== undefined && owner !== id)
+    if (owner !== undefined && owner !== id) {
       throw refuse(`${hostAndPort(host, port)} is the address of node ${owner}.`);
+    }
   }
   const change = { node: id, from, to: [...new Set([...from, id])].sort((a, b) => a - b), isNeeded: true };
   if (dryRun) return change;

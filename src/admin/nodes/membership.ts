@@ -110,8 +110,9 @@ export function unregister(cluster: Cluster, id: number): Promise<void> {
       if (!harmless.includes(response.errorCode)) throwIfFailed(response, `the removal of controller ${id}`);
     }
     const response = await link.send(UNREGISTER_BROKER, { brokerId: id });
-    if (response.errorCode !== ErrorCode.BROKER_ID_NOT_REGISTERED)
+    if (response.errorCode !== ErrorCode.BROKER_ID_NOT_REGISTERED) {
       throwIfFailed(response, `the removal of broker ${id}`);
+    }
   });
 }
 

@@ -112,8 +112,9 @@ function checkAllVisible(cluster: Cluster, id: number): Promise<void> {
     const dirs = await describeLogDirs(await cluster.broker(id));
     const names = new Set(dirs.flatMap(({ topics }) => topics.map(({ name }) => name)));
     for (const topic of (await cluster.metadata([...names])).topics) {
-      if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+      if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
         throwIfFailed(topic, `topic ${topic.name} on broker ${id}`);
+      }
     }
   });
 }

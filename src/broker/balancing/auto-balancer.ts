@@ -174,12 +174,14 @@ export class AutoBalancer {
     }
     const { disturbances } = this.#history;
     const idle = (text: string): void => {
-      if (stuck === 0) this.#setStatus(text);
-      else
+      if (stuck === 0) {
+        this.#setStatus(text);
+      } else {
         this.#setStatus(
           `cannot replace the replicas of ${count(stuck, 'partition')} on ${brokersNamed(missed)}`,
           STUCK,
         );
+      }
     };
     if (this.#status?.status !== 'warning' && !this.#status?.text.includes(IDLE)) idle('is measuring traffic');
     const layout = await sampleLayout(cluster, intervalMs, ending.signal);

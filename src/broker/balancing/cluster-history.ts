@@ -42,8 +42,9 @@ export class ClusterHistory {
    * entries.
    */
   resting(restMs: number): Set<string> {
-    for (const [name, movedMs] of this.#movedMs)
+    for (const [name, movedMs] of this.#movedMs) {
       if (this.#clock.monotonic() - movedMs >= restMs) this.#movedMs.delete(name);
+    }
     return new Set(this.#movedMs.keys());
   }
 
@@ -69,8 +70,9 @@ export class ClusterHistory {
         if (!own.has(name)) this.disturb();
         // A partition is not moved again for a while after a reassignment completes or its replicas are reordered.
         // Adding replicas does not start this cooldown period.
-        if (!isSame && after.replicas.length <= before.replicas.length)
+        if (!isSame && after.replicas.length <= before.replicas.length) {
           this.#movedMs.set(name, this.#clock.monotonic());
+        }
       }
     }
   }

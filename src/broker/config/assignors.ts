@@ -25,14 +25,17 @@ export function checkAssignors(settings: Settings): void {
   for (const key of ['group.consumer.assignors', 'group.streams.assignors'] as const) {
     const names = assignorNames(settings, key);
     const duplicated = names.find((name, index) => names.indexOf(name) < index);
-    if (duplicated !== undefined)
+    if (duplicated !== undefined) {
       throw new ConfigError(`${key} contains two assignors named ${duplicated}. Remove one.`);
+    }
     const unknown = names.find((name) => !KNOWN[key].includes(name));
-    if (unknown !== undefined)
+    if (unknown !== undefined) {
       throw new ConfigError(`${key} contains ${unknown}. Samsa supports only ${KNOWN[key].join(' and ')}.`);
+    }
   }
   const { length, 0: shareAssignor } = assignorNames(settings, 'group.share.assignors');
   if (length > 1) throw new ConfigError(`group.share.assignors must have exactly one assignor, but it has ${length}.`);
-  if (shareAssignor !== 'simple')
+  if (shareAssignor !== 'simple') {
     throw new ConfigError(`group.share.assignors contains ${shareAssignor}. Samsa supports only simple.`);
+  }
 }

@@ -155,8 +155,9 @@ function retentionLimitsError(text: TopicText): string | undefined {
       `Invalid value ${text(name)} for configuration ${name}: ${why}`;
     const localLimit = localRetention(text, unit);
     if (Number(text(total)) >= 0) {
-      if (localLimit === NO_LIMIT)
+      if (localLimit === NO_LIMIT) {
         return invalid(local, `Value must not be -1 as ${total} value is set as ${text(total)}.`);
+      }
       if (localLimit > Number(text(total))) {
         return invalid(local, `Value must not be more than ${total} property value: ${text(total)}`);
       }

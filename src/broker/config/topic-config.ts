@@ -115,8 +115,9 @@ export function validateTopicConfigs(
   overrides: ReadonlyMap<string, string>,
   { topic = '', before }: { readonly topic?: string; readonly before?: ReadonlyMap<string, string> } = {},
 ): void {
-  for (const name of overrides.keys())
+  for (const name of overrides.keys()) {
     if (findTopicKey(name) === undefined) throw invalid(`Unknown topic config name: ${name}`);
+  }
   for (const [name, value] of overrides) checkValue(name, findTopicKey(name)!, value);
   const minimum = topicValue(broker.settings, overrides, 'min.compaction.lag.ms');
   const maximum = topicValue(broker.settings, overrides, 'max.compaction.lag.ms');

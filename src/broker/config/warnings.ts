@@ -192,8 +192,9 @@ function isPassedOn(key: string): boolean {
 
 /** Explains that a key does not exist and suggests an alternative. */
 function noSuchKey(key: string): string {
-  if (REMOVED.has(key) || key.startsWith('zookeeper.'))
+  if (REMOVED.has(key) || key.startsWith('zookeeper.')) {
     return `this key no longer exists in Apache Kafka 4.${insteadOf(key)}`;
+  }
   const [brokerKey] = TOPIC_KEYS.get(key)?.brokerKeys ?? [];
   if (brokerKey !== undefined) return `it is a topic config. For all topics of a broker, set ${brokerKey}.`;
   const close = closestName(key, brokerKeyNames());

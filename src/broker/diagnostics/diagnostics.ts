@@ -105,8 +105,9 @@ export class Diagnostics implements RequestObserver {
       if (!this.#isClosed) this.#deadMembers?.disconnected(member);
     });
     this.#gatherer = new Gatherer(ports, this.#collectors);
-    if (config.samsaGroupRemoveDisconnectedMembers)
+    if (config.samsaGroupRemoveDisconnectedMembers) {
       this.#deadMembers = new DeadMembers(ports, this.#collectors, this.#logger);
+    }
   }
 
   received(observed: ObservedRequest): void {
@@ -122,8 +123,9 @@ export class Diagnostics implements RequestObserver {
     if (
       this.#deadMembers === undefined ||
       !wouldAllow(this.#ports.authorizer, observed.context, READ, ResourceType.GROUP, request.groupId)
-    )
+    ) {
       return;
+    }
     this.#deadMembers.named(request.groupId, String(request.memberId), observed.connection);
     const isJoin =
       observed.is(JOIN_GROUP) ||

@@ -142,8 +142,9 @@ export class Gatherer {
     for (const topic of wanted) {
       for (const index of image().topicsByName.get(topic)?.partitions.keys() ?? []) {
         const partition = replicas.find(topic, index);
-        if (partition?.isLeader && partitions.length < MAX_PARTITIONS)
+        if (partition?.isLeader && partitions.length < MAX_PARTITIONS) {
           partitions.push(this.#logOf(partition, byPartition, nowMs));
+        }
       }
     }
     const known = new Set(clientIds.length === 0 ? [] : clients.all(nowMs).map(({ sender }) => sender.clientId));
@@ -285,13 +286,14 @@ export class Gatherer {
     const clientOf = (member: { memberId: string; clientId: string; clientHost: string }) =>
       tracked?.members.get(member.memberId)?.client ?? senderOf(member.clientId, member.clientHost);
     const isConnect = groupId.startsWith('connect-');
-    if (groupType === 'streams' || groupState === 'Empty')
+    if (groupType === 'streams' || groupState === 'Empty') {
       return {
         groupId,
         isManaged: isConnect || groupType === 'streams',
         isStable: groupState === 'Empty',
         members: [],
       };
+    }
     if (groupType === 'classic') {
       const group = await groups.describe(groupId);
       const members = group.members.map((member) => ({
@@ -342,8 +344,9 @@ export class Gatherer {
     const all = new Map<string, TopicPartition>(committed);
     for (const member of group.members) for (const each of member.partitions) owners.set(partitionName(each), member);
     const tracked = members.group(group.groupId);
-    for (const each of [...group.members.flatMap(({ partitions }) => partitions), ...(tracked?.started ?? [])])
+    for (const each of [...group.members.flatMap(({ partitions }) => partitions), ...(tracked?.started ?? [])]) {
       all.set(partitionName(each), each);
+    }
     const { changedMs = Number.NEGATIVE_INFINITY, timeout = null, flaps = [], singleCommits = null } = tracked ?? {};
     return {
       ...group,

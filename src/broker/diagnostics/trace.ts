@@ -113,8 +113,9 @@ export function matches(request: RequestSummary, { clientId, topic, groupId, api
 
 function isIdle({ api, client, error, partitions }: RequestSummary): boolean {
   // Samsa's own tools poll with these requests, which would flood the trace. The console's also fail routinely.
-  if (LOOKUPS.test(api))
+  if (LOOKUPS.test(api)) {
     return client.connectionId.startsWith('local-') || (client.softwareName === 'samsa' && error === null);
+  }
   if (error !== null) return false;
   if (api === 'Fetch' || api === 'ShareFetch') return partitions.every(({ bytes }) => bytes === 0);
   return api.endsWith('Heartbeat') && partitions.length === 0;

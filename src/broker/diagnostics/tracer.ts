@@ -56,8 +56,9 @@ export class Tracer {
     const durationMs = Math.round(10 * (nowMs - (observed.receivedMs ?? nowMs))) / 10;
     const request = traced(observed, { nodeId: config.nodeId, timestampMs: clock.now(), durationMs });
     if (isWanted) this.#log.add(request);
-    if (this.#isLogging)
+    if (this.#isLogging) {
       this.#logger.debug({}, `Completed request:${JSON.stringify(inKafkaFormat(observed, request))}`);
+    }
   }
 
   #isLeased(observed: ObservedRequest, nowMs: number): boolean {
@@ -71,8 +72,9 @@ export class Tracer {
   /** Returns the requests after `filter.after`, or none if it is not given, and keeps recording for a while. */
   read({ after = this.#log.last, ...filter }: TraceFilter): TracePage {
     const key = JSON.stringify(filter);
-    if (!this.#leases.has(key) && this.#leases.size >= MAX_FILTERS)
+    if (!this.#leases.has(key) && this.#leases.size >= MAX_FILTERS) {
       throw new KafkaError('POLICY_VIOLATION', `${MAX_FILTERS} traces are already running; try again in 10 s`);
+    }
     this.#leases.get(key)?.timer.cancel();
     const timer = this.#ports.clock.after(LEASE_MS, () => {
       this.#leases.delete(key);

@@ -114,8 +114,9 @@ export class AuditLog {
 
 function described({ isAllowed, operation, resourceType, name, by }: AccessDecision): string {
   const what = `${aclCodeName(AclOperation, operation)} on ${aclCodeName(ResourceType, resourceType)} ${JSON.stringify(cut(name))}`;
-  if (by === 'no ACL')
+  if (by === 'no ACL') {
     return isAllowed ? `${what} is allowed by allow.everyone.if.no.acl.found` : `no ACL allows ${what}`;
+  }
   const pattern =
     by === 'super.users' ? '' : `${aclCodeName(PatternType, by.patternType)} ${JSON.stringify(by.resourceName)}`;
   const rule =
@@ -132,8 +133,9 @@ function cut(text: string): string {
 function* errorsIn(response: object | null): Generator<undefined, ErrorName[]> {
   const codes = new Set<number>();
   yield* forEachField(response, (field, value) => {
-    if (typeof value === 'number' && /^errorCode$|ErrorCode$/.test(field) && field !== 'topicConfigErrorCode')
+    if (typeof value === 'number' && /^errorCode$|ErrorCode$/.test(field) && field !== 'topicConfigErrorCode') {
       codes.add(value);
+    }
   });
   codes.delete(ErrorCode.NONE);
   return Array.from(codes, (code) => errorName(code));

@@ -133,14 +133,16 @@ export class Dispatcher<Context extends ServingContext> {
   dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
     const served = this.#byKey.get(apiKey);
-    if (served === undefined)
+    if (served === undefined) {
       throw new CloseConnection(`request with API key ${apiKey}, which is not supported on this listener`);
+    }
     const { handler, versions } = served;
     const { header, body: reader } = decodeRequestHeader(frame, handler.request, this.#names);
     if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
       if (apiKey === apiVersionsResponse.apiKey) return this.#unsupportedApiVersions(header.correlationId, failure);
-      for (const observer of this.#watchers?.observers ?? [])
+      for (const observer of this.#watchers?.observers ?? []) {
         observer.unsupported?.(handler.request, header, connection);
+      }
       throw new CloseConnection(
         `${handler.request.name} version ${header.apiVersion}, which is not supported on this listener`,
       );
@@ -227,8 +229,9 @@ export class Dispatcher<Context extends ServingContext> {
     }
     const served = this.#byKey.get(apiKey);
     // Avoid INVALID_REQUEST here, because it would mean that the envelope itself is invalid.
-    if (served === undefined)
+    if (served === undefined) {
       throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope does not contain a supported request');
+    }
     const decoded = await this.#decodeForwarded(served, frame).catch((cause) => {
       throw new KafkaError('UNSUPPORTED_VERSION', 'the request in the envelope cannot be read', { cause });
     });

@@ -86,8 +86,9 @@ export class SummaryBuilder {
   #visit(fields: Fields, struct: Struct, outerTopic: string | undefined): void {
     const topic = this.#topicOf(fields, struct) ?? outerTopic;
     const error = errorOf(struct);
-    if (error !== null && !this.errors.has(error))
+    if (error !== null && !this.errors.has(error)) {
       this.errors.set(error, { topic: topic ?? null, message: nonEmpty(struct.errorMessage) });
+    }
     this.#memberId ??= nonEmpty(struct.memberId);
     const partition = firstNumber(struct, PARTITION_FIELDS);
     if (topic !== undefined && partition !== undefined) this.#addPartition(topic, partition, struct, error);
@@ -102,12 +103,17 @@ export class SummaryBuilder {
   #visitValue(name: string, field: Field, value: unknown, topic: string | undefined): void {
     const inner = field.fields ?? (typeof field.element === 'object' ? field.element : undefined);
     const { entityType } = field.options;
-    if (inner !== undefined) this.#visit(inner, Object(value), topic);
-    else if (entityType === 'groupId') this.#groupId ??= nonEmpty(value);
-    else if (entityType === 'transactionalId') this.#transactionalId ??= nonEmpty(value);
-    else if (entityType === 'topicName') this.#addTopic(nonEmpty(value));
-    else if (topic !== undefined && typeof value === 'number' && PARTITION_LISTS.has(name))
+    if (inner !== undefined) {
+      this.#visit(inner, Object(value), topic);
+    } else if (entityType === 'groupId') {
+      this.#groupId ??= nonEmpty(value);
+    } else if (entityType === 'transactionalId') {
+      this.#transactionalId ??= nonEmpty(value);
+    } else if (entityType === 'topicName') {
+      this.#addTopic(nonEmpty(value));
+    } else if (topic !== undefined && typeof value === 'number' && PARTITION_LISTS.has(name)) {
       this.#partition(topic, value);
+    }
   }
 
   #takeEntry(): boolean {

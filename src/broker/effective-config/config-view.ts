@@ -268,8 +268,9 @@ export class ConfigView {
     const reason = invalidTopicName(name);
     if (reason !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', reason);
     const image = this.#image();
-    if (image?.topicsByName.has(name) !== true)
+    if (image?.topicsByName.has(name) !== true) {
       throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);
+    }
     return this.#describedTopic(image.configs(ConfigResourceType.TOPIC, name));
   }
 

@@ -195,12 +195,14 @@ function partitionOf(
 ): Partition {
   const isBrokerListener = broker.listenerType === 'broker';
   // Only brokers may fetch as replicas. Such fetches do not require any topic permissions.
-  if (isBrokerListener && replicaId >= 0 && !mayActAsNode(broker, context))
+  if (isBrokerListener && replicaId >= 0 && !mayActAsNode(broker, context)) {
     throw topicForbidden(wanted.topic ?? wanted.topicId);
+  }
   if (wanted.topic === undefined) {
     wanted.topic = broker.image().topicsById.get(wanted.topicId)?.name;
-    if (wanted.topic === undefined)
+    if (wanted.topic === undefined) {
       throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${wanted.topicId}`);
+    }
   }
   if (isBrokerListener && replicaId < 0) checkTopicAccess(broker, context, AclOperation.READ, wanted.topic);
   const partition = broker.replicas.get({ topic: wanted.topic, partition: wanted.partition });
@@ -277,8 +279,9 @@ function errorResponse(
   { apiVersion }: RequestContext,
   broker: BrokerContext,
 ): PartitionResponse {
-  if (error.error === 'UNKNOWN_SERVER_ERROR')
+  if (error.error === 'UNKNOWN_SERVER_ERROR') {
     broker.logger.error({ err: error.cause ?? error, ...wanted }, 'fetch failed');
+  }
   return {
     partitionIndex: wanted.partition,
     errorCode: error.errorCode,

@@ -87,14 +87,16 @@ export const listOffsets = handler({
           throw new KafkaError('UNSUPPORTED_VERSION', `timestamp ${timestamp} needs a newer ListOffsets version`);
         }
         const found = lookUp(partition, timestamp, isolation);
-        if (found !== undefined) setFound(response, found, context);
-        else
+        if (found !== undefined) {
+          setFound(response, found, context);
+        } else {
           searches.push({
             partition,
             timestamp,
             isTiered: partition.log.logStartOffset < partition.log.localStartOffset,
             response,
           });
+        }
       } catch (thrown) {
         setError(response, thrown, context);
       }

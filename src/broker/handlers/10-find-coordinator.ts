@@ -51,8 +51,9 @@ async function find(keyType: number, key: string, context: RequestContext, broke
     if (keyType === CoordinatorType.GROUP && !mayDoToGroup(broker, context, AclOperation.DESCRIBE, key)) {
       throw groupForbidden(key);
     }
-    if (keyType === CoordinatorType.TRANSACTION)
+    if (keyType === CoordinatorType.TRANSACTION) {
       checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, key);
+    }
     const found = broker.coordinators.ofKeyType(keyType);
     if (found === undefined) throw new KafkaError('INVALID_REQUEST', `unsupported coordinator type ${keyType}`);
     const canonical = keyType === CoordinatorType.SHARE ? shareKey(key, context) : key;

@@ -14,8 +14,9 @@ export const syncGroup = handler({
 
   async handle(request, context, broker) {
     const lacksProtocol = request.protocolType === null || request.protocolName === null;
-    if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && lacksProtocol)
+    if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && lacksProtocol) {
       return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL };
+    }
     // Copy the assignments, because the group outlives the request buffer.
     const assignments = new Map(request.assignments.map((each) => [each.memberId, keptCopy(each.assignment)]));
     const { error, ...assigned } = await broker.groups.sync({ ...request, assignments });

@@ -89,12 +89,14 @@ export const deleteTopics = handler({
     const allowed: Reference[] = [];
     for (const reference of wanted) {
       const error = rejection(reference, context, broker, mayDeleteAll);
-      if (error === undefined) allowed.push(reference);
-      else
+      if (error === undefined) {
+        allowed.push(reference);
+      } else {
         refused.set(
           `${reference.topicId} ${reference.name}`,
           topicResult(withVisibleName(reference, context, broker), error),
         );
+      }
     }
     const topics = allowed.map(({ name, topicId }) => (name === null ? { topicId } : { name }));
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);

@@ -48,8 +48,9 @@ async function move(broker: BrokerContext, topic: string, partition: number, pat
     // Return the same error as Kafka, because `kafka-reassign-partitions` retries only on REPLICA_NOT_AVAILABLE while
     // it waits for the replica to be created.
     if (error.error === 'NOT_LEADER_OR_FOLLOWER') return ErrorCode.REPLICA_NOT_AVAILABLE;
-    if (error.error === 'UNKNOWN_SERVER_ERROR')
+    if (error.error === 'UNKNOWN_SERVER_ERROR') {
       broker.logger.error({ err: thrown, topic, partition, path }, 'failed to alter the log directory of a replica');
+    }
     return error.errorCode;
   }
 }

@@ -24,11 +24,12 @@ export const describeDelegationToken = handler({
 
   handle({ owners }, context, broker) {
     const secret = broker.config.delegationTokenSecretKey;
-    if (secret === null)
+    if (secret === null) {
       throw new KafkaError(
         'DELEGATION_TOKEN_AUTH_DISABLED',
         'delegation tokens are disabled; set delegation.token.secret.key',
       );
+    }
     const self = principalName(context.principal);
     const wanted =
       owners && new Set(owners.map((owner) => principalName({ type: owner.principalType, name: owner.principalName })));

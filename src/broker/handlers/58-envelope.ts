@@ -43,8 +43,9 @@ export const envelopeOfUser = handler({
   forwarding: 'never',
 
   handle(request, context, broker) {
-    if (context.listenerName === broker.config.interBrokerListenerName)
+    if (context.listenerName === broker.config.interBrokerListenerName) {
       return envelope.handle(request, context, broker);
+    }
     throw new KafkaError('CLUSTER_AUTHORIZATION_FAILED', 'envelopes are accepted only on the inter-broker listener');
   },
 

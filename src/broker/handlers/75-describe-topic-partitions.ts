@@ -64,8 +64,9 @@ export const describeTopicPartitions = handler({
         partitions: page.map((partition) => describe(partition, image)),
       });
       const next = rest[page.length];
-      if (next !== undefined)
+      if (next !== undefined) {
         return { topics: responses, nextCursor: { topicName: name, partitionIndex: next.partition } };
+      }
     }
     return { topics: responses, nextCursor: null };
   },

@@ -48,8 +48,9 @@ export const describeShareGroupOffsets = handler({
       try {
         if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
         checkShareGroupId(groupId);
-        if (request.asksLeader)
+        if (request.asksLeader) {
           return { groupId, topics: await describeLed(groupId, topics ?? [], request.asksStates, context, broker) };
+        }
         return { groupId, topics: await describe(groupId, topics, waitForTurn, context, broker) };
       } catch (failure) {
         const { errorCode, message } = toKafkaError(failure);

@@ -146,12 +146,14 @@ export class ExpiryClock {
       if (aheadMs > MAX_STEP_MS && this.#heldMs < graceMs()) return Math.round(aheadMs);
       this.#held = undefined;
       this.#nextCheckpointMs = 0;
-      if (aheadMs <= MAX_STEP_MS) logger.info({}, 'the system clock was corrected');
-      else
+      if (aheadMs <= MAX_STEP_MS) {
+        logger.info({}, 'the system clock was corrected');
+      } else {
         logger.warn(
           { aheadMs: Math.round(aheadMs) },
           'accepting the new system clock time; data expiration is now based on it',
         );
+      }
     }
     this.#originMs += aheadMs;
     return 0;
@@ -199,8 +201,9 @@ export function clockJumpAdvice({ aheadMs, remainingMs }: ClockJump): string {
   const expiry = `In ${Math.ceil(remainingMs / MINUTE_MS)} min, records and committed offsets will expire by the new time.`;
   const ifWrong =
     'If the clock is wrong, correct it and restart the broker before then, or raise samsa.clock.jump.grace.ms.';
-  if (deliveryLagOf(aheadMs) === 0)
+  if (deliveryLagOf(aheadMs) === 0) {
     return `${expiry} Overdue delayed messages and retries are delivered now. ${ifWrong}`;
+  }
   return (
     `${expiry} Until then, delayed messages and retries that are due by the new time are held back. ${ifWrong} If it is ` +
     'right, deliver them now with `samsa config set broker default samsa.clock.jump.grace.ms=0`, and unset that config afterwards.'

@@ -29,8 +29,9 @@ export class LeaderEpochs {
   assign(epoch: number, startOffset: number): void {
     const { latest } = this;
     if (latest !== undefined && latest.epoch === epoch && startOffset >= latest.startOffset) return;
-    if (epoch < 0 || startOffset < 0)
+    if (epoch < 0 || startOffset < 0) {
       throw new RangeError(`invalid leader epoch entry: epoch ${epoch} at offset ${startOffset}`);
+    }
     while (this.#entries.length > 0) {
       const last = this.#entries.at(-1)!;
       if (last.epoch < epoch && last.startOffset < startOffset) break;

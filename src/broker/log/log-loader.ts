@@ -337,8 +337,9 @@ class LogLoader {
     this.#missingBytes = facts.missingBytes;
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
     // Complete an interrupted local retention. The manifest no longer has the open transactions of those segments.
-    if (config.tiering !== null && this.#segments.has(facts.expiredBelow ?? -1))
+    if (config.tiering !== null && this.#segments.has(facts.expiredBelow ?? -1)) {
       await this.#removeSegmentsBelow(facts.expiredBelow!);
+    }
     // Segments before the first listed one count as flushed, because retention flushes them before it removes them from
     // the manifest.
     const keptFrom = Math.min(facts.logStartOffset, facts.segments[0]?.[0] ?? facts.logStartOffset);
@@ -502,8 +503,9 @@ class LogLoader {
   async #truncateEpochs(logEndOffset: number, lastEpochStart: number): Promise<void> {
     const { fs, directory } = this.#storage;
     this.#epochs.truncateFromEnd(logEndOffset);
-    if (lastEpochStart > logEndOffset)
+    if (lastEpochStart > logEndOffset) {
       await fs.replaceFile(`${directory}/${LEADER_EPOCH_CHECKPOINT}`, formatEpochs(this.#epochs.entries));
+    }
   }
 
   /** Whether every non-empty segment has its index files. A missing index means that the log was not closed cleanly. */

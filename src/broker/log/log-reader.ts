@@ -292,8 +292,9 @@ export class LogReader {
   ): Promise<FoundRecord | undefined> {
     const { maxDecompressedMessageBytes: maxRecordBytes, maxDecompressedBatchBytes } = this.#log.config;
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
-    if (this.#executor === undefined || isCheapToWalk(batch))
+    if (this.#executor === undefined || isCheapToWalk(batch)) {
       return timeLookup.run(input, maxDecompressedBatchBytes).found;
+    }
     try {
       const result =
         (await this.#timeBudget.call(requester.client, () => tryOnEventLoop(timeLookup, input))) ??

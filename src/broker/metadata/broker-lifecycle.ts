@@ -223,8 +223,9 @@ export class BrokerLifecycle {
       if (
         !(failure instanceof KafkaError && RETRIABLE_ERRORS.includes(failure.error)) ||
         clock.monotonic() >= deadlineMs
-      )
+      ) {
         throw failure;
+      }
       const reason =
         failure.error === 'DUPLICATE_BROKER_REGISTRATION'
           ? ': another broker with this node.id is running or has just stopped. Each node needs a unique ID'

@@ -92,8 +92,9 @@ export function isLosslessDowngrade(from: number, to: number): boolean {
  */
 export function unsupportedFeature(name: string, level: number): string | undefined {
   const supported = supportedFeatures.find((feature) => feature.name === name);
-  if (supported === undefined)
+  if (supported === undefined) {
     return `feature ${name} is finalized at level ${level}, which this version does not support`;
+  }
   if (level >= supported.minSupportedVersion && level <= supported.maxSupportedVersion) return undefined;
   return `feature ${name} is finalized at level ${level}; this version supports ${supported.minSupportedVersion} to ${supported.maxSupportedVersion}`;
 }

@@ -80,8 +80,9 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
   const ends: LogEnd[] = [];
   while (data.length > 0) {
     const size = ENTRY_BYTES + (data[37] ?? 0) * EPOCH_BYTES;
-    if (data.length < size)
+    if (data.length < size) {
       throw new KafkaError('INVALID_REQUEST', `tagged field ${TAGS.logEnds} is truncated in the middle of an entry`);
+    }
     const epochs: EpochEntry[] = [];
     for (let at = ENTRY_BYTES; at < size; at += EPOCH_BYTES) {
       epochs.push({ epoch: data.readInt32BE(at), startOffset: Number(data.readBigInt64BE(at + 4)) });

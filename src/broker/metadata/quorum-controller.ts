@@ -367,8 +367,9 @@ export class QuorumController implements Controller {
   }
 
   async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>, clientId = ''): Promise<T> {
-    if (!this.#isActive || !this.#raft.isLeader)
+    if (!this.#isActive || !this.#raft.isLeader) {
       throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');
+    }
     fenceMirrorCoordinator(this.#state, brokerClaimOf(clientId), this.#raft.nodeId);
     const { records, response, writing = USER_ATOMIC } = decide(this.#state, this.#ports);
     if (records.length > writing.maxRecords) {

@@ -124,8 +124,9 @@ function* lags(
 ): Generator<Sample> {
   for (const committed of ofGroups) {
     const byTopic = new Map<string, Map<number, number>>();
-    for (const { topic, partition, offset } of committed)
+    for (const { topic, partition, offset } of committed) {
       byTopic.set(topic, (byTopic.get(topic) ?? new Map()).set(partition, offset));
+    }
     for (const [topic, offsets] of byTopic) {
       for (const partition of image.topicsByName.get(topic)?.partitions.keys() ?? []) {
         const log = replicas.find(topic, partition)?.log;

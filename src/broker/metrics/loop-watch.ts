@@ -103,8 +103,9 @@ export class LoopWatch {
     holds.totalMs += heldMs;
     const isOffCpu = cpuMs < heldMs / 2;
     let cause = `the process used ${cpuMs} ms of CPU time, not attributable to a single request`;
-    if (isOffCpu)
+    if (isOffCpu) {
       cause = `the process used only ${cpuMs} ms of CPU time; check the machine's load, CPU limits, swap and disks`;
+    }
     if (by !== undefined) cause = `${by.api} from client ${by.clientId} ran for ${Math.round(this.#longestMs)} ms`;
     this.#warnings.warn(by === undefined ? `${isOffCpu}` : `${by.api} ${by.clientId} ${by.clientHost}`, (leftOut) => {
       const message = `all clients waited ${heldMs} ms for the event loop: ${cause}`;

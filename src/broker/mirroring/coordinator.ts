@@ -293,8 +293,9 @@ export class MirrorCoordinator {
     const linesOf = ({ problems, notes }: typeof result) => [...problems, ...notes];
     const known = new Set(this.#result === undefined ? [] : linesOf(this.#result));
     const added = linesOf(result).filter((line) => !known.has(line));
-    for (const line of added.slice(0, MAX_LOGGED))
+    for (const line of added.slice(0, MAX_LOGGED)) {
       this.#logger.warn({ mirror: this.#name }, `mirror ${this.#name}: ${line}`);
+    }
     this.#result = result;
     if (result.problems.length === 0) this.#syncedAtMs = this.#ports.clock.monotonic();
   }

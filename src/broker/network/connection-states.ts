@@ -44,8 +44,9 @@ export const readingTransitions: Readonly<Record<ReadingState, readonly ReadingS
 };
 
 export function assertConnectionTransition(from: ConnectionState, to: ConnectionState): void {
-  if (!connectionTransitions[from].includes(to))
+  if (!connectionTransitions[from].includes(to)) {
     throw new Error(`invalid connection state transition from ${from} to ${to}`);
+  }
 }
 
 export function assertReadingTransition(from: ReadingState, to: ReadingState): void {

@@ -191,9 +191,11 @@ export class RequestReader implements Receiver, MemoryWaiter {
    * request memory is available.
    */
   resume(): void {
-    if (!this.#memory.isFull(this.#client) || (this.#overdraftBytes > 0 && this.missingBytes > 0))
+    if (!this.#memory.isFull(this.#client) || (this.#overdraftBytes > 0 && this.missingBytes > 0)) {
       this.#become('reading');
-    else this.#awaitMemory();
+    } else {
+      this.#awaitMemory();
+    }
   }
 
   /** Discards all further input. Requests returned by `next` must still be released. */

@@ -230,8 +230,9 @@ export class SocketServer {
     const { listeners } = this.#options;
     if (!listeners.some(({ tls }) => tls !== undefined)) return;
     const { TlsFront } = await import('../../common/platform/network/tls-front.ts');
-    for (const { name, tls } of listeners)
+    for (const { name, tls } of listeners) {
       if (tls !== undefined) this.#fronts.set(name, new TlsFront(tls, this.#ports));
+    }
   }
 
   async #listen(listener: ListenerConfig): Promise<BoundListener> {

@@ -74,8 +74,9 @@ export async function openBroker(
   { intercept, observers = [], testDiagnostics, tracing, makeTier, ...options }: BrokerOptions,
   running: RunningParts,
 ) {
-  if (!options.config.roles.broker)
+  if (!options.config.roles.broker) {
     throw new ConfigError('process.roles must include broker to start this node as a broker.');
+  }
   const node = await openNode(options, running);
   const parts = await openParts(node, makeTier, running);
   const diagnostics = openDiagnostics(node, parts, (client) => localClients.open(client), testDiagnostics, running);

@@ -130,8 +130,9 @@ function decide(
     initialVoters.set(known.key.id, known);
   }
   const clusterIds = new Set(newcomers.flatMap(({ clusterId }) => (clusterId === '' ? [] : [clusterId])));
-  if ([...clusterIds].some((id, _, [first]) => !sameClusterId(id, first!)))
+  if ([...clusterIds].some((id, _, [first]) => !sameClusterId(id, first!))) {
     return `its controllers have different cluster IDs: ${[...clusterIds].join(', ')}`;
+  }
   if (initialVoters.size === 1 && initialVoters.has(node.key.id)) {
     return (
       `${namesOf(node.list)} all resolve to this node. If it is the only controller, list only its own address in ` +

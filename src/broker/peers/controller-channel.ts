@@ -166,8 +166,9 @@ export class ControllerChannel {
     const errors = new Map<string, number>();
     for (const { id, topics } of response.directories) {
       for (const { topicId, partitions } of topics) {
-        for (const { partitionIndex, errorCode } of partitions)
+        for (const { partitionIndex, errorCode } of partitions) {
           errors.set(`${id} ${topicId} ${partitionIndex}`, errorCode);
+        }
       }
     }
     return assignments.map((assignment) => {
@@ -191,8 +192,9 @@ export class ControllerChannel {
     const request = { topics: [topic], timeoutMs: REQUEST_TIMEOUT_MS, validateOnly: false };
     const { topics } = await this.#controller.send('own', CREATE_TOPICS, request, REQUEST_TIMEOUT_MS, isRefused);
     const [created] = topics;
-    if (created === undefined)
+    if (created === undefined) {
       return new KafkaError('UNKNOWN_SERVER_ERROR', 'the controller response has no result for this resource');
+    }
     return refusal(created.errorCode, created.errorMessage ?? errorName(created.errorCode));
   }
 

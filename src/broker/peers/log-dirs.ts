@@ -192,11 +192,12 @@ export class LogDirs {
           },
         );
         for (const { error, topicId, partition } of assigned) {
-          if (error !== null)
+          if (error !== null) {
             logger.warn(
               { err: error, topicId, partition },
               'the controller rejected the log directory assignment of a replica',
             );
+          }
         }
       }
     } catch (err) {

@@ -16,8 +16,9 @@ export function markerChannel(brokerClient: BrokerClient, image: () => MetadataI
       const response = await brokerClient.send(brokerId, WRITE_TXN_MARKERS, request);
       const codes = new Map<string, number>();
       for (const { name: topic, partitions: written } of response.markers[0]?.topics ?? []) {
-        for (const { partitionIndex: partition, errorCode } of written)
+        for (const { partitionIndex: partition, errorCode } of written) {
           codes.set(partitionName({ topic, partition }), errorCode);
+        }
       }
       return partitions.map((each) => errorName(codes.get(partitionName(each)) ?? -1));
     },

@@ -234,8 +234,9 @@ function adviceFor(
 function authenticationAdvice({ error, message }: KafkaError, listener: string): string {
   switch (error) {
     case 'SASL_AUTHENTICATION_FAILED':
-      if (message.includes('OAUTHBEARER'))
+      if (message.includes('OAUTHBEARER')) {
         return "Correct this node's sasl.oauthbearer.… configs; the other node's log shows why it rejected the token.";
+      }
       return `Correct username and password in ${listenerPrefix(listener)}….sasl.jaas.config here, or create the user on the other node.`;
     case 'UNSUPPORTED_SASL_MECHANISM':
       return 'All nodes need the same sasl.mechanism.inter.broker.protocol and sasl.mechanism.controller.protocol.';

@@ -77,8 +77,9 @@ export class TopicCreation implements TopicCreationPort {
   async ensureInternal(name: string): Promise<void> {
     if (!this.#options.image().topicsByName.has(name)) {
       const { error } = await this.#create(name);
-      if (error !== null)
+      if (error !== null) {
         throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${name}: ${error.message}`, { cause: error });
+      }
     }
     // Wait until this broker has applied the current image. A new topic or leader appears in the image before the
     // broker has opened the logs and started the coordinators for it.

@@ -178,8 +178,9 @@ export class QuorumMember {
 
   becomeLeader(epochStartOffset: number): void {
     const { state } = this;
-    if (state.name !== 'candidate' || !state.votes.isGranted)
+    if (state.name !== 'candidate' || !state.votes.isGranted) {
       throw new Error('only an elected candidate can become leader');
+    }
     const progress = new LeaderProgress({
       local: this.#local,
       epochStartOffset,

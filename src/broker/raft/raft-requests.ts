@@ -255,10 +255,11 @@ export class RaftRequests {
       return;
     }
     if (leaderId === core.local.id) {
-      if (isNew)
+      if (isNew) {
         throw new Error(
           `another replica reports this node as the leader of epoch ${epoch}, but the local epoch is ${core.epoch}`,
         );
+      }
       return;
     }
     const known = endpoints.length > 0 ? endpoints : core.endpointsOf(leaderId);

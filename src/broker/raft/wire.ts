@@ -240,8 +240,9 @@ function onlyPartition<P>(response: {
 }
 
 function requireResponse(errorCode: number, partition: unknown): void {
-  if (partition === undefined && errorCode === 0)
+  if (partition === undefined && errorCode === 0) {
     throw new DecodeError('the response has no partition __cluster_metadata-0');
+  }
 }
 
 interface Leadership {

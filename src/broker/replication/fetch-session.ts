@@ -238,8 +238,9 @@ export class FetchSessionCache {
   #ensureCapacity(owner: string, numPartitions: number, bytes: number): boolean {
     const isFollower = owner === FOLLOWERS;
     const hasSlot = this.#slots.used < this.#slots.capacity;
-    if (hasSlot && (isFollower || (this.#slots.available(owner) > 0 && this.#memory.available(owner) >= bytes)))
+    if (hasSlot && (isFollower || (this.#slots.available(owner) > 0 && this.#memory.available(owner) >= bytes))) {
       return true;
+    }
     const now = this.#clock.monotonic();
     let oldest: FetchSession | undefined;
     let cheapest: FetchSession | undefined;
@@ -252,8 +253,9 @@ export class FetchSessionCache {
       const evictable = isFollower
         ? ofConsumer || settled
         : settled && ofConsumer && (!hasSlot || session.owner === owner);
-      if (evictable && (cheapest === undefined || session.partitions.size < cheapest.partitions.size))
+      if (evictable && (cheapest === undefined || session.partitions.size < cheapest.partitions.size)) {
         cheapest = session;
+      }
     }
     let victim: FetchSession | undefined;
     if (oldest !== undefined && now - oldest.lastUsedMs > STALE_AFTER_MS) victim = oldest;

@@ -313,8 +313,9 @@ export class Fetch extends SyncPromise<FetchReads> {
   /** Whether the reads have taken `MAX_READS_MS`, counted from the first call. */
   #isOutOfTime(): boolean {
     const { isolation, follower } = this.#options;
-    if (isolation !== 'lastStable' && (follower !== undefined || this.#partitions.length <= FEW_PARTITIONS))
+    if (isolation !== 'lastStable' && (follower !== undefined || this.#partitions.length <= FEW_PARTITIONS)) {
       return false;
+    }
     const nowMs = this.#ports.clock.monotonic();
     this.#response.fullAtMs ??= nowMs + MAX_READS_MS;
     return nowMs >= this.#response.fullAtMs;

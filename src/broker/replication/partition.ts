@@ -224,8 +224,9 @@ export class Partition {
     this.#follower = undefined;
     if (!this.isLeader) {
       this.#resign(this.#notLeader());
-      if (this.#isAssigned && !this.log.isOffline)
+      if (this.#isAssigned && !this.log.isOffline) {
         this.#follower = new Follower(this, leaderEpoch, this.#onCopied, hasFetched);
+      }
       this.log.beginEpoch(leaderEpoch, 'follower');
       return;
     }

@@ -336,8 +336,9 @@ export class ReplicaManager {
     const topicPartition = { topic, partition };
     const unreadable = this.#logs.whyUnreadable(topicPartition);
     const hasLog = this.#logs.get(topicPartition) !== undefined || unreadable !== undefined;
-    if (!this.#hasStarted && !hasLog && this.#hadLog(topic, topicId, registration, assigned))
+    if (!this.#hasStarted && !hasLog && this.#hadLog(topic, topicId, registration, assigned)) {
       this.#missing.set(name, topicId);
+    }
     const home = this.#logs.directories().find(({ id, isOffline }) => id === assigned && !isOffline);
     // The controller knows only of whole directories that are offline, and would otherwise keep this replica as leader.
     const reportLost = (): void => {

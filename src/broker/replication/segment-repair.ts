@@ -279,8 +279,9 @@ async function replacement(check: Check, part: DamagedPart, source: RepairSource
   const room = part.end - part.position;
   // If the end of the segment file was cut off, the replacement may be larger than the damaged range.
   const mayGrow = part.end === check.sizeInBytes && !check.log.mayHaveGaps;
-  if (size === 0 || size < room || (size > room && !mayGrow))
+  if (size === 0 || size < room || (size > room && !mayGrow)) {
     throw new Error(`it has ${size} bytes instead of ${room}`);
+  }
   return Buffer.concat(found);
 }
 

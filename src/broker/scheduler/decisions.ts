@@ -90,8 +90,9 @@ export class Scheduling {
       transactionalId !== null &&
       this.#firstId !== undefined &&
       !state.index.get(this.#firstId + this.#storedCount - 1)
-    )
+    ) {
       throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
+    }
     this.#firstId ??= this.#begin(situation);
     const result = this.#firstId;
     const decided: SchedulerRecord[] = [];

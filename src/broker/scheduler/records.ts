@@ -41,8 +41,9 @@ const HEADER_OVERHEAD_BYTES = 128;
 /** Returns the bytes that a message is charged, which are more than it occupies in a record batch. */
 export function sizeOf({ key, value, headers }: Payload): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers)
+  for (const header of headers) {
     bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  }
   return bytes;
 }
 

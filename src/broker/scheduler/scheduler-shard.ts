@@ -151,8 +151,9 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
       return this.#inTurn(() => decode(offset));
     };
     const decode = (offset: number): ScheduledMessage => {
-      if (batch === undefined)
+      if (batch === undefined) {
         [batch] = verifiedBatches(held.length === 1 ? held[0]! : Buffer.concat(held), name, offset);
+      }
       const found = batch && copyRecord(batch, offset);
       const decoded = found && schedulerRecordSerde.decode(found.key, found.value);
       if (decoded?.kind === 'message' && decoded.value !== null) return decoded.value;

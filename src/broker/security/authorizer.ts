@@ -99,8 +99,9 @@ export class Authorizer {
 
   decide(requester: Requester, operation: number, resourceType: number, name: string): AccessDecision {
     const principal = principalName(requester.principal);
-    if (this.#options.superUsers.has(principal))
+    if (this.#options.superUsers.has(principal)) {
       return { isAllowed: true, operation, resourceType, name, by: 'super.users' };
+    }
     this.#follow();
     const key = textKey(`${resourceType} ${operation} ${requester.host} ${principal.length} ${principal} ${name}`);
     let decision = this.#decisions.get(key);
@@ -147,8 +148,9 @@ export class Authorizer {
     this.#protectedDeadLetters = new Set();
     for (const [key, values] of configs ?? []) {
       const topic = values.get('errors.deadletterqueue.topic.name')?.trim();
-      if (topic && this.#acceptsLetters(topic) && this.#hasAcls(ResourceType.GROUP, configResource(key).name))
+      if (topic && this.#acceptsLetters(topic) && this.#hasAcls(ResourceType.GROUP, configResource(key).name)) {
         this.#protectedDeadLetters.add(topic);
+      }
     }
     this.#decisions.clear();
   }
@@ -200,8 +202,9 @@ export class Authorizer {
         } else if (coversAllow(acl, operation)) allowing ??= acl;
       }
     }
-    if (allowing === undefined && (hasEntries || !this.#options.allowIfNoAcl || this.#needsAcl(resourceType, name)))
+    if (allowing === undefined && (hasEntries || !this.#options.allowIfNoAcl || this.#needsAcl(resourceType, name))) {
       return decision(false, 'no ACL');
+    }
     return decision(true, allowing ?? 'no ACL');
   }
 
@@ -213,8 +216,9 @@ export class Authorizer {
     if (
       resourceType === ResourceType.TOPIC &&
       (name.startsWith(RETRY_TOPIC_PREFIX) || this.#protectedDeadLetters.has(name))
-    )
+    ) {
       return true;
+    }
     if (resourceType !== ResourceType.TOPIC && resourceType !== ResourceType.TRANSACTIONAL_ID) return false;
     if (!name.endsWith(RESOLVED_TOPIC_SUFFIX) || !name.startsWith(this.#options.deadLetterPrefix())) return false;
     const letters = name.slice(0, -RESOLVED_TOPIC_SUFFIX.length);

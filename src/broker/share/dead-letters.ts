@@ -124,8 +124,9 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
     if (progress.offset !== END) dead.checkState();
     if (outcome instanceof KafkaError) {
       const records = `records of ${partition.name} in share group ${group.id}`;
-      if (failedWrites >= FIRST_LOGGED_RETRY)
+      if (failedWrites >= FIRST_LOGGED_RETRY) {
         ports.warn('late dead letters', `cannot dead-letter ${records}, will retry: ${outcome.message}`);
+      }
       await sleep(clock, RETRY_DELAYS_MS[failedWrites++] ?? MAX_RETRY_DELAY_MS, signal);
     } else if (!outcome) {
       const delayMs = RETRY_DELAYS_MS[failedReads++];
@@ -306,8 +307,9 @@ function lettersFor(
 
 function bytesOf({ key, value, headers = [] }: NewRecord): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers)
+  for (const header of headers) {
     bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  }
   return bytes;
 }
 

@@ -437,8 +437,9 @@ export class SharePartition {
     }
     this.#inTurn(() => {
       this.#archiving = undefined;
-      if (window === this.#window)
+      if (window === this.#window) {
         this.#writeLater(window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined })));
+      }
       this.#changed();
     });
   }

@@ -138,8 +138,9 @@ export class ShareSessions {
     const before = partitions.size;
     for (const each of added) {
       const key = partitionKey(each);
-      if (!partitions.has(key))
+      if (!partitions.has(key)) {
         partitions.set(key, { topicId: each.topicId, partition: each.partition, mustRespond: true });
+      }
     }
     for (const each of forgotten) partitions.delete(partitionKey(each));
     this.#partitions += partitions.size - before;

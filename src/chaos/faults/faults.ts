@@ -341,8 +341,9 @@ async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference):
   await trap.remove();
   await waitAtMost(run.setup.clock, run.timing.settleMs, zombie.ended);
   // The second instance may have an outbox of its own to empty.
-  if (hasDatabase(run.setup.flags))
+  if (hasDatabase(run.setup.flags)) {
     await run.timing.wait('the second instance', () => hasFinished(1.5 * reference.longestSilenceMs));
+  }
   await run.act('the second instance shuts down');
   second.signal('SIGTERM');
   await second.kill(GRACE_MS);

@@ -176,8 +176,9 @@ export function inShard(trials: readonly Trial[], shard = '1/1'): Trial[] {
   const [index = 1, count = 1] = shard.split('/').map(Number);
   const kindOf = ({ fault, moment }: Trial): string => `${fault}:${moment}`;
   const kinds = [...new Set(trials.map(kindOf))];
-  if (count > kinds.length)
+  if (count > kinds.length) {
     throw new UntestableError(`--shard ${shard} is invalid. Use at most ${kinds.length} shards`);
+  }
   return trials.filter((trial) => kinds.indexOf(kindOf(trial)) % count === index - 1);
 }
 

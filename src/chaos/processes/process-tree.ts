@@ -153,8 +153,9 @@ export class ProcessTree {
     }
     const isDeaf = signalCommand !== undefined && this.exit === undefined;
     this.#signalProcesses('SIGKILL');
-    if (isDeaf)
+    if (isDeaf) {
       throw new UntestableError('--signal did not kill the application. Stop it, and correct that command.', this.log);
+    }
     // Wait in short steps, so that a freeze of the whole machine does not use up the timeout.
     for (let waitedMs = 0; waitedMs < DYING_MS && this.exit === undefined; waitedMs += POLL_MS) {
       await waitAtMost(clock, POLL_MS, this.ended);

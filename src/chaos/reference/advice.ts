@@ -63,8 +63,9 @@ export function watchStart(run: Run): () => void {
     const latest = signOfTrouble();
     if (latest !== sign) [sign, sinceMs] = [latest, nowMs];
     // Wait at least as long as startup has taken so far, so that a slow application gets more time.
-    if (sign !== '' && nowMs - sinceMs > Math.max(run.timing.idleMs, sinceMs - run.app.startedMs))
+    if (sign !== '' && nowMs - sinceMs > Math.max(run.timing.idleMs, sinceMs - run.app.startedMs)) {
       throw notWorking(run, 'stalled');
+    }
   };
 }
 

@@ -77,8 +77,9 @@ export async function establishReference(setup: Setup): Promise<Reference> {
     ...(isDriven ? { waves: singly, isComplete: hasShareOf(first.outputs, causes) } : { waves }),
   });
   const traits = new Set(HABITS.filter((trait) => second.history.traits.has(trait)));
-  if ([...first.history.joinedGroups].some((group) => !second.history.joinedGroups.has(group)))
+  if ([...first.history.joinedGroups].some((group) => !second.history.joinedGroups.has(group))) {
     traits.add('random-group');
+  }
   // Only the first run starts without committed offsets.
   if (first.history.traits.has('lists-latest')) traits.add('lists-latest');
   const outputs = Array.from(new Set([...first.outputs.keys(), ...second.outputs.keys()]), (topic) =>

@@ -80,8 +80,9 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     const isEarlyExit = exits && !input.isUpfront && !input.isDriven && (input.hasMore || run.unfetched !== undefined);
     if (isEarlyExit) return { ...expectation, isBatch: true };
     const hasFailedRequest = run.requests.acknowledged.length < run.requests.outcomes.size;
-    if (!(ending === 'done' || exits) || !history.hasRecords || hasFailedRequest)
+    if (!(ending === 'done' || exits) || !history.hasRecords || hasFailedRequest) {
       throw notWorking(run, ending, isRepeated);
+    }
     // The input arrived before a consumer that starts at the latest offset was ready. Record its partitions, so that
     // the next run waits until it fetches them.
     if (expectation.partitions === undefined && history.traits.has('skipped-input')) return learn(run, expectation);
@@ -166,10 +167,12 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   if (unwritten !== undefined) {
     throw new UntestableError(`the application wrote nothing to --output ${unwritten}`, run.log);
   }
-  if (topics.length === 0 && check === undefined && [...reading.outputs.values()].flat().every(isRecord))
+  if (topics.length === 0 && check === undefined && [...reading.outputs.values()].flat().every(isRecord)) {
     throw nothingToCompare;
-  if (written.some((topic) => isOfStreams(topic, history) && topic.includes('changelog')))
+  }
+  if (written.some((topic) => isOfStreams(topic, history) && topic.includes('changelog'))) {
     history.traits.add('state-store');
+  }
   // Some applications flush only when they shut down.
   const all = [...reading.outputs, ...(await readWrites(run))];
   return {
@@ -187,8 +190,9 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
 async function checkUserCommands(run: Run, { stateFailure }: Reading, isRepeated: boolean): Promise<void> {
   const { check, liveness } = run.setup.flags;
   const passes = async (command: string): Promise<boolean> => (await run.shell(command)).exit === 0;
-  if (check !== undefined && isRepeated)
+  if (check !== undefined && isRepeated) {
     await run.timing.wait('--check to pass', () => passes(check), run.timing.idleMs);
+  }
   const results = {
     '--state': stateFailure,
     '--check': check === undefined ? undefined : await run.shell(check),

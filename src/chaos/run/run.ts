@@ -344,8 +344,9 @@ export class Run {
     const { groups = [...this.history.committingGroups] } = this.#expected;
     if (groups.length === 0) return this.unfetched && `it has not fetched all of ${this.unfetched}`;
     try {
-      for (const group of groups)
+      for (const group of groups) {
         await this.broker.call('POST', route`/groups/${group}/wait`, { timeoutMs: confirmMs });
+      }
       return undefined;
     } catch (failure) {
       const { message, cause } = tolerate('REQUEST_TIMED_OUT')(failure);
@@ -441,8 +442,9 @@ export class Run {
   }
 
   #noteProgress(): void {
-    if (this.#app?.startupMs !== undefined)
+    if (this.#app?.startupMs !== undefined) {
       this.longestSilenceMs = Math.max(this.longestSilenceMs, this.timing.stalledMs);
+    }
     this.timing.noteProgress();
   }
 

@@ -56,8 +56,9 @@ function flagsIn(source: Source, entries: ReadonlyMap<string, unknown>): ChaosFl
       reject('expected NAME: COMMAND, with only letters, digits and _ in the name');
     }
     const args = (named.length > 0 ? named.map((entry) => entry.join(': ')) : [value].flat()).flatMap((each) => {
-      if (option.isBoolean())
+      if (option.isBoolean()) {
         return each === true ? `--${key}` : each === false ? [] : reject('expected true or false');
+      }
       if (typeof each === 'object') return reject(`${key} must be text; put it in quotes if it contains a colon`);
       return `--${key}=${PATH_KEYS.includes(key) ? resolve(source.directory, String(each)) : each}`;
     });

@@ -52,8 +52,9 @@ export interface TraceFlags {
 export async function trace({ cluster, output, stderr, printSignal }: Session, flags: TraceFlags): Promise<void> {
   const { client: clientId, topic, group: groupId, api, count = Number.POSITIVE_INFINITY } = flags;
   const names = [...apis, ...samsaApis].map(({ request }) => request.name.replace(/Request$/, ''));
-  if (api !== undefined && !names.some((name) => name.toLowerCase() === api.toLowerCase()))
+  if (api !== undefined && !names.some((name) => name.toLowerCase() === api.toLowerCase())) {
     throw new UsageError(`there is no API ${api}.${didYouMean(api, names)}`);
+  }
   const durationMs = Number(plainValue('duration.ms', flags.duration));
   if (!(durationMs > 0)) throw new UsageError(`'${flags.duration}' is not a duration, such as 30s or 5m`);
   const filter = { clientId, topic, groupId, api, skipsIdle: flags.all !== true && !/heartbeat/i.test(api ?? '') };

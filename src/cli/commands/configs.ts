@@ -146,8 +146,9 @@ export async function setConfig(
   assignments: readonly string[],
   flags: SetConfigFlags,
 ): Promise<void> {
-  if (flags.append === true && flags.subtract === true)
+  if (flags.append === true && flags.subtract === true) {
     throw new UsageError('--append and --subtract are mutually exclusive');
+  }
   const configOperation = flags.append
     ? AlterConfigOp.APPEND
     : flags.subtract

@@ -82,8 +82,9 @@ function printStatus(output: Output, status: MirrorStatus): void {
       topicState === 'failed' ? { status: 'problem', text: problem, advice } : { status: 'warning', text: problem },
     );
   }
-  for (const text of [...problems, ...topics.flatMap(({ missed }) => missed ?? []), ...notes])
+  for (const text of [...problems, ...topics.flatMap(({ missed }) => missed ?? []), ...notes]) {
     output.finding({ status: 'warning', text });
+  }
   if (waitingFor !== null) output.line(`the promotion is waiting for ${waitingFor}`);
 }
 

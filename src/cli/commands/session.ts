@@ -160,8 +160,9 @@ function readBytes(path: string): Buffer {
 function likelyCause(failure: ConnectionError): string {
   if (isCertificateError(failure)) return "The broker's certificate was rejected.";
   // A listener with TLS or SASL may close a plaintext connection without a response.
-  if (failure.message.endsWith('closed the connection'))
+  if (failure.message.endsWith('closed the connection')) {
     return 'If it requires TLS or SASL, use -X or --command-config.';
+  }
   return 'Is a broker running there?';
 }
 

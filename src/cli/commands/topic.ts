@@ -226,8 +226,9 @@ export async function deleteTopics(
   });
   output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
   for (const { topic, isMissing, error } of outcomes) {
-    if (error === null)
+    if (error === null) {
       output.line(`${topic} ${isMissing ? 'does not exist' : dryRun ? 'would be deleted' : 'deleted'}`);
+    }
   }
   const failed = outcomes.filter(({ error }) => error !== null);
   if (failed.length === 1 && failed[0]!.isMissing) throw failed[0]!.error;

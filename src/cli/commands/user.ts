@@ -25,8 +25,9 @@ export async function addUser(session: Session, name: string, flags: AddUserFlag
   const { output, env } = session;
   const chosen = mechanismOf(flags.mechanism ?? DEFAULT_MECHANISM);
   const password = flags.password ?? env.SAMSA_PASSWORD ?? (await firstLine(session));
-  if (password === '')
+  if (password === '') {
     throw new UsageError('the password is empty: set it with --password, SAMSA_PASSWORD or a line on stdin');
+  }
   const { minIterations } = chosen;
   if (!(flags.iterations >= minIterations)) throw new UsageError(`--iterations must be at least ${minIterations}`);
   // Unless a mechanism was specified, also update the user's existing credentials. Otherwise, the old password would
@@ -89,13 +90,15 @@ export async function quota(
   const stored = (name: string | undefined) => (name === 'default' ? null : name);
   const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
   if (changes.length > 0) {
-    if ((user ?? clientId ?? ip) === undefined)
+    if ((user ?? clientId ?? ip) === undefined) {
       throw new UsageError("specify the quota entity: --user, --client-id or --ip, each with a name or 'default'");
+    }
     const values = changes.map(parseConfig).map(([key, text]) => {
-      if (!Number.isFinite(Number(text)))
+      if (!Number.isFinite(Number(text))) {
         throw new UsageError(
           `invalid value '${text}' for ${key}: expected a number, or for a byte rate a size such as 1MB`,
         );
+      }
       return [key, text === '' ? null : Number(text)] as const;
     });
     await alterQuotas(cluster, owner, values);

@@ -45,8 +45,9 @@ export function* walkBatches(source: ByteSource, start: number, end = source.siz
       return { position, fault: `a batch with ${fault}${zeros}` };
     }
     const sizeInBytes = LOG_OVERHEAD_BYTES + length;
-    if (sizeInBytes > left)
+    if (sizeInBytes > left) {
       return { position, fault: `a batch of ${sizeInBytes} bytes, of which only ${left} are present` };
+    }
     if (sizeInBytes > MAX_BATCH_BYTES) {
       return { position, fault: `a batch of ${sizeInBytes} bytes, which exceeds the size limit (${MAX_BATCH_BYTES})` };
     }

@@ -126,8 +126,9 @@ function unwrapMembers(group: { [name: string]: JavaJson }): void {
   const { protocolType, members } = group;
   if (protocolType !== 'consumer' || !Array.isArray(members)) return;
   for (const member of members) {
-    if (member === null || typeof member !== 'object' || Array.isArray(member) || member instanceof NumberText)
+    if (member === null || typeof member !== 'object' || Array.isArray(member) || member instanceof NumberText) {
       continue;
+    }
     unwrap(member, 'subscription', consumerProtocolSubscription);
     unwrap(member, 'assignment', consumerProtocolAssignment);
   }
@@ -169,8 +170,9 @@ export function clusterMetadataDecoder(): Decoder {
       if (value === null) throw new DecodeError('it has no value');
       const reader = new Reader(value);
       const frameVersion = reader.uvarint();
-      if (frameVersion !== METADATA_FRAME_VERSION)
+      if (frameVersion !== METADATA_FRAME_VERSION) {
         throw new DecodeError(`it has unsupported frame version ${frameVersion}`);
+      }
       const apiKey = reader.uvarint();
       const version = reader.uvarint();
       const found = types.get(apiKey);

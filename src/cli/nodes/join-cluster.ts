@@ -81,8 +81,9 @@ export class Controllers {
       );
     }
     throwIfFailed(response, `the cluster at ${name}`);
-    if (response.clusterId === '')
+    if (response.clusterId === '') {
       throw new ConnectionError(`the controller at ${name} does not belong to a cluster yet`);
+    }
     const controllers = response.brokers.map(({ brokerId: id, host, port }) => ({ id, host, port }));
     return { clusterId: response.clusterId, activeId: response.controllerId, controllers };
   }

@@ -42,11 +42,13 @@ export function rejectBrowsers(
     if (LOOPBACK_ADDRESS.test(boundAddress)) {
       reject(`the host name ${name}; use localhost or an IP address, or listen on other addresses with --control`);
     }
-    if (!isLocalName(name) || MDNS_NAME.test(name))
+    if (!isLocalName(name) || MDNS_NAME.test(name)) {
       reject(`the host name ${name}; use an IP address or a service name`);
+    }
   }
   // Reject browsers even when they use a service name. Another host on the LAN can spoof such a name too, and a
   // container's port may be published on a desktop's loopback address, where a browser can reach it.
-  if (String(headers['user-agent']).startsWith('Mozilla/'))
+  if (String(headers['user-agent']).startsWith('Mozilla/')) {
     reject(`browsers that use the name ${name}; use an IP address`);
+  }
 }

@@ -57,7 +57,8 @@ function isJsonValue(value: unknown): value is JsonValue {
 }
 
 function isJsonHeaders(value: unknown): value is JsonHeaders {
-  if (Array.isArray(value))
+  if (Array.isArray(value)) {
     return value.every((each) => typeof each?.key === 'string' && isJsonValue(each.value ?? null));
+  }
   return typeof value === 'object' && value !== null && Object.values(value).flat().every(isJsonValue);
 }

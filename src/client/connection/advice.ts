@@ -77,7 +77,8 @@ export function identifyProtocol(failure: unknown): string {
   if (received !== undefined && isTlsRecord(received)) {
     return 'A TLS server responded: set security.protocol=SSL or SASL_SSL.';
   }
-  if (received !== undefined)
+  if (received !== undefined) {
     return `A different program responded (the response started with ${received.toString('hex')}).`;
+  }
   return 'The connection was accepted, then closed. The address may be a proxy without a broker behind it, a listener with TLS or SASL, or the HTTP port of Samsa.';
 }

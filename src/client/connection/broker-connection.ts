@@ -301,8 +301,9 @@ export class BrokerConnection {
             ? await freshToken(given, this.#config.requestTimeoutMs, this.#clock)
             : await (await import('./oauth-token.ts')).tokenOf(given, { clock: this.#clock, random });
       const refusal = await this.#saslStep(`n,,\u0001auth=Bearer ${token}\u0001\u0001`);
-      if (refusal !== '')
+      if (refusal !== '') {
         throw new KafkaError('SASL_AUTHENTICATION_FAILED', `the broker rejected the OAUTHBEARER token: ${refusal}`);
+      }
     } else {
       const nonce = random.bytes(18).toString('base64').replaceAll(',', '');
       const scram = new ScramClient(mechanism, sasl.username, sasl.password, nonce, sasl.tokenAuth);

@@ -79,8 +79,9 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
   const headers: Record<string, string> = { accept: 'application/json' };
   const assertion = await assertionOf(source, ports);
   if (assertion === undefined) {
-    if (clientId === undefined || secret === undefined)
+    if (clientId === undefined || secret === undefined) {
       throw new Error('set sasl.oauthbearer.client.credentials.client.id and .secret');
+    }
     const encoded = source.get('sasl.oauthbearer.header.urlencode') === 'true' ? encodeURIComponent : String;
     headers.authorization = `Basic ${Buffer.from(`${encoded(clientId)}:${encoded(secret)}`).toString('base64')}`;
   } else if (source.get('sasl.oauthbearer.jwt.retriever.class')?.endsWith('.JwtBearerJwtRetriever')) {
@@ -94,8 +95,9 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
   const tls = await identityProviderTls(url, source);
   const token = tokenIn(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
   if (typeof token !== 'string') throw new Error('the response from the token endpoint has no access_token');
-  if (token.length > MAX_TOKEN_CHARS)
+  if (token.length > MAX_TOKEN_CHARS) {
     throw new Error(`the token has ${token.length} characters, which exceeds the limit of ${MAX_TOKEN_CHARS}`);
+  }
   return token;
 }
 

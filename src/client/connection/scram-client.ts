@@ -46,17 +46,19 @@ export class ScramClient {
   final(serverFirst: string): string {
     const { r: nonce = '', s: salt = '', i: iterationsText = '' } = attributes(serverFirst);
     const iterations = Number(iterationsText);
-    if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce)
+    if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce) {
       throw new Error("the server's nonce does not extend the client nonce");
+    }
     if (salt === '' || !Number.isInteger(iterations) || iterations > MAX_ITERATIONS) {
       throw new Error(`the server's salt or iteration count is not usable: ${serverFirst}`);
     }
     const mechanism = this.#mechanism;
     // With few iterations, whoever poses as the server can crack the password from the proof.
-    if (iterations < mechanism.minIterations)
+    if (iterations < mechanism.minIterations) {
       throw new Error(
         `the server asks for ${iterations} iterations, but at least ${mechanism.minIterations} are required`,
       );
+    }
     const salted = saltPassword(mechanism, this.#password, Buffer.from(salt, 'base64'), iterations);
     const { storedKey, serverKey } = serverKeysOf(mechanism, salted);
     const withoutProof = `c=${Buffer.from(GS2_HEADER).toString('base64')},r=${nonce}`;

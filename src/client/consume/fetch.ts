@@ -128,8 +128,9 @@ export class Fetcher {
   async #fetchOnce(options: FetchOptions): Promise<FetchedPartition[]> {
     const { byLeader, leaderless } = await groupByLeader(this.#cluster, options.partitions);
     const leaders = [...byLeader];
-    if (leaders.length === 1 && leaderless.size === 0)
+    if (leaders.length === 1 && leaderless.size === 0) {
       return fetchFrom(this.#cluster, leaders[0]![0], options, this.#passedOver);
+    }
     const { maxWaitMs = 0, signal, ...wanted } = options;
     const requests = leaders.map(([leader, partitions]) => {
       const request = { ...wanted, partitions };

@@ -82,8 +82,9 @@ export async function listOffsetsOnce(
         } else {
           cluster.forgetLeader(topic, partition);
           // Create only one error of each kind, because capturing a stack trace is slow.
-          if (errors.size < errors.add(errorName(errorCode)).size)
+          if (errors.size < errors.add(errorName(errorCode)).size) {
             failures.push(errorOf({ errorCode }, `ListOffsets for ${name}`));
+          }
         }
       }
     }

@@ -172,9 +172,11 @@ export class ConsumerMember implements MemberProtocol {
       this.#schedule(this.#intervalMs);
     } catch (failure) {
       const { retryBackoffMaxMs } = this.#cluster.config;
-      if (isTransientFailure(failure))
+      if (isTransientFailure(failure)) {
         this.#schedule(exponentialBackoff(RETRY_MS, retryBackoffMaxMs, this.#failedBeats++));
-      else if (!isMembershipLost(failure)) this.#failure = failure;
+      } else if (!isMembershipLost(failure)) {
+        this.#failure = failure;
+      }
     }
     if (this.#failure !== undefined || (await this.isJoinDue())) this.#options.onJoinDue?.();
   }

@@ -53,8 +53,9 @@ export class GroupLeader {
   async isOutdated(): Promise<boolean> {
     if (this.#partitionCounts === null) return false;
     const isMissing = [...this.#partitionCounts.values()].includes(0);
-    if (this.#clock.monotonic() - this.#refreshedMs < (isMissing ? MISSING_TOPIC_REFRESH_MS : TOPIC_REFRESH_MS))
+    if (this.#clock.monotonic() - this.#refreshedMs < (isMissing ? MISSING_TOPIC_REFRESH_MS : TOPIC_REFRESH_MS)) {
       return false;
+    }
     const before = this.#partitionCounts;
     const now = await this.#count([...before.keys()]);
     return [...now].some(([topic, partitions]) => partitions !== before.get(topic));

@@ -114,8 +114,9 @@ export async function withRetriesDeleted<Result extends { readonly name: string 
   const queues = await queuesWithRetries(cluster);
   const results = await deletion();
   const deleted = new Set(results.flatMap(({ name, errorCode }) => (errorCode === ErrorCode.NONE ? [name] : [])));
-  for (const [queue, topics] of queues)
+  for (const [queue, topics] of queues) {
     if (topics.length > 0 && topics.every((topic) => deleted.has(topic))) await deleteRetryTopic(cluster, queue);
+  }
   return results;
 }
 

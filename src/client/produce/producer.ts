@@ -92,8 +92,9 @@ export class Producer {
         const { doubt } = delivery;
         // The topic may have been deleted since its partition count was cached. Request its metadata, which recreates
         // the topic if auto-creation is enabled.
-        if (doubt?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic))
+        if (doubt?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic)) {
           await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
+        }
         if (doubt !== null) throw doubt.cause instanceof ConnectionError ? doubt.cause : doubt;
       });
     } catch (failure) {
@@ -138,8 +139,9 @@ export class Producer {
   async #countPartitions(topic: string, allowAutoTopicCreation: boolean): Promise<number> {
     const count = (await this.#cluster.topic(topic, allowAutoTopicCreation)).partitions.length;
     const { metadataMaxAgeMs } = this.#options;
-    if (metadataMaxAgeMs !== undefined)
+    if (metadataMaxAgeMs !== undefined) {
       this.#partitionCounts.set(topic, { count, expiresMs: this.#cluster.ports.clock.monotonic() + metadataMaxAgeMs });
+    }
     return count;
   }
 

@@ -47,8 +47,9 @@ function adviceFor(failure: ConnectionError, { bootstrapServers, tls, sasl }: Cl
   const address = bootstrapServers.find(({ host, port }) => failure.message.includes(`${host}:${port}`));
   if (address === undefined) return 'This address comes from the advertised.listeners config of a broker.';
   if (code === 'ECONNREFUSED' || code === 'ENOTFOUND') return connectAdvice(failure, address);
-  if (failure.received?.toString('latin1').startsWith('HTTP'))
+  if (failure.received?.toString('latin1').startsWith('HTTP')) {
     return 'An HTTP server responded: use the port for Kafka clients.';
+  }
   // ApiVersions is the first request on a connection. If a later request timed out, the connection worked, so a missing
   // `ssl` or `sasl` option cannot be the cause.
   if (failure.isWithoutResponse && !failure.message.includes('ApiVersions')) return '';

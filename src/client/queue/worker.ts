@@ -111,13 +111,15 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     super();
     rejectUnknown('process', options, ['concurrency', 'prefetch', 'timeoutMs']);
     const { concurrency = 1, prefetch = true, timeoutMs } = options;
-    if (typeof handler !== 'function')
+    if (typeof handler !== 'function') {
       throw new TypeError('process needs a function: process(async (message) => { … })');
+    }
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > MAX_CONCURRENCY) {
       throw new RangeError(`concurrency must be an integer from 1 to ${MAX_CONCURRENCY}, not ${concurrency}`);
     }
-    if (timeoutMs !== undefined && !(timeoutMs > 0))
+    if (timeoutMs !== undefined && !(timeoutMs > 0)) {
       throw new RangeError(`timeoutMs must be greater than 0, not ${timeoutMs}`);
+    }
     this.#cluster = cluster;
     this.#name = consumer.groupId;
     this.#handler = handler;

@@ -29,11 +29,12 @@ export async function listCompletely<T>(
   listAt: (link: BrokerLink, nodeId: number) => Promise<Listing<T>>,
 ): Promise<T[]> {
   const before = await cluster.metadata([topic]);
-  if (before.brokers.length === 0)
+  if (before.brokers.length === 0) {
     throw new KafkaError(
       'COORDINATOR_NOT_AVAILABLE',
       `cannot list all ${what}, because the cluster has no live broker`,
     );
+  }
   const listings = await Promise.all(
     before.brokers.map(async ({ nodeId }) => ({ nodeId, ...(await listAt(await cluster.broker(nodeId), nodeId)) })),
   );
@@ -48,8 +49,9 @@ export async function listCompletely<T>(
     numPartitions = Math.max(numPartitions, earlier.size, later.size);
     for (const [key, { partitionIndex, leaderId, leaderEpoch }] of earlier) {
       const now = later.get(key);
-      if (kafkaIds.has(leaderId) && now?.leaderId === leaderId && now.leaderEpoch === leaderEpoch)
+      if (kafkaIds.has(leaderId) && now?.leaderId === leaderId && now.leaderEpoch === leaderEpoch) {
         claims.push([partitionIndex]);
+      }
     }
   }
   // Marks the partitions that have a coordinator. Numbers that are out of range are ignored.
@@ -69,7 +71,8 @@ export async function listCompletely<T>(
 function partitionsOf({ topics }: ClusterMetadata, topic: string) {
   const found = topics.find(({ name }) => name === topic);
   if (found?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return undefined;
-  if (found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  if (found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
     throwIfFailed(found, `Metadata for topic ${topic}`);
+  }
   return new Map(found?.partitions.map((each) => [integerKey(each.partitionIndex), each]));
 }

@@ -70,8 +70,9 @@ export async function scheduledCountsOnce(
         else failed.set(errorCode, name);
       }
     }
-    for (const [errorCode, name] of failed)
+    for (const [errorCode, name] of failed) {
       failures.push(errorOf({ errorCode }, `DescribeDelayedMessages for ${name}`));
+    }
   };
   await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led).catch((reason) => failures.push(reason))));
   // A partition without a count may have a new leader, even if Apache Kafka led it before.

@@ -44,14 +44,16 @@ export function excessOfRecord(subject: string, value: object): string | undefin
   const references = 'references' in value && Array.isArray(value.references) ? value.references : [];
   // Each reference repeats the subject's context, so a small record could otherwise take gigabytes.
   const context = /^:(\.[^:]*)/.exec(subject)?.[1] ?? '';
-  if (references.length > (context.length > MAX_REFERRING_CONTEXT_CHARS ? 0 : MAX_REFERENCES))
+  if (references.length > (context.length > MAX_REFERRING_CONTEXT_CHARS ? 0 : MAX_REFERENCES)) {
     return `it can have at most ${MAX_REFERENCES} references, and none in a context whose name has over ${MAX_REFERRING_CONTEXT_CHARS} characters`;
+  }
   const members: unknown[] = [value];
   for (const each of members) {
     if (typeof each !== 'object' || each === null || each === references) continue;
     for (const member of Object.values(each)) {
-      if (member !== undefined && members.push(member) > MAX_MEMBERS)
+      if (member !== undefined && members.push(member) > MAX_MEMBERS) {
         return `its metadata, rules and settings can have at most ${MAX_MEMBERS} JSON properties and list items`;
+      }
     }
   }
   return undefined;
@@ -80,8 +82,9 @@ export async function appendAt(
   headers: MessageHeaders = {},
 ): Promise<boolean> {
   // Readers would skip such a record.
-  if (records.some(({ value }) => countValues(value ?? '') > MAX_RECORD_VALUES))
+  if (records.some(({ value }) => countValues(value ?? '') > MAX_RECORD_VALUES)) {
     throw new KafkaError('MESSAGE_TOO_LARGE', `a registry record can have at most ${MAX_RECORD_VALUES} JSON values`);
+  }
   const nowMs = cluster.ports.clock.now();
   const batch = records.map((record) => toRecord({ ...record, headers }, nowMs));
   const baseOffset = await appendOnce(cluster, place, offset, batch);

@@ -114,8 +114,9 @@ export function deadLetterPage(
       budget.spend(chunk);
       for (const letter of chunk.letters) {
         const isLate = budget.isLate && letters.length > 0 && !isComplete(letter);
-        if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES || isLate)
+        if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES || isLate) {
           return { letters, next: letters.at(-1)!.id };
+        }
         // Ignore a failure to read the original. A user without Read permission on the queue's topic can still see the
         // data in the dead letter itself.
         const original = await originals.of(letter).catch((failure: unknown) => void requestError(failure));
@@ -342,8 +343,9 @@ class Resolution {
    */
   #backoffMs(cause: unknown, retries: number): number {
     if (!(cause instanceof KafkaError) || !FENCED.includes(cause.error)) throw cause;
-    if (retries < MAX_FENCED_ATTEMPTS)
+    if (retries < MAX_FENCED_ATTEMPTS) {
       return exponentialBackoff(50, 2000, retries) * (1 + this.#cluster.ports.random.float());
+    }
     const sentence = `another client is working on the dead letters in ${this.#log.topic}; try again later`;
     throw new KafkaError('CONCURRENT_TRANSACTIONS', sentence, { cause });
   }
@@ -412,8 +414,9 @@ class Originals {
     const original = messages.find(({ offset }) => offset === origin.offset);
     if (original === undefined) return undefined;
     // The topic may have been recreated and hold a different message at that offset.
-    if (hasCopy(letter))
+    if (hasCopy(letter)) {
       return equal(original.key, letter.key) && equal(original.value, letter.value) ? original : undefined;
+    }
     // One newer record is not enough, because its producer's clock may be fast.
     const isNewer =
       original.timestamp > letter.timestamp && (await startsAfter(this.#cluster, origin, letter.timestamp));
@@ -429,8 +432,9 @@ class Originals {
     letter: ConsumedMessage,
     prepare: () => Promise<unknown>,
   ): Promise<{ message: ConsumedMessage; hasHeaders: boolean } | string> {
-    if (!(await this.#isOfQueue(letter)))
+    if (!(await this.#isOfQueue(letter))) {
       return `is not from a topic of queue ${this.#queue}, so it can only be discarded`;
+    }
     const origin = originOf(letter);
     const mayRead = isComplete(letter) || (await this.#mayCopyFrom(origin.topic));
     const original = mayRead ? await this.of(letter) : undefined;

@@ -158,12 +158,14 @@ export async function prepareQueue(
   try {
     const current = new Map((await describeConfigs(cluster, resource)).map((config) => [config.name, config]));
     for (const [name, value] of wanted) {
-      if (current.get(name)?.configSource === ConfigSource.GROUP_CONFIG && current.get(name)?.value === value)
+      if (current.get(name)?.configSource === ConfigSource.GROUP_CONFIG && current.get(name)?.value === value) {
         changes.delete(name);
+      }
     }
     needsPermission = changes.size > 0;
-    for (const [name, value] of defaults)
+    for (const [name, value] of defaults) {
       if (current.get(name)?.configSource !== ConfigSource.GROUP_CONFIG) changes.set(name, value);
+    }
     for (const [name] of isNew ? OF_NEW_QUEUES : []) {
       const config = current.get(name);
       if (config?.configSource === ConfigSource.GROUP_CONFIG && config.value !== null) recent.set(name, config.value);
@@ -194,8 +196,9 @@ export async function prepareQueue(
     if (cause instanceof KafkaError && cause.error === 'INVALID_CONFIG') throw withOptionNames(cause);
     if (!(cause instanceof KafkaError) || cause.error !== 'GROUP_AUTHORIZATION_FAILED') throw cause;
     const lack = `this user lacks the permissions DescribeConfigs and AlterConfigs for group ${groupId}`;
-    if (needsPermission)
+    if (needsPermission) {
       throw new KafkaError(cause.error, `the queue's settings cannot be written: ${lack}`, { cause });
+    }
     const effect = `unless the group has ${CONFIG_OF.startAt}=earliest, the new queue skips messages that were sent before now`;
     return warn(new KafkaError(cause.error, `${effect}: ${lack}`, { cause }));
   }
@@ -253,8 +256,9 @@ function configsOf(settings: QueueSettings): Map<string, string> {
     configs.set(key, String(value));
     configs.set(CONFIG_OF[setting], String(Math.min(Math.max(value, min), max)));
   }
-  if (settings.retryDelayMs !== undefined)
+  if (settings.retryDelayMs !== undefined) {
     configs.set(BACKOFF_MODE, settings.retryDelayMs === 0 ? 'off' : 'exponential');
+  }
   if (settings.retryDelayMs === 0) configs.delete(CONFIG_OF.retryDelayMs);
   // Without this config, a dead letter contains only headers, not the original key and value.
   if (settings.deadLetterTopic) configs.set(COPY_DEAD_LETTERS, 'true');

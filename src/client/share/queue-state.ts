@@ -99,8 +99,9 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
     return { topic, partition, offset, waiting, inFlight, retrying: deliveries?.retrying ?? null };
   });
   const held = new Map<string, number>();
-  for (const { holders } of known.values())
+  for (const { holders } of known.values()) {
     for (const { memberId, count } of holders) held.set(memberId, (held.get(memberId) ?? 0) + count);
+  }
   const often = offsets.flatMap(({ topic, partition }) =>
     (known.get(partitionName({ topic, partition }))?.mostDelivered ?? []).map(
       ({ offset, deliveryCount, isAcquired, dueMs }): RetryingMessage => ({
@@ -216,8 +217,9 @@ export async function deliveriesOf(
   if (asksStates) for (const error of leaderless.values()) throw error;
   await Promise.all(
     [...byLeader].map(async ([leader, led]) => {
-      for (let at = 0; at < led.length; at += size)
+      for (let at = 0; at < led.length; at += size) {
         await ask(leader, led.slice(at, at + size)).catch(asksStates ? undefined : unknown);
+      }
     }),
   );
   return found;

@@ -100,8 +100,9 @@ export class Receivers {
       at += receiver.max;
     }
     if (at >= deliveries.length) return;
-    if (!this.hasUnclaimed)
+    if (!this.hasUnclaimed) {
       this.#releaseTimer = this.#clock.after(prefetches ? PREFETCHED_MS : UNCLAIMED_MS, () => this.releaseUnclaimed());
+    }
     for (const delivery of deliveries.slice(at)) this.#unclaimed.add(delivery);
   }
 

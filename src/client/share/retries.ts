@@ -143,8 +143,9 @@ export class Retries {
   async #prepareTopic(): Promise<void> {
     if (this.#hasTopic) return;
     const { groupId, onTopic } = this.#options;
-    if (!(await mayReadRetryTopic(this.#cluster, groupId)))
+    if (!(await mayReadRetryTopic(this.#cluster, groupId))) {
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', this.#missingAcl);
+    }
     await ensureRetryTopic(this.#cluster, groupId, this.#options.topics());
     this.#hasTopic = true;
     onTopic();

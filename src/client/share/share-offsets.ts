@@ -66,8 +66,9 @@ export function shareOffsets(
       ),
     }));
     for (const { topicName: topic, partitions } of topics) {
-      for (const each of required?.has(topic) ? partitions : [])
+      for (const each of required?.has(topic) ? partitions : []) {
         throwIfFailed(each, `group ${groupId} in ${partitionName({ topic, partition: each.partitionIndex })}`);
+      }
     }
     return offsetsIn({ ...groups[0]!, topics });
   });
@@ -124,8 +125,9 @@ export async function alterShareOffsets(
   await cluster.toCoordinator(groupId, ALTER_SHARE_GROUP_OFFSETS, { groupId, topics }, (response) => {
     throwIfFailed(response, `group ${groupId}`);
     for (const { topicName, partitions } of response.responses) {
-      for (const each of partitions)
+      for (const each of partitions) {
         throwIfFailed(each, partitionName({ topic: topicName, partition: each.partitionIndex }));
+      }
     }
   });
 }

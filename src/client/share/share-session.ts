@@ -277,8 +277,9 @@ export class ShareSession {
     for (const packed of this.#packed) {
       if (unpacker.isSpent || deliveries.length >= maxRecords) break;
       try {
-        for (const each of await this.#deliveries(packed, maxRecords - deliveries.length, unpacker, errors))
+        for (const each of await this.#deliveries(packed, maxRecords - deliveries.length, unpacker, errors)) {
           deliveries.push(each);
+        }
       } catch (failure) {
         for (const { lock } of packed.records.splice(0)) this.#dismiss(lock, 'release');
         errors.push([packed.partition, requestError(failure)]);
@@ -429,8 +430,9 @@ export class ShareSession {
     });
     throwIfFailed(response, `group ${groupId}`);
     const results = resultsOf(response.responses, (each) => each);
-    if (this.#settle(byPartition, results, response.acquisitionLockTimeoutMs))
+    if (this.#settle(byPartition, results, response.acquisitionLockTimeoutMs)) {
       await sleep(this.#cluster.ports.clock, RETRY_MS);
+    }
   }
 
   /**
@@ -441,8 +443,9 @@ export class ShareSession {
     let mustPause = false;
     for (const [key, list] of byPartition) {
       const result = results.get(key);
-      if (result === undefined)
+      if (result === undefined) {
         throw new KafkaError('NETWORK_EXCEPTION', 'the response is missing an acknowledged partition');
+      }
       const error = errorOf(result, `ShareAcknowledge for ${partitionName(list[0]!.lock.partition)}`);
       if (error !== null) {
         mustPause = this.#refused(list, error) || mustPause;
@@ -483,8 +486,9 @@ export class ShareSession {
   }
 
   #loseAllOf(partition: TopicIdPartition, cause: KafkaError): void {
-    for (const lock of [...(this.#locks.get(partitionKey(partition))?.values() ?? [])])
+    for (const lock of [...(this.#locks.get(partitionKey(partition))?.values() ?? [])]) {
       lock.lose('the broker no longer leads the partition', cause);
+    }
   }
 
   /** Resets the session, since its epoch is unknown after a failed request. A new connection starts a new session. */
@@ -512,8 +516,9 @@ function resultsOf<P extends { readonly partitionIndex: number }>(
 ): Map<string, AcknowledgeResult> {
   const results = new Map<string, AcknowledgeResult>();
   for (const { topicId, partitions } of responses) {
-    for (const each of partitions)
+    for (const each of partitions) {
       results.set(partitionKey({ topicId, partition: each.partitionIndex }), resultOf(each));
+    }
   }
   return results;
 }
@@ -538,8 +543,9 @@ function rangesOf(list: readonly Acknowledgement[]) {
     const isUnused = type === 'unused';
     const isSame =
       last?.acknowledgeTypes[0] === code && last.errorMessage === errorMessage && last.isUnused === isUnused;
-    if (isSame && last.lastOffset === lock.offset - 1) last.lastOffset++;
-    else
+    if (isSame && last.lastOffset === lock.offset - 1) {
+      last.lastOffset++;
+    } else {
       ranges.push({
         firstOffset: lock.offset,
         lastOffset: lock.offset,
@@ -547,6 +553,7 @@ function rangesOf(list: readonly Acknowledgement[]) {
         errorMessage,
         isUnused,
       });
+    }
   }
   return ranges;
 }

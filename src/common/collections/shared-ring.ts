@@ -33,8 +33,9 @@ const MAX_CAPACITY = 2 ** 30;
 /** Allocates the shared memory for a ring. The capacity is `bytes` rounded up to a power of two. */
 export function newRing(bytes: number): SharedArrayBuffer {
   const capacity = 2 ** Math.ceil(Math.log2(Math.max(bytes, MIN_CAPACITY)));
-  if (!(capacity <= MAX_CAPACITY))
+  if (!(capacity <= MAX_CAPACITY)) {
     throw new RangeError(`ring size ${bytes} exceeds the maximum of ${MAX_CAPACITY} bytes`);
+  }
   return new SharedArrayBuffer(CONTROL_BYTES + capacity);
 }
 

@@ -23,8 +23,9 @@ export const MAX_RECORD_VALUES = 100_000;
  * than `MAX_RECORD_VALUES` values, because 2 KB of zstd can hold millions of them.
  */
 export function parseRecordJson(text: string): unknown {
-  if (text.length > MAX_RECORD_VALUES && countValues(text) > MAX_RECORD_VALUES)
+  if (text.length > MAX_RECORD_VALUES && countValues(text) > MAX_RECORD_VALUES) {
     throw new SyntaxError(`the JSON has more than ${MAX_RECORD_VALUES} values`);
+  }
   return parseUntrustedJson(text);
 }
 

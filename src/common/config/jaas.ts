@@ -59,10 +59,11 @@ export function parseJaas(text: string): JaasEntry[] {
 export function parseJaasFile(text: string): Map<string, readonly JaasEntry[]> {
   const tokens = tokensOf(text, TOKEN_OF_FILE);
   const expanded = tokens.map((token) => EXPANSION.exec(token.text ?? '')?.[0]).find((found) => found !== undefined);
-  if (expanded !== undefined)
+  if (expanded !== undefined) {
     throw new JaasError(
       `${expanded} refers to a Java system property, which Samsa cannot read; replace it with the actual value`,
     );
+  }
   const sections = new Map<string, JaasEntry[]>();
   while (tokens.length > 0) {
     const name = tokens.shift()!.text;

@@ -43,8 +43,9 @@ export function parseValue(name: string, key: ConfigKey, text: string): ParsedVa
       return parseList(name, key, text, trimmed);
     default: {
       const reason = ruleOf(name, key).checkString?.(trimmed) ?? null;
-      if (reason !== null)
+      if (reason !== null) {
         throw invalid(name, key, text, `Invalid value ${trimmed} for configuration ${name}: ${reason}`);
+      }
       return { value: trimmed, text: trimmed };
     }
   }

@@ -99,8 +99,9 @@ function scriptEngine(pattern: string): Engine {
     groupNames: Object.fromEntries(names.flatMap(([, name], index) => (name === undefined ? [] : [[name, index + 1]]))),
     isWhole: (text) => whole.test(text),
     *findAll(text) {
-      for (const match of text.matchAll(each))
+      for (const match of text.matchAll(each)) {
         yield { begin: match.index, end: match.index + match[0].length, groups: match };
+      }
     },
   };
 }

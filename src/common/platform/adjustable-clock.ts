@@ -87,8 +87,9 @@ export class AdjustableClock implements Clock {
    * takes. Concurrent calls run one after another. Rejects if a timer callback throws.
    */
   async advance(ms: number): Promise<void> {
-    if (!(Number.isFinite(ms) && ms >= 0))
+    if (!(Number.isFinite(ms) && ms >= 0)) {
       throw new RangeError(`cannot advance the clock by ${ms} ms: expected a finite, non-negative number`);
+    }
     return this.#advances.run(() => this.#advance(ms));
   }
 

@@ -12,8 +12,9 @@ import { MAX_HEADERS } from './excerpt.ts';
 export function* inlineRecords(batch: BatchView): Generator<Record> {
   if (batch.magic < 2) return yield* unpackedRecords(batch);
   for (const record of recordsIn(batch, () => recordBytes(batch, LOOP_BYTES), batch.count, MAX_HEADERS)) {
-    if ('encodedHeaders' in record)
+    if ('encodedHeaders' in record) {
       throw new KafkaError('MESSAGE_TOO_LARGE', `record ${record.offset} has more than ${MAX_HEADERS} headers`);
+    }
     yield record;
   }
 }

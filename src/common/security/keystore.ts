@@ -80,10 +80,12 @@ function checkTogether(key: string, { type, location, password, certificates, ke
   if ((own === null) !== (certificates === null)) {
     throw new ConfigError(`${key}.key and ${key}.certificate.chain must be set together.`);
   }
-  if (own !== null && type !== 'PEM')
+  if (own !== null && type !== 'PEM') {
     throw new ConfigError(`${key}.key requires ${key}.type=PEM, but the type is ${type}.`);
-  if (own !== null && location !== null)
+  }
+  if (own !== null && location !== null) {
     throw new ConfigError(`Only one of ${key}.location and ${key}.key may be set.`);
+  }
   if (type === 'PEM' && password !== null) {
     throw new ConfigError(`${key}.password has no effect with PEM; set the private key password in ssl.key.password.`);
   }

@@ -49,8 +49,9 @@ export class SslPrincipalMapper {
 
 function parseRule(text: string): Rule {
   const match = WHOLE_RULE.exec(text);
-  if (match === null)
+  if (match === null) {
     throw new SyntaxError(`"${text}" is not a valid rule; expected DEFAULT or RULE:pattern/replacement/[LU]`);
+  }
   const [, isDefault, source, replacement, letter] = match;
   if (isDefault !== undefined) return (name) => name;
   const pattern = new JavaPattern(source!);

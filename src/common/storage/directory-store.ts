@@ -96,8 +96,9 @@ export class DirectoryStore implements Store {
       const file = await this.#fs
         .open(this.#pathOf(key), { readOnly: true, noFollow: true })
         .catch((error: unknown) => {
-          if (codeOf(error) === 'ELOOP')
+          if (codeOf(error) === 'ELOOP') {
             throw new StoreError('invalid', `${key} in ${this.name} is a symbolic link; replace it with the file`);
+          }
           throw codeOf(error) === 'ENOENT' ? missingObject(this, key) : error;
         });
       try {
@@ -168,8 +169,9 @@ export class DirectoryStore implements Store {
 
   #pathOf(key: string): string {
     const path = toPath(key);
-    if (path.split(/[\\/]/).includes('..'))
+    if (path.split(/[\\/]/).includes('..')) {
       throw new StoreError('invalid', `the key ${key} points outside ${this.name}`);
+    }
     return join(this.#root, path, '.');
   }
 

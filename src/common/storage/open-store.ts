@@ -30,8 +30,9 @@ export async function openStore(settings: StoreSettings, ports: StorePorts): Pro
   if (url.startsWith('file:///')) return new DirectoryStore(ports.fs, directoryOf(url), url);
   const [, bucket, folder = ''] = /^s3:\/\/([\w.-]+)(?:\/([^?#]*))?$/.exec(url) ?? [];
   // Omit the URL from the message, because a malformed one may contain a password.
-  if (bucket === undefined)
+  if (bucket === undefined) {
     throw invalid('samsa.remote.storage must have the form s3://bucket/prefix or file:///directory');
+  }
   return openBucket(url, bucket, folder, settings, ports);
 }
 

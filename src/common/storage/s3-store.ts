@@ -306,8 +306,9 @@ function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }:
   client.middlewareStack.add(
     (next) => (args) => {
       const { headers } = args.request as { headers: Record<string, string> };
-      if (Object.keys(headers).some((name) => /^content-md5$/i.test(name)))
+      if (Object.keys(headers).some((name) => /^content-md5$/i.test(name))) {
         headers['x-amz-content-sha256'] = 'UNSIGNED-PAYLOAD';
+      }
       return next(args);
     },
     { step: 'build' },

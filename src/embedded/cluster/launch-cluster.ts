@@ -53,8 +53,9 @@ export interface StartClusterOptions {
 
 export async function launchCluster(options: StartClusterOptions & InternalOptions): Promise<EmbeddedCluster> {
   const { brokers = 3, configs = {}, losesWrites = false, logger = silentLogger } = options;
-  if (!Number.isInteger(brokers) || brokers < 1)
+  if (!Number.isInteger(brokers) || brokers < 1) {
     throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
+  }
   const topics = newTopics(options.topics ?? {});
   const init = await loadInit(options.init, options.env);
   const clock = new SystemClock();

@@ -27,8 +27,9 @@ function recordOf(line: Buffer, where: string, topic: InitTopic, keepsTimestamp:
     throw new TypeError(`${where} has a ${part} that was decoded with a schema: ${fix}`);
   }
   const { key, value, headers, partition = 0, timestamp } = toMessage(json, `${where}: `);
-  if (headers.some(isScheduleHeader))
+  if (headers.some(isScheduleHeader)) {
     throw new TypeError(`${where}: a seed record cannot be delayed; remove the header`);
+  }
   return {
     key: fromBytes(key, 'text'),
     value: fromBytes(value, 'text'),

@@ -68,8 +68,9 @@ export function* deleteVersion(
   }
   checkWritable(state, subject);
   yield* checkUnreferenced(state, [stored], isPermanent);
-  if (!isPermanent)
+  if (!isPermanent) {
     return { records: [schemaRecord({ ...stored, deleted: true })], result: stored.version, mayUseReserve: true };
+  }
   const settings = state.versions(subject, true).length === 1 ? settingsDeletion(state, subject) : [];
   return { records: [...permanentDeletion(state, [stored]), ...settings], result: stored.version };
 }

@@ -134,8 +134,9 @@ function referencesOf(
           `it refers to version ${version} of the subject ${reference.subject}, which does not exist`,
         );
       }
-      if (target.schemaType !== content.schemaType)
+      if (target.schemaType !== content.schemaType) {
         throw invalidSchema(`reference ${name} has schema type ${target.schemaType}, expected ${content.schemaType}`);
+      }
       length += name.length + target.schema.length;
       if (depth > MAX_DEPTH || names.size > MAX_REFERENCES || length > MAX_LENGTH_WITH_REFERENCES) {
         throw invalidSchema('it has too many references, or the referenced schemas are too long');

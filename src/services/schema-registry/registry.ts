@@ -154,8 +154,9 @@ export class SchemaRegistry {
     if (!isImport && !request.force) {
       const reasons = await incompatibilities(this.parser(request), state, prepared, state.versions(subject));
       const why = `Schema being registered is incompatible with an earlier schema for subject "${subject}"`;
-      if (reasons.length > 0)
+      if (reasons.length > 0) {
         throw new RegistryError('INCOMPATIBLE_SCHEMA', `${why}, details: [${reasons.join(', ')}]`);
+      }
     }
     const context = contextOf(subject);
     const { id, guid, schemaType, schema, references, metadata, ruleSet } = await this.#identified(state, prepared);
@@ -194,10 +195,12 @@ export class SchemaRegistry {
     const reject = (what: string) =>
       new RegistryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with ${what} is not permitted.`);
     const withId = state.withId(context, id);
-    if (await first(withId, (each) => !isSame(each) || (prepared.guid ?? each.guid) !== each.guid))
+    if (await first(withId, (each) => !isSame(each) || (prepared.guid ?? each.guid) !== each.guid)) {
       throw reject(`id ${id}`);
-    if (guid !== guidOf(prepared) && (await first(state.withGuid(guid), (each) => !isSame(each))))
+    }
+    if (guid !== guidOf(prepared) && (await first(state.withGuid(guid), (each) => !isSame(each)))) {
       throw reject(`GUID ${guid}`);
+    }
     return withId[0] ?? { ...prepared, id, guid };
   }
 

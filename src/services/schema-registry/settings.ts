@@ -145,13 +145,15 @@ export function* updateMode(
 ): Scan<Decision<string | undefined>> {
   if (given === undefined || given === null) return { records: modeDeletion(state, [scope]), result: undefined };
   const mode = typeof given === 'string' ? given.toUpperCase() : '';
-  if (!MODES.includes(mode))
+  if (!MODES.includes(mode)) {
     throw new RegistryError('INVALID_MODE', `Invalid mode. Valid values are ${MODES.join(', ')}`);
+  }
   const beginsImport = mode === 'IMPORT' && modeIn(state, scope) !== 'IMPORT' && !isForced;
   const versions: SchemaVersion[] = [];
   for (const subject of beginsImport ? yield* filtered(state.subjects(), scopeMatcher(scope)) : []) {
-    if (state.versions(subject).length > 0)
+    if (state.versions(subject).length > 0) {
       throw new RegistryError('OPERATION_NOT_PERMITTED', 'Cannot import since found existing subjects; add force=true');
+    }
     for (const each of state.versions(subject, true)) versions.push(each);
     yield;
   }

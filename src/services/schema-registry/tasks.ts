@@ -217,8 +217,9 @@ function parsed(source: SchemaSource, cache: TaskCache): ParsedSchema {
 
 function parse({ type, text, references }: SchemaSource, checks: Pick<Source, 'isNew' | 'tolerated'>): ParsedSchema {
   const parseFormat = FORMATS.get(type);
-  if (parseFormat === undefined)
+  if (parseFormat === undefined) {
     throw invalidSchema(`unknown schema type ${type}; expected one of ${SCHEMA_TYPES.join(', ')}`);
+  }
   return parseFormat({ text, references, ...checks });
 }
 

@@ -300,8 +300,9 @@ export async function decodeMessages(
   maxBytes: number,
 ): Promise<DecodedMessage[]> {
   const values = await SchemaValues.read(registry, cluster, options, messages).catch((failure: unknown) => {
-    if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure))
+    if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure)) {
       return undefined;
+    }
     throw failure;
   });
   if (values === undefined) return [...messages];

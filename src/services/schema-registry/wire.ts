@@ -49,8 +49,9 @@ export function schemaMark(message: Content, part: MessagePart): SchemaMark | un
   const header = message.headers.findLast(({ key }) => key === `__${part}_schema_id`)?.value;
   const all = header ? Buffer.concat([header, bytes]) : bytes;
   if (all[0] === 0 && all.length >= ID_BYTES) return { id: all.readInt32BE(1), data: all.subarray(ID_BYTES) };
-  if (all[0] === 1 && all.length >= GUID_BYTES)
+  if (all[0] === 1 && all.length >= GUID_BYTES) {
     return { id: all.subarray(1, GUID_BYTES), data: all.subarray(GUID_BYTES) };
+  }
   return undefined;
 }
 

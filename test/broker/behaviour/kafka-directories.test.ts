@@ -92,8 +92,9 @@ describe.skipIf(lacksTar)('a data directory', () => {
       const client = samsa.broker.localClient();
       for (const [topic, { id, partitions }] of Object.entries(expected.topics)) {
         expect((await client.topicMetadata(topic)).topicId).toBe(id);
-        for (const [partition, seen] of Object.entries(partitions))
+        for (const [partition, seen] of Object.entries(partitions)) {
           expect(seen, `${topic}-${partition}`).toMatchObject(await partitionSeen(client, topic, Number(partition)));
+        }
       }
       for (const [groupId, { type, offsets }] of Object.entries(expected.groups)) {
         if (type === 'Share') {

@@ -190,8 +190,9 @@ describe('an idempotent producer', () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const ids = new Set<number>();
-    for (let i = 0; i < 5; i++)
+    for (let i = 0; i < 5; i++) {
       ids.add((await client.request(api.initProducerId, 4, { transactionalId: null })).producerId);
+    }
     expect(ids.size).toBe(5);
   });
 

@@ -31,7 +31,8 @@ test("pipelined requests for many partitions start few searches, and do not hold
   await expect.poll(() => started.mock.calls.length > MAX_SEARCHES).toBe(true);
   release();
   await small;
-  for (const { topics } of await all)
+  for (const { topics } of await all) {
     expect(topics[0]!.partitions).toMatchObject(Array(50).fill({ errorCode: ErrorCode.NONE, offset: -1 }));
+  }
   expect(started.mock.calls.length).toBe(151);
 });

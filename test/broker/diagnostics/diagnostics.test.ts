@@ -457,8 +457,9 @@ test.each([
   await client.request(apis.leaveGroup, 1, { groupId, memberId });
   expect(await broker.diagnostics.findings()).toEqual([]);
   const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
-  if (commits)
+  if (commits) {
     await client.request(apis.offsetCommit, 7, { groupId, memberId, generationIdOrMemberEpoch: generationId, topics });
+  }
   await join();
   expect(await broker.diagnostics.findings()).toMatchObject([{ code: 'slow-handler', status }]);
 });
@@ -616,8 +617,9 @@ test.each([
   ['an unknown library', 'billing', 'kgo', 'the session timeout'],
 ])('%s is recognized', async (_, clientId, clientSoftwareName, term) => {
   const { client, broker } = await start();
-  if (clientSoftwareName !== null)
+  if (clientSoftwareName !== null) {
     await client.request(apis.apiVersions, 3, { clientSoftwareName, clientSoftwareVersion: '1' }, clientId);
+  }
   await client.request(apis.findCoordinator, 3, { key: 'g' }, clientId);
   await client.request(
     apis.joinGroup,

@@ -301,8 +301,9 @@ describe('magic 0 messages', () => {
       const { fs, reopen } = await openLog();
       const bytes = Buffer.concat([smallest(0), smallest(1), smallest(2)]);
       await fs.writeFile(`${DIRECTORY}/00000000000000000000.log`, bytes);
-      if (wasCleanlyClosed)
+      if (wasCleanlyClosed) {
         for (const name of ['index', 'timeindex']) await fs.writeFile(`${DIRECTORY}/00000000000000000000.${name}`, '');
+      }
       const log = await reopen({ wasCleanlyClosed });
       expect(log.logEndOffset).toBe(3);
       expect(Buffer.concat((await log.read(0, ALL)).records)).toEqual(bytes);

@@ -73,8 +73,9 @@ describe('a log written by Kafka', () => {
 
   it('can be opened even if its indexes end in preallocated zeros', async () => {
     const directory = copyOf('codecs-0');
-    for (const suffix of ['index', 'timeindex'])
+    for (const suffix of ['index', 'timeindex']) {
       appendFileSync(join(directory, `00000000000000000000.${suffix}`), Buffer.alloc(24_000));
+    }
     const log = await open(directory, true);
     await append(log, batch(['new']));
     expect((await readAll(log, 400)).length).toBe(101);

@@ -379,8 +379,9 @@ export async function lives(seed: number, step: number, crash: Crash): Promise<v
 
 function epochEnds(log: Log): unknown[] {
   const epochs = new Set<number>();
-  for (let offset = log.logStartOffset; offset < log.logEndOffset; offset++)
+  for (let offset = log.logStartOffset; offset < log.logEndOffset; offset++) {
     epochs.add(log.epochForOffset(offset) ?? -1);
+  }
   return [...epochs].map((epoch) => log.endOffsetForEpoch(epoch));
 }
 

@@ -219,8 +219,9 @@ describe('appends that are recompressed in a worker', () => {
 
   it("complete before later tasks if they are a coordinator's", async () => {
     const { log, executor } = await bench();
-    for (const records of [large('a'), batch(['b'])])
+    for (const records of [large('a'), batch(['b'])]) {
       void log.appendAsLeader(records, { leaderEpoch: 0, origin: 'coordinator' });
+    }
     const settled = log.settled().then(() => names(log));
     await turns();
     executor.held[0]!.finish();

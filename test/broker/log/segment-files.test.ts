@@ -189,8 +189,9 @@ describe('a closed log', () => {
     await append(log, batch(['0']));
     const operation = when === 'append' ? 'write' : 'sync';
     fs.inject({ operation, code: 'EIO' });
-    if (when === 'append')
+    if (when === 'append') {
       await expect(append(log, batch(['1']))).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    }
     const closed = log.close();
     if (when === 'close') await expect(closed).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     await closed.catch(() => {});

@@ -19,8 +19,9 @@ function operate(log: Log, operation: MirrorOperation, records: Buffer): Promise
 }
 
 async function copy(log: Log, batches: Buffer[], skipTo = 0): Promise<void> {
-  for (const { records } of mirrorAppends(allBatches(Buffer.concat(batches)), log.logEndOffset, skipTo))
+  for (const { records } of mirrorAppends(allBatches(Buffer.concat(batches)), log.logEndOffset, skipTo)) {
     await operate(log, 'append', records);
+  }
 }
 
 function copyProducers(log: Log): Promise<void> {
@@ -32,8 +33,9 @@ function copyProducers(log: Log): Promise<void> {
 
 /** Each batch is late enough to roll a segment of an ordinary topic. */
 async function copyLate(log: Log, count: number, value = 'a'): Promise<void> {
-  for (let at = 1; at <= count; at++)
+  for (let at = 1; at <= count; at++) {
     await copy(log, [batch([value], { baseOffset: log.logEndOffset, timestamp: NOW + 10 * at })]);
+  }
 }
 
 async function snapshotCount({ fs }: Bench): Promise<number> {

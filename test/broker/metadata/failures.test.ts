@@ -77,8 +77,9 @@ describe('a failed write to the metadata log', () => {
         ...{ directories: ['AAAAAAAAAAAAAAAAAAAAyQ'], features: supportedFeatures, previousBrokerEpoch: -1 },
       }),
     };
-    for (const response of Object.values(asked))
+    for (const response of Object.values(asked)) {
       await expect(response).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    }
     expect(test.node.image()).toBe(before);
     await test.start();
     const { offset: _, epoch: __, ...after } = test.node.image();

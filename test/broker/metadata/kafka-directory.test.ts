@@ -24,8 +24,9 @@ describe('a data directory written by Apache Kafka', () => {
     test = new TestNode();
     const metadata = join(test.logDir, '__cluster_metadata-0');
     mkdirSync(metadata, { recursive: true });
-    for (const name of ['meta.properties', 'bootstrap.checkpoint'])
+    for (const name of ['meta.properties', 'bootstrap.checkpoint']) {
       writeFileSync(join(test.logDir, name), golden(name));
+    }
     for (const name of ['quorum-state', FIRST]) writeFileSync(join(metadata, name), golden(name));
     writeFileSync(join(test.logDir, '.kafka_cleanshutdown'), '{"version":0,"brokerEpoch":14}');
     test.disk.bytes = golden('00000000000000000000.log');

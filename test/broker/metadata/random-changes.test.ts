@@ -135,8 +135,9 @@ describe('metadata after random client changes', () => {
           change(random, test.node.controller, test.node.image()),
         );
         for (const { status, reason } of (await Promise.allSettled(together)) as PromiseRejectedResult[]) {
-          if (status === 'rejected')
+          if (status === 'rejected') {
             expect(reason).toMatchObject({ name: 'KafkaError', error: expect.not.stringMatching(/UNKNOWN_SERVER/) });
+          }
         }
       }
       expect(test.failures).toEqual([]);

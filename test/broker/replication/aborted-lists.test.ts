@@ -144,7 +144,8 @@ describe('searches for aborted transactions', () => {
       await nextTurn();
     }
     expect(served.at(-1)).toBe('mallory');
-    for (const list of await Promise.all(reads))
+    for (const list of await Promise.all(reads)) {
       expect(list).toEqual(hasAborted ? [{ producerId: 7, firstOffset: 0 }] : []);
+    }
   });
 });

@@ -19,8 +19,9 @@ async function followers(racks: readonly string[]): Promise<Replicas> {
     [2, 5],
     [3, 7],
     [4, 7],
-  ] as const)
+  ] as const) {
     await replicas.fetch(id, { fetchOffset });
+  }
   return replicas;
 }
 

@@ -56,8 +56,9 @@ describe('leader changes', () => {
       const values = new Set(records.map(([, value]) => value));
       const lost = [...acknowledged].filter((value) => !values.has(value));
       expect({ seed, lost }).toEqual({ seed, lost: [] });
-      for (const id of BROKERS)
+      for (const id of BROKERS) {
         expect({ seed, id, records: await readAll(replicas.get(id).log) }).toEqual({ seed, id, records });
+      }
     }
     // Make sure that some writes were acknowledged; otherwise the test would prove nothing.
     expect(acknowledgements).toBeGreaterThan(SEEDS);

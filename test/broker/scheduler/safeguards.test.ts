@@ -229,8 +229,9 @@ test.each([
   });
   const producer = new Producer((broker.client as LocalClient).cluster);
   const outcomes = [];
-  for (const length of lengths)
+  for (const length of lengths) {
     outcomes.push(...(await producer.send('jobs', Array(length).fill({ value: Buffer.alloc(300), delayMs: HOUR_MS }))));
+  }
   const refused = outcomes.filter(({ error }) => error?.error === 'POLICY_VIOLATION').length;
   const ids = outcomes.flatMap(({ id }) => id ?? []);
   expect([ids.length > 0, refused + ids.length]).toEqual([true, outcomes.length]);

@@ -7,8 +7,9 @@ const LIMITS = { messages: 10_000, bytes: 10_000_000 };
 function fill(usages: readonly Usage[], payer: string, bytes: number): number {
   let added = 0;
   for (const topicId of ['first', 'second']) {
-    for (; refusalOf(usages, LIMITS, { topicId, payer }, false) === null; added++)
+    for (; refusalOf(usages, LIMITS, { topicId, payer }, false) === null; added++) {
       usages[0]!.charge(usages[0]!.open(topicId, payer), 1, bytes);
+    }
   }
   return added;
 }

@@ -106,8 +106,9 @@ test('a user without an ACL on system topics cannot change them', async () => {
   for (const name of NAMES) {
     for (const attempt of [create, autoCreate]) expect(await attempt(name), name).toBe(TOPIC_AUTHORIZATION_FAILED);
     await broker.createTopic(name);
-    for (const attempt of Object.values(changes))
+    for (const attempt of Object.values(changes)) {
       expect(await attempt(name), `${attempt.name} ${name}`).toBe(TOPIC_AUTHORIZATION_FAILED);
+    }
   }
 });
 

@@ -61,8 +61,9 @@ it('no flipped header bit archives a committed record or delivers an intact abor
         offset <= (found.at(-1)?.lastOffset ?? -1) &&
         !sent.some(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset);
       if ([0, 1, 2, 6, 12, 13, 14, 15].some(isArchived)) failures.push(`${where} archives`);
-      if (sent.some(({ view }) => view.bytes().includes('aborted') && view.isValid()))
+      if (sent.some(({ view }) => view.bytes().includes('aborted') && view.isValid())) {
         failures.push(`${where} exposes`);
+      }
     }
   }
   expect(failures).toEqual([]);
@@ -96,8 +97,9 @@ function rot(offset: number) {
   onTestFinished(() => void vi.restoreAllMocks());
   corruption.mockImplementation(function (this: SharePartition, demand, next, read) {
     const bytes = Buffer.concat(read.data.records);
-    for (const { baseOffset, start, sizeInBytes } of allBatches(bytes))
+    for (const { baseOffset, start, sizeInBytes } of allBatches(bytes)) {
       if (baseOffset === offset) bytes[start + sizeInBytes - 2]! ^= 1;
+    }
     return original.call(this, demand, next, { ...read, data: { ...read.data, records: [bytes] } });
   });
   return { reported, repair: () => corruption.mockRestore() };
@@ -111,8 +113,9 @@ it('a corrupt value uses only one attempt, is reported, and is delivered after a
     expect(await member.take()).toBe('0-4#1');
     await member.say([0, 2, RELEASE], [3, 4, ACCEPT]);
     expect(await member.take()).toBe('0-1#2');
-    for (let attempt = 0; attempt < 5; attempt++)
+    for (let attempt = 0; attempt < 5; attempt++) {
       expect(partitionsOf(await member.fetch())).toMatchObject([{ errorCode: ErrorCode.CORRUPT_MESSAGE }]);
+    }
     expect(reported).toHaveBeenCalledWith(2);
     repair();
     expect(await member.take()).toBe('2-2#2');

@@ -190,8 +190,9 @@ describe('record acquisition', () => {
     (reset, expected) =>
       Scene.of({ group: { 'share.auto.offset.reset': reset } }, async (scene) => {
         const nowMs = scene.world.time.now();
-        for (const ageMs of [200_000, 100_000, 80_000])
+        for (const ageMs of [200_000, 100_000, 80_000]) {
           await scene.send([{ value: 'job', timestamp: Math.round(nowMs - ageMs) }]);
+        }
         await (await scene.member()).fetch();
         await scene.crash();
         await scene.produce(1);

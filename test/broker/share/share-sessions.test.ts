@@ -96,8 +96,9 @@ describe('share sessions', () => {
     Scene.of({ broker: { 'group.share.max.share.sessions': '10' } }, async (scene) => {
       const member = await scene.member();
       const errors = [];
-      for (let i = 0; i < 11; i++)
+      for (let i = 0; i < 11; i++) {
         errors.push((await member.fetch({ memberId: `m${i}`, shareSessionEpoch: 0 })).errorCode);
+      }
       expect(errors.indexOf(ErrorCode.SHARE_SESSION_LIMIT_REACHED)).toBe(10);
     }));
 

@@ -84,8 +84,9 @@ export function fakeS3({ tamper, ignoresMd5, etag, uploads = new Map() }: FakeS3
     }
     const object = objects.get(key);
     if (object === undefined) return response.writeHead(404).end('<Error><Code>NoSuchKey</Code></Error>');
-    if (method === 'HEAD')
+    if (method === 'HEAD') {
       return response.writeHead(200, { etag: etagOf(object), 'content-length': object.length }).end();
+    }
     const [first, last] = request.headers.range?.match(/\d+/g)?.map(Number) ?? [];
     if (first === undefined) return response.end(object);
     return response.writeHead(first < object.length ? 206 : 416).end(object.subarray(first, last! + 1));

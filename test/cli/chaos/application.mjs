@@ -76,8 +76,9 @@ if (process.argv.includes('idle-commit')) {
     await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '0' }] });
   }
 }
-if (process.argv.includes('batch') && (await kafka.admin().fetchTopicOffsets('orders'))[0].high === '0')
+if (process.argv.includes('batch') && (await kafka.admin().fetchTopicOffsets('orders'))[0].high === '0') {
   process.exit(0);
+}
 await consumer.run({
   autoCommit: false,
   eachMessage: async ({ topic, partition, message: { key, offset } }) => {

@@ -26,8 +26,9 @@ test("a partition's records are not lost if another partition in the response ha
     if ('responses' in response && refusals-- > 0) {
       const { responses } = response as unknown as Decoded<typeof fetchResponse>;
       for (const each of responses.flatMap(({ partitions }) => partitions)) {
-        if (each.partitionIndex === 1)
+        if (each.partitionIndex === 1) {
           Object.assign(each, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: null });
+        }
       }
     }
     return response;

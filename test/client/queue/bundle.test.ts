@@ -29,8 +29,9 @@ beforeAll(async () => {
   const installed = join(directory, 'project', 'node_modules', 'samsa-kafka');
   for (const name of ['package.json', 'dist']) cpSync(join(root, name), join(installed, name), { recursive: true });
   broker = await startBroker();
-  for (const compression of CODECS)
+  for (const compression of CODECS) {
     await broker.produce('jobs', { value: compression.padEnd(70_000) }, { compression });
+  }
 });
 afterAll(async () => {
   await broker.close();

@@ -141,8 +141,9 @@ test('a worker reports the missing ACL if it lacks permission to read dead lette
 
 test('a worker never moves a message to a retry topic that it cannot read', async () => {
   const jobs = open('blind', await withoutRetryTopic('blind'));
-  for (const operation of [AclOperation.CREATE, AclOperation.WRITE])
+  for (const operation of [AclOperation.CREATE, AclOperation.WRITE]) {
     await letAlice(operation, ResourceType.TOPIC, 'samsa.retry.blind');
+  }
   const warnings: string[] = [];
   const worker = jobs.process(({ deliveryCount }) => {
     if (deliveryCount === 1) throw new Retry('later', { delayMs: 1 });

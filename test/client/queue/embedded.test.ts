@@ -138,11 +138,13 @@ test('a message is not reported as completed if the fetch that carries its ackno
   const { jobs } = await backlogOf(5);
   const events: string[] = [];
   const worker = jobs.process((message) => {
-    if (message.json() === 3 && message.deliveryCount === 1)
+    if (message.json() === 3 && message.deliveryCount === 1) {
       broker.faults.inject({ api: 'ShareFetch', disconnect: true, count: 1 });
+    }
   });
-  for (const event of ['completed', 'lost'] as const)
+  for (const event of ['completed', 'lost'] as const) {
     worker.on(event, (message: QueueMessage<number>) => events.push(`${event} ${message.json()}`));
+  }
   await expect.poll(() => events).toHaveLength(6);
   expect(events.sort()).toEqual([...[0, 1, 2, 3, 4].map((value) => `completed ${value}`), 'lost 3']);
 });

@@ -21,8 +21,9 @@ const golden: readonly Golden[] = JSON.parse(
  */
 function entryOf(text: string): Golden {
   const entries = parseJaas(text);
-  if (entries.length !== 1)
+  if (entries.length !== 1) {
     throw new Error(`JAAS config property contains ${entries.length} login modules, should be 1 module`);
+  }
   return { text, loginModule: entries[0]!.loginModule, options: Object.fromEntries(entries[0]!.options) };
 }
 

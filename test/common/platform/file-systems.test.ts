@@ -157,10 +157,11 @@ describe('the in-memory file system', () => {
       tracksDurability: true,
       random: { ...seededRandom(1), float: () => 0.99 },
       takeTime: async (operation) => {
-        if (operation === 'sync')
+        if (operation === 'sync') {
           await new Promise<void>((resolve) => {
             flushed = resolve;
           });
+        }
       },
     });
     const file = await fs.open('/f', { create: true });

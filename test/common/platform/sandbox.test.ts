@@ -118,11 +118,12 @@ test('a thread starts with the first task and exits when idle', async () => {
 test('the cache evicts the least recently used entries when it exceeds its size limit', () => {
   const cache = new TaskCache(25_000);
   const created: string[] = [];
-  for (const key of 'abacab')
+  for (const key of 'abacab') {
     cache.get(
       key.padStart(20_000),
       () => created.push(key),
       () => 10_000,
     );
+  }
   expect(created.join('')).toBe('abcb');
 });

@@ -104,8 +104,9 @@ export const hostileBodies = (broker: BrokerProcess, random: FuzzRandom): Promis
     const { type, calls } = random.one(CONVERSATIONS);
     for (const [line, value] of calls) {
       const hostile = value === undefined ? [] : random.one(jsonVariants(value, value, FUZZ_SIZES)).bodies();
-      for (const body of [...hostile, JSON.stringify(value)])
+      for (const body of [...hostile, JSON.stringify(value)]) {
         await send(line, body, line.includes('/v3') ? undefined : type);
+      }
     }
     const { value, records = 1, ...schema } = random.one(Object.values(SCHEMAS))();
     const valueSchema = { subject: 'NAME-c', version: 1 };

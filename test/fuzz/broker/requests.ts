@@ -220,10 +220,13 @@ function roundOf(keysOf: (random: FuzzRandom) => () => number, damage: Damage) {
           const made = round.make(nextKey(), isAbandoned ? {} : WAITS);
           broker.count('frames');
           // The broker does not respond to a Produce request with acks=0.
-          if (isAbandoned || made.body.acks === 0) await alone((other) => other.sendBytes(framed(made.frame)));
-          else if (WAITING.includes(made.key) || [17, 36].includes(made.key))
+          if (isAbandoned || made.body.acks === 0) {
+            await alone((other) => other.sendBytes(framed(made.frame)));
+          } else if (WAITING.includes(made.key) || [17, 36].includes(made.key)) {
             await alone((other) => round.ask(other, made));
-          else if (sent.push(round.ask(client, made).catch(failed)) >= window) await Promise.all(sent.splice(0));
+          } else if (sent.push(round.ask(client, made).catch(failed)) >= window) {
+            await Promise.all(sent.splice(0));
+          }
         }
       } finally {
         await Promise.all([...sent, ...apart]);

@@ -41,8 +41,9 @@ describe('if no native library loads', () => {
   it('snappy blocks are exchanged with the native library', async () => {
     const { compressSnappy, decompressSnappy } = await fresh('protocol/records/compression/snappy.ts');
     const check = (data: Buffer): void => {
-      for (const compress of [snappy.compressSync, snappyjs.compress])
+      for (const compress of [snappy.compressSync, snappyjs.compress]) {
         expect(decompressSnappy(compress(data), data.length).equals(data)).toBe(true);
+      }
       // One block follows the 16 bytes of the stream header and the 4 bytes of its length.
       const piece = data.subarray(0, 32 * 1024);
       if (piece.length > 0) expect(snappy.uncompressSync(compressSnappy(piece).subarray(20)).equals(piece)).toBe(true);
@@ -64,8 +65,9 @@ describe('if no native library loads', () => {
     };
     for (let at = 1; at < block.length; at++) {
       const changed = [0, 1, 2, 3, 0xf0, 0xfc, 0xff].map((byte) => Buffer.from(block).fill(byte, at, at + 1));
-      for (const damaged of [...changed, block.subarray(0, at)])
+      for (const damaged of [...changed, block.subarray(0, at)]) {
         expect(outcome(() => decompressSnappy(damaged, 1000))).toBe(outcome(() => snappy.uncompressSync(damaged)));
+      }
     }
   });
 

@@ -213,8 +213,9 @@ describe('the request principal', () => {
     await ask(http, '/topics', BOB, { name: 'his' });
     const socket = connect(http.httpPort, '127.0.0.1');
     onTestFinished(() => void socket.destroy());
-    for (const who of [ALICE, BOB, ALICE])
+    for (const who of [ALICE, BOB, ALICE]) {
       socket.write(`GET /topics HTTP/1.1\r\nhost: x\r\nauthorization: ${who}\r\n\r\n`);
+    }
     socket.write('GET /topics HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n');
     let text = '';
     for await (const piece of socket) text += piece;

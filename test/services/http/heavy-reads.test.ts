@@ -89,8 +89,9 @@ test('a queue defers records that exceed the byte limit of one read to a later r
   for (let max = 60; attempts.size < 60; max = 2) {
     const deliveries = await consumer.receive({ max, waitMs: 20_000 });
     expect(deliveries.length).toBeLessThanOrEqual(Math.min(max, 52));
-    for (const { message, deliveryCount } of deliveries)
+    for (const { message, deliveryCount } of deliveries) {
       attempts.set(`${message.partition}:${message.offset}`, deliveryCount);
+    }
     await Promise.all(deliveries.map(({ lock }) => lock.settle('accept')));
   }
   await consumer.close();

@@ -35,8 +35,9 @@ test('parseKeepingText accepts the same texts as JSON.parse', () => {
       text = text.slice(0, at) + inserted + text.slice(at + removed);
     }
     const isJson = succeeds(() => JSON.parse(text));
-    for (const isKept of [true, false])
+    for (const isKept of [true, false]) {
       expect(succeeds(() => runToEnd(parseKeepingText(text, () => isKept)))).toBe(isJson);
+    }
     if (isJson) expect(JSON.parse(stringify(runToEnd(parseKeepingText(text, () => true))))).toEqual(JSON.parse(text));
   });
   fc.assert(property, { numRuns: 5000, seed: 58 });
@@ -58,8 +59,9 @@ test.each([
   '',
 ])('parseKeepingText rejects %j', (text) => {
   // Inside a kept value, `JSON.parse` never sees the text.
-  for (const json of [text, `{"kept":${text}}`])
+  for (const json of [text, `{"kept":${text}}`]) {
     expect(() => runToEnd(parseKeepingText(json, () => true))).toThrow(SyntaxError);
+  }
 });
 
 test('values that are kept as raw text do not count towards the JSON parsing limits', () => {

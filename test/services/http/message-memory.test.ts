@@ -210,8 +210,9 @@ test('empty headers are charged as objects, and the broker never decodes more th
 
 test('clients that have filled the pool do not keep a large message from another', () => {
   const pool = messagePool(0);
-  for (const stalled of ['a', 'b', 'c'].map((client) => new MessageMemory(pool, client, new SystemClock())))
+  for (const stalled of ['a', 'b', 'c'].map((client) => new MessageMemory(pool, client, new SystemClock()))) {
     while (stalled.grow(2 ** 20));
+  }
   const other = new MessageMemory(pool, 'other', new SystemClock());
   expect([other.grow(2 ** 23), other.grow(2 ** 23)]).toEqual([true, false]);
 });

@@ -358,8 +358,9 @@ test('requests rejected because of http.max.in.flight.bytes do not count as deli
   );
   await expect.poll(heldBytes).toBeGreaterThanOrEqual(15_000);
   // Try more times than the queue's delivery attempt limit.
-  for (let count = 0; count < 6; count++)
+  for (let count = 0; count < 6; count++) {
     expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).status).toBe(503);
+  }
   upload.destroy();
   await expect.poll(heldBytes).toBe(0);
   expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).body.messages).toMatchObject([

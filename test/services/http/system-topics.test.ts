@@ -50,8 +50,9 @@ test.each([
     ];
     // The controller itself rejects adding partitions to the tiered storage index topic.
     const refusal = expect.stringMatching(`${topic} is a system topic|Cannot add partitions to __remote_log_metadata`);
-    for (const request of requests)
+    for (const request of requests) {
       expect(await call(...request), request.join()).toEqual({ status: 400, text: refusal });
+    }
     for (const line of [
       `topic delete _mine ${topic}`,
       `topic alter ${topic} -p 60`,

@@ -196,8 +196,9 @@ describe('Avro', () => {
     );
     const property = fc.property(samples, ([type, values]) => {
       const schema = avro(record('Root', 'value', type));
-      for (const hex of values.map((each) => each.toString('hex')))
+      for (const hex of values.map((each) => each.toString('hex'))) {
         expect(encoded(schema, shown(schema, hex))).toBe(hex);
+      }
     });
     fc.assert(property, RUNS);
   });

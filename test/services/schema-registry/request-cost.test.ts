@@ -56,8 +56,9 @@ test('a page visits one item per step, and none after its end', () => {
 
 test.each(['rev', 'confluent:version'])('metadata is not serialized for each version with its own %s', async (name) => {
   const { put, lookUp } = setUp();
-  for (let version = 1; version <= 100; version++)
+  for (let version = 1; version <= 100; version++) {
     put('s', version, { metadata: { properties: { [name]: `${version}` } } });
+  }
   const get = vi.fn(() => 'x');
   const properties = Object.defineProperty({}, 'wanted', { get, enumerable: true });
   await expect(lookUp({ metadata: { properties } })).rejects.toThrow('Schema not found');

@@ -90,11 +90,12 @@ export class LossWatch {
       if (copy.epochForOffset(end - 1) !== log.epochForOffset(end - 1)) continue;
       held.set(id, Math.max(held.get(id) ?? 0, end));
       const lost = this.#unflushedOf(machine.disk);
-      if (lost.has(name))
+      if (lost.has(name)) {
         lost.set(
           name,
           lost.get(name)!.filter(({ baseOffset }) => baseOffset >= end),
         );
+      }
     }
   }
 
@@ -117,8 +118,9 @@ export class LossWatch {
         this.excused.push(this.#excuse(node, partition, startOffset, Math.max(...ahead.map(([, end]) => end))));
       }
       for (const [epoch] of ahead) epochs.set(epoch, startOffset);
-      if (leaderEpoch > (this.#leaderLogs.get(name)?.leaderEpoch ?? -1))
+      if (leaderEpoch > (this.#leaderLogs.get(name)?.leaderEpoch ?? -1)) {
         this.#leaderLogs.set(name, { leaderEpoch, log });
+      }
     }
     epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
     if (leaderEpoch === this.#leaderLogs.get(name)?.leaderEpoch) this.#noteHolders(node, partition);

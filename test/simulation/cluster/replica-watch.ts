@@ -38,8 +38,9 @@ export class ReplicaWatch {
     for (const other of nodes) {
       if (!registration.isr.includes(other.id)) continue;
       const replica = other.broker.replicas.find(partition.topicPartition.topic, partition.topicPartition.partition);
-      if (replica === undefined || replica.topicId !== topicId || replica.log.logEndOffset >= log.highWatermark)
+      if (replica === undefined || replica.topicId !== topicId || replica.log.logEndOffset >= log.highWatermark) {
         continue;
+      }
       throw new Violation(
         `broker ${id} has committed ${name} up to ${log.highWatermark}, and broker ${other.id} of the in-sync replicas ends at ` +
           `${replica.log.logEndOffset}`,

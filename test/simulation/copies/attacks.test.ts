@@ -60,8 +60,9 @@ it.each(['samsa.retry.jobs', 'dlq.jobs.resolved'])(
     await world.createQueue(fresh);
     await world.finish(new Producer(old.cluster).send(topic, [{ value: '"injected"' }]));
     await world.backUp(old);
-    for (const options of [{}, { dryRun: true }, { topics: ['*'] }])
+    for (const options of [{}, { dryRun: true }, { topics: ['*'] }]) {
       await expect(world.restore(fresh, options)).rejects.toThrow(`${topic} would change a queue of this cluster`);
+    }
     expect(await world.work(fresh)).toEqual([]);
     expect((await world.restore(fresh, { topics: [topic] })).topics).toMatchObject([{ topic }]);
   },
@@ -272,8 +273,9 @@ it("a source cannot add ACLs to a topic or group that has become the destination
   await world.finish(addAcls(old.cluster, acls('User:mallory')));
   await world.mirror(old, fresh, { topics: ['orders'] });
   const { notCopied } = await world.promote(fresh);
-  for (const name of ['pay', 'hr'])
+  for (const name of ['pay', 'hr']) {
     expect(notCopied).toContainEqual(expect.stringMatching(`review the ACLs of ${name}$`));
+  }
   const principals = (await world.finish(readAcls(fresh.cluster)))!.map(({ principal }) => principal);
   expect(principals).toEqual(['User:alice', 'User:alice']);
 });
@@ -616,8 +618,9 @@ it('a promotion without an idle time keeps a job that fails in the source while 
   expect(await world.work(old)).toEqual(['earlier']);
   await world.finish(old.jobs.add('a'));
   const producer = new Producer(old.cluster);
-  for (let batch = 0; batch < 8; batch++)
+  for (let batch = 0; batch < 8; batch++) {
     await world.finish(producer.send('large', [{ value: Buffer.alloc(900_000) }]));
+  }
   await world.mirror(old, fresh, { bytesPerSecond: 200_000 });
   await world.run(2000);
   let isPromoted = false;

@@ -60,7 +60,8 @@ it.each(['promoted', 'stopped', 'started again', 'coordinated by another broker'
       shareDeletion: () => stale.toCoordinator('q', DELETE_SHARE_GROUP_OFFSETS, { groupId: 'q' }, check),
       records: () => new Producer(stale).send('a', [{ value: 'y' }]).then(([sent]) => Promise.reject(sent!.error)),
     };
-    for (const [name, write] of Object.entries(writes))
+    for (const [name, write] of Object.entries(writes)) {
       await expect.soft(world.finish(write()), name).rejects.toMatchObject({ error: 'NOT_COORDINATOR' });
+    }
   },
 );

@@ -77,8 +77,9 @@ it('a mirror copies a registry with 1,200 versions of 9 KB', async () => {
   });
   await world.finish(ensureTopic(old.cluster, { name: '_schemas', configs: { 'cleanup.policy': 'compact' } }));
   const producer = new Producer(old.cluster);
-  for (let at = 0; at < messages.length; at += 50)
+  for (let at = 0; at < messages.length; at += 50) {
     await world.finish(producer.send('_schemas', messages.slice(at, at + 50)));
+  }
   await world.mirror(old, fresh);
   await world.run(20_000);
   expect((await world.finish(describeMirror(fresh.cluster, 'old'))).problems).toEqual([]);

@@ -69,11 +69,12 @@ export async function runMirror(seed: number): Promise<void> {
     await world.run(world.between([200, 2000]));
     world.trouble();
     const offset = Math.floor((world.logs('source', partitions[1]!)[0]?.highWatermark ?? 0) / 2);
-    if (round === 6)
+    if (round === 6) {
       deletion = deleteRecords(source, [partitions[1]!], offset).then(
         () => undefined,
         () => offset,
       );
+    }
   }
   isRunning = false;
   world.calm();
@@ -102,10 +103,12 @@ export async function runMirror(seed: number): Promise<void> {
       const found = await finish(contentOf(log));
       const at = expected.findIndex((line, index) => line !== found[index]);
       if (at >= 0) throw new Violation(`the mirror has ${found[at]} where the source has ${expected[at]}`);
-      if (found.slice(expected.length).some((line) => !line.endsWith('marker 00000000')))
+      if (found.slice(expected.length).some((line) => !line.endsWith('marker 00000000'))) {
         throw new Violation('the mirror has extra records');
-      if (log.config.mirror !== null || log.lastStableOffset !== log.logEndOffset)
+      }
+      if (log.config.mirror !== null || log.lastStableOffset !== log.logEndOffset) {
         throw new Violation('the promotion is incomplete');
+      }
     }
   }
   const offset = (await finish(committedOffsets(destination, 'readers', null))).get('orders-0')?.offset;
@@ -139,8 +142,9 @@ export async function contentOf(log: Log): Promise<string[]> {
     const read = await log.read(offset, { maxBytes: 2 ** 20, minOneMessage: true, isolation: 'logEnd' });
     for (const batch of allBatches(Buffer.concat(read.records))) {
       for (const { offset: at, timestamp, key, value } of records(batch)) {
-        if (at >= offset)
+        if (at >= offset) {
           lines.push(`${at} ${timestamp} ${batch.isControl ? `marker ${key!.toString('hex')}` : value}`);
+        }
       }
     }
     offset = read.nextOffset;

@@ -62,8 +62,9 @@ export class ShareHistory {
       if (excuses.isLost(record)) continue;
       const wasRejected = this.holds.get(record)?.some(({ ending }) => ending === 'reject');
       if (!wasRejected && deliveryCount < deliveryCountLimit) throw new Violation(`${record} is dead without a reason`);
-      if (value !== (this.produced.get(record) ?? value))
+      if (value !== (this.produced.get(record) ?? value)) {
         throw new Violation(`the dead letter of ${record} has ${value}`);
+      }
     }
     const dead = new Set(deadLetters.map(({ record }) => record));
     for (const [record, value] of this.produced) {

@@ -104,8 +104,9 @@ export class Worker {
     const before = session.held;
     const said = this.#decide(session);
     const acks: Record<number, Ack[]> = {};
-    for (const [{ partition, offset }, type] of said)
+    for (const [{ partition, offset }, type] of said) {
       acks[partition] = [...(acks[partition] ?? []), [offset, offset, type]];
+    }
     const epochs = () => PARTITIONS.map((each) => node.broker.replicas.find(TOPIC, each)?.leaderEpoch ?? -1);
     const [askedMs, askedEpochs] = [world.time.monotonic(), epochs()];
     const isApart = [...said.values()].includes(RENEW) || (said.size > 0 && world.chance(0.5));

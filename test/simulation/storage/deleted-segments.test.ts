@@ -213,8 +213,9 @@ describe('a replica that has the oldest records keeps them', () => {
       [third, 2],
       [second, 9],
       [first, 10],
-    ])
+    ]) {
       await world.stopAndDelete(id!, segments!);
+    }
     await world.expectDeletedBelow(2);
   });
 

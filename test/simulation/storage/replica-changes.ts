@@ -174,8 +174,9 @@ async function loseManifest(replica: StoppedReplica): Promise<void> {
 /** Takes the first of two copies that `restoreMerged` combines. */
 export function copySegments(replica: Pick<StoppedReplica, 'disk' | 'directory' | 'model'>): void {
   const { disk, directory, model } = replica;
-  for (const name of namesIn(replica, /^\d+\.\w+$/))
+  for (const name of namesIn(replica, /^\d+\.\w+$/)) {
     model.earlierFiles.set(name, disk.startup.readFile(`${directory}/${name}`)!);
+  }
 }
 
 /** Brings back the segments that compaction has merged into others, as a second copy without `--delete` does. */
@@ -241,8 +242,9 @@ async function damageSegment(replica: StoppedReplica, hasManifest: boolean): Pro
     }
   } else if (!isLast || damage === 'payload') await disk.remove(path.replace(/\.log$/, '.index'));
   // In the same way, startup validates all of the active segment only if it has no checkpoint.
-  if (next === undefined && damage !== 'lose' && damage !== 'shorten')
+  if (next === undefined && damage !== 'lose' && damage !== 'shorten') {
     await disk.remove(`${directory}/.samsa-checkpoint`);
+  }
   // The limits are those of docs/maintainers/storage.md.
   const baseOffset = Number.parseInt(name, 10);
   const isFlushed = !isRebooted || (next !== undefined && isListedAsFlushed(replica, baseOffset));

@@ -189,8 +189,9 @@ export class ReplicaModel {
     for (const batch of this.batches) {
       if (batch.kind !== 'transactional' || batch.baseOffset < this.mostStart) continue;
       const marker = this.#markerOf(batch);
-      if (marker?.kind !== 'abort' || marker.baseOffset < localStartOffset || marker.baseOffset >= logEndOffset)
+      if (marker?.kind !== 'abort' || marker.baseOffset < localStartOffset || marker.baseOffset >= logEndOffset) {
         continue;
+      }
       if (!isAmong(aborted, batch)) throw new Violation(`the aborted offset ${batch.baseOffset} is visible`);
     }
   }
@@ -224,8 +225,9 @@ export class ReplicaModel {
       if (found?.baseOffset !== batch.baseOffset || found.count === 0) continue;
       const isAborted = fetched!.abortedTransactions!.some(({ firstOffset }) => firstOffset <= batch.baseOffset);
       const expected = this.#outcomeOf(batch);
-      if (expected !== (isAborted ? 'abort' : 'commit'))
+      if (expected !== (isAborted ? 'abort' : 'commit')) {
         fail(`wrong outcome: offset ${batch.baseOffset} had ${expected}`);
+      }
     }
   }
 
@@ -243,8 +245,9 @@ export class ReplicaModel {
       const { baseOffset, nextOffset, epoch, producerId, kind } = batch;
       const found = log.epochForOffset(nextOffset - 1);
       if (nextOffset <= this.mostStart) continue;
-      if (found !== epoch && batch !== remote)
+      if (found !== epoch && batch !== remote) {
         fail(`wrong leader epoch: offset ${baseOffset} has ${found} instead of ${epoch}`);
+      }
       if (kind === 'plain' && producers.get(producerId)?.batches.at(-1)?.lastOffset !== nextOffset - 1) {
         fail(`forgotten producer: a retry of offset ${baseOffset} would be a duplicate`);
       }

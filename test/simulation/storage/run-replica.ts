@@ -127,8 +127,9 @@ class Replica extends World {
     this.#isSound &&= keptWrites;
     if (isGraceful) this.#model.mayHaveOldCopy = false;
     // Damage may now look like a lost write (docs/maintainers/storage.md).
-    if (!keptWrites && this.#damaged !== undefined)
+    if (!keptWrites && this.#damaged !== undefined) {
       this.#damaged = { ...this.#damaged, to: this.#model.end, isReported: false };
+    }
     if (this.#isSound && this.#reset === undefined && this.#assigned !== undefined) {
       const isRebooted = !isGraceful && this.chance(0.3);
       if (isRebooted) machine.disk.remount();
@@ -155,8 +156,9 @@ class Replica extends World {
   }
 
   async #serve(): Promise<void> {
-    if (this.checks > 0 && LOG_DIRS.every((logDir) => this.#hasLogIn(logDir)) && this.chance(0.3))
+    if (this.checks > 0 && LOG_DIRS.every((logDir) => this.#hasLogIn(logDir)) && this.chance(0.3)) {
       await this.#startReassigned();
+    }
     // Stale metadata does not know the topic, so the log is set aside.
     if (this.checks > 0 && this.chance(0.1) && this.#damaged === undefined && this.#mayBeSetAside) {
       this.#model.exportedStart = 0;
@@ -187,8 +189,9 @@ class Replica extends World {
     await this.#moves.stop();
     await this.#logs.close();
     const model = this.#model;
-    if (this.#fault === undefined)
+    if (this.#fault === undefined) {
       Object.assign(model, { flushedTo: model.writtenTo, exportedStart: model.leastStart });
+    }
   }
 
   /** Before a future log takes over, it must have the records that recovery has saved next to the current log. */

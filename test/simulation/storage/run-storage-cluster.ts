@@ -34,8 +34,9 @@ class StorageCluster extends BrokerCluster {
   protected override readonly logger: Logger = {
     ...this.#story,
     warn: (fields, message) => {
-      if (/unclean (leader )?election/.test(message) && 'partition' in fields)
+      if (/unclean (leader )?election/.test(message) && 'partition' in fields) {
         this.#electedUncleanly.add(fields.partition);
+      }
       if ('files' in fields && Array.isArray(fields.files)) for (const path of fields.files) this.#reported.add(path);
       this.#story.warn(fields, message);
     },
@@ -220,8 +221,9 @@ class StorageCluster extends BrokerCluster {
         const epochs = this.nodes.map((node) =>
           node.broker.replicas.get(log.topicPartition).log.epochForOffset(baseOffset),
         );
-        if (baseOffset < log.logEndOffset && Math.max(...epochs.map((epoch) => epoch ?? -1)) === partitionLeaderEpoch)
+        if (baseOffset < log.logEndOffset && Math.max(...epochs.map((epoch) => epoch ?? -1)) === partitionLeaderEpoch) {
           continue;
+        }
         this.tell(`the operator deletes ${path}`);
         await this.finish(disk.remove(path).then(() => log.discarded.expire(false)));
       }

@@ -27,8 +27,9 @@ it('sealed segments move to the store, and are found by offset and timestamp, ev
     expect(await world.readAll()).toEqual(world.written[0]);
     const offsets = [];
     const asked = [EARLIEST_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD, MAX_TIMESTAMP];
-    for (const timestamp of [...asked, first + 45, first + 125, first + 501])
+    for (const timestamp of [...asked, first + 45, first + 125, first + 501]) {
       offsets.push(await world.offset(timestamp));
+    }
     expect(offsets).toEqual([0, 12, 11, 12, 6, 5, 6, -1]);
   }
   expect(world.stored()).toEqual([0, 4, 8]);

@@ -103,8 +103,9 @@ function storedBefore(
   for (const [key, object] of store.objects) {
     if (!key.startsWith(`${topic}-`) || !key.includes(`/${partition}/`) || !key.endsWith('.log')) continue;
     if (!store.objects.has(key.replace(/log$/, 'rsm-manifest'))) continue;
-    for (const batch of batches(object))
+    for (const batch of batches(object)) {
       byOffset.set(batch.baseOffset, { bytes: batch.bytes(), nextOffset: batch.nextOffset });
+    }
   }
   const bytes: Buffer[] = [];
   let nextOffset = 0;

@@ -185,8 +185,9 @@ function transactionFaults(transactions: readonly Transaction[], contents: Conte
   const values = new Set([...contents.values()].flatMap((messages) => [...messages.values()]));
   return transactions.flatMap(({ name, writes, outcome }) => {
     const missing = writes.filter(({ value }) => !values.has(value));
-    if (outcome === 'committed')
+    if (outcome === 'committed') {
       return missing.map(({ value }) => `lost write: ${name} was committed without ${value}`);
+    }
     if (outcome === 'aborted' || missing.length === 0 || missing.length === writes.length) return [];
     return [`torn transaction: ${missing.length} of ${writes.length} writes of ${name} are missing`];
   });

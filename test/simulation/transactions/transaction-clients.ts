@@ -103,8 +103,9 @@ export class TransactionClients {
   copy(transactionalId: string, isOver: () => boolean): Promise<void> {
     return this.#inLives(transactionalId, isOver, async (producer, name, client) => {
       const reader = await this.#continueCopying(client);
-      for (let i = 0; !isOver() && (await this.#copyOnce(producer, reader, `${name}#${i}`)); i++)
+      for (let i = 0; !isOver() && (await this.#copyOnce(producer, reader, `${name}#${i}`)); i++) {
         await this.#pause(200);
+      }
     });
   }
 

@@ -141,8 +141,9 @@ export class TransactionalProducer {
       this.#added.add(groupId);
     }
     const check = (response: Decoded<(typeof api.txnOffsetCommit)[1]>): void => {
-      for (const each of response.topics.flatMap(({ partitions }) => partitions))
+      for (const each of response.topics.flatMap(({ partitions }) => partitions)) {
         throwIfFailed(each, 'TxnOffsetCommit');
+      }
     };
     const options = { retryTimeoutMs, maxVersion: VERSIONS[transactionVersion].txnOffsetCommit };
     const body = { transactionalId, groupId, ...this.#identity, memberId: '', topics: topicsToCommit(offsets) };

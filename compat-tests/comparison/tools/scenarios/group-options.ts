@@ -58,8 +58,9 @@ async function reset() {
 }
 
 async function remove() {
-  for (const group of ['moving', 'idle'])
+  for (const group of ['moving', 'idle']) {
     await sorted(`kafka-consumer-groups --group ${group} --delete-offsets --topic orders:1`);
+  }
   await sorted('kafka-consumer-groups --describe --group idle');
   await sorted('kafka-consumer-groups --delete --group counts');
   await sorted('kafka-consumer-groups --delete --all-groups');

@@ -19,8 +19,9 @@ export function metadataFileScenarios(logDirs: string[]): void {
       );
       assert.deepEqual([code, err], [0, ''], path);
       assert.ok(!/isvalid: false|invalid|Could not|skipping/i.test(out), path);
-      for (const line of out.split('\n'))
+      for (const line of out.split('\n')) {
         if (line.startsWith('| ')) assert.match(line, /^\| payload: \{"type":"[A-Z_]+"/);
+      }
     }
   });
 

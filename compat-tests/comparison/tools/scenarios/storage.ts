@@ -75,9 +75,11 @@ export function storageScenarios(): void {
   test('kafka-storage info: of directories that the broker formatted', async () => {
     const { properties } = directory('info');
     await run(`kafka-storage info -c ${properties}`, asSet);
-    if (kind === 'kafka')
+    if (kind === 'kafka') {
       await run(`kafka-storage format --standalone -t ${clusterId} -c ${properties}`, { isPrivate: true });
-    else assert.equal(samsa('format', '--standalone', '-t', clusterId, '-c', properties).status, 0);
+    } else {
+      assert.equal(samsa('format', '--standalone', '-t', clusterId, '-c', properties).status, 0);
+    }
     const found = await run(`kafka-storage info -c ${properties}`, asSet);
     assert.equal(found.code, 0);
     await run(`kafka-storage format --standalone -t ${clusterId} -c ${properties}`, eitherDir);

@@ -175,10 +175,11 @@ export async function startEmbedded({ nodeArgs = [] }: BrokerOptions) {
   ]);
   const exited = once(child, 'exit');
   let log = '';
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (chunk) => {
       log += chunk;
     });
+  }
   return {
     address: await until('the embedded broker', () => /^at (\S+)$/m.exec(log)?.[1]),
     pid: child.pid!,

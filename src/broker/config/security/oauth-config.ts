@@ -85,8 +85,9 @@ export function oauthConfig(
   const listed = value('sasl.oauthbearer.expected.audience');
   const audiences = Array.isArray(listed) ? listed.map(String) : [];
   if (issuer === '' && value('sasl.oauthbearer.allow.unverified.issuer') !== true) throw unverified('issuer');
-  if (audiences.length === 0 && value('sasl.oauthbearer.allow.unverified.audience') !== true)
+  if (audiences.length === 0 && value('sasl.oauthbearer.allow.unverified.audience') !== true) {
     throw unverified('audience');
+  }
   return {
     keysUrl,
     jaasOptions: jaas ?? new Map(),

@@ -107,8 +107,9 @@ export class GroupShard implements Shard<GroupRecord> {
       // Count a rebalance only if the generation has changed, because this record is also written when a static member
       // is replaced.
       const before = groups.get(record.key.group);
-      if (before?.type === 'classic' && before.metadata?.generation !== record.value.generation)
+      if (before?.type === 'classic' && before.metadata?.generation !== record.value.generation) {
         counts.rebalances.classic++;
+      }
     }
     const type = EPOCH_RECORDS.get(record.kind);
     if (type !== undefined && record.value !== null) counts.rebalances[type]++;

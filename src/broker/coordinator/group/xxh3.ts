@@ -90,8 +90,9 @@ function hashLong(data: Buffer): bigint {
   for (let stripe = 0; (stripe + 1) * STRIPE_BYTES < data.length; stripe++) {
     accumulate(stripe * STRIPE_BYTES, (stripe % STRIPES_PER_BLOCK) * 8);
     if ((stripe + 1) % STRIPES_PER_BLOCK !== 0) continue;
-    for (const [lane, value] of lanes.entries())
+    for (const [lane, value] of lanes.entries()) {
       lanes[lane] = (xorShift(value, 47n) ^ secret(128 + lane * 8)) * PRIME32_1;
+    }
   }
   accumulate(data.length - STRIPE_BYTES, 121);
   let hash = BigInt(data.length) * PRIME64_1;

@@ -113,8 +113,9 @@ export class AppendPipeline<R> {
       const message = `the transaction of producer ${producerId} in epoch ${producerEpoch} has ended`;
       if (end.producerEpoch > producerEpoch) throw new KafkaError('INVALID_PRODUCER_EPOCH', message);
       // From version 2 onwards, a marker has the epoch of the next transaction.
-      if (end.producerEpoch === producerEpoch && end.transactionVersion < 2)
+      if (end.producerEpoch === producerEpoch && end.transactionVersion < 2) {
         throw new KafkaError('INVALID_TXN_STATE', message);
+      }
     }
   }
 

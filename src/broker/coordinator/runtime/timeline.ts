@@ -57,8 +57,9 @@ export class SnapshotRegistry {
   /** Takes a snapshot for `offset`. Does nothing if the latest one has the same offset. Offsets must not decrease. */
   snapshot(offset: Offset): void {
     if (offset === this.newest) return;
-    if (offset < this.newest)
+    if (offset < this.newest) {
       throw new RangeError(`snapshot ${offset} is older than the latest snapshot ${this.newest}`);
+    }
     this.#snapshots.push({ offset, written: [] });
   }
 

@@ -173,8 +173,9 @@ export class ClusterPersister implements Persister {
     // Do not create the state topic if none of the calls' topics exists. This can happen after `Broker.reset`, which
     // removes all topics.
     if (!calls.some(({ key }) => image().topicsById.has(key.topicId))) {
-      for (const call of calls)
+      for (const call of calls) {
         this.#failed(call, new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'the topic does not exist'));
+      }
       return;
     }
     const reason = await createStateTopic().then(

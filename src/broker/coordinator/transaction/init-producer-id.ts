@@ -29,8 +29,9 @@ export function checkInitRequest(
       'two-phase commit is disabled (transaction.two.phase.commit.enable=false)',
     );
   }
-  if (keepPreparedTransaction)
+  if (keepPreparedTransaction) {
     throw new KafkaError('UNSUPPORTED_VERSION', 'keeping prepared transactions is not supported');
+  }
   if (enableTwoPhaseCommit || (transactionTimeoutMs > 0 && transactionTimeoutMs <= maxTimeoutMs)) return;
   throw new KafkaError(
     'INVALID_TRANSACTION_TIMEOUT',

@@ -139,8 +139,9 @@ export class ClientTable {
   linkOf({ connection, context }: ObservedRequest, nowMs: number): Link | undefined {
     const known = this.#links.get(connection);
     const { clientId, principal, session } = context;
-    if (known !== undefined && known.clientId === clientId && known.client.principal === principalName(principal))
+    if (known !== undefined && known.clientId === clientId && known.client.principal === principalName(principal)) {
       return known;
+    }
     if (known !== undefined) this.#close(known);
     if (connection.isClosed) return undefined;
     const sender = senderOf(clientId, connection.clientHost, session);

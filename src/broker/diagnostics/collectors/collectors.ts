@@ -115,8 +115,9 @@ export class Collectors {
   #list(observed: ObservedRequest, { client }: Link): void {
     if (observed.is(PRODUCE)) {
       const { topicsById } = this.#ports.image();
-      for (const { name, topicId } of observed.request.topicData)
+      for (const { name, topicId } of observed.request.topicData) {
         client.uses(client.produces, name || (topicsById.get(topicId)?.name ?? ''));
+      }
     } else if (observed.is(FETCH) || observed.is(SHARE_FETCH)) {
       const { topics, groupId } = observed.summary();
       for (const topic of topics) client.uses(client.consumes, topic);
@@ -135,8 +136,9 @@ export class Collectors {
     // MEMBER_ID_REQUIRED is a step of every join.
     if (summary.error === null || summary.error === 'MEMBER_ID_REQUIRED') return;
     link.client.failed(summary.api, summary.error, this.#ports.clock.now());
-    if (!isMismatch && !this.writes.failed(summary, link, nowMs))
+    if (!isMismatch && !this.writes.failed(summary, link, nowMs)) {
       this.failures.completed(observed, link.client.sender, nowMs);
+    }
   }
 
   /** A SASL listener closes the connection of a client that skips the handshake, without dispatching its request. */
@@ -149,8 +151,9 @@ export class Collectors {
       const created = { client, hasHandshake: false };
       const { sasl } = context.session;
       connection.onClose(() => {
-        if (sasl?.state === 'FAILED' && !created.hasHandshake)
+        if (sasl?.state === 'FAILED' && !created.hasHandshake) {
           this.mismatched(client, connection.listenerName, 'needs SASL');
+        }
       });
       this.#unauthenticated.set(connection, created);
       state = created;

@@ -10,7 +10,8 @@ export class CreatedTopics {
   readonly names = recent<string, true>(MAX_TOPICS);
 
   completed({ response }: ExchangeOf<typeof CREATE_TOPICS>): void {
-    for (const { name, errorCode } of response?.topics ?? [])
+    for (const { name, errorCode } of response?.topics ?? []) {
       if (name && (!errorCode || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS)) this.names.set(name, true);
+    }
   }
 }

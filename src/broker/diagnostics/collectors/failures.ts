@@ -38,8 +38,9 @@ export class FailureCollector {
     if (!observed.is(JOIN_GROUP)) return null;
     const { sessionTimeoutMs, protocols } = observed.request;
     const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = this.#config;
-    if (error === 'INVALID_SESSION_TIMEOUT')
+    if (error === 'INVALID_SESSION_TIMEOUT') {
       return `Its session timeout is ${sessionTimeoutMs} ms, and the broker allows ${min} to ${max} ms`;
+    }
     if (error !== 'INCONSISTENT_GROUP_PROTOCOL' || protocols.length === 0) return null;
     const names = protocols.slice(0, 3).map(({ name }) => name);
     return `The other members do not support its assignor, ${names.join(' or ')}`;

@@ -92,8 +92,9 @@ export class LookupCollector {
   }
 
   #attemptOf(client: Client): Attempt | null {
-    if (!this.#attempts.has(client))
+    if (!this.#attempts.has(client)) {
       this.#attempts.set(client, { advertised: [], coordinatorRequests: 0, sinceMs: null, lastMs: 0, requests: 0 });
+    }
     return this.#attempts.get(client) ?? null;
   }
 

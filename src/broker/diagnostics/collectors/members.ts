@@ -173,8 +173,9 @@ export class MemberCollector {
     member.pollIntervalMs = request.rebalanceTimeoutMs;
     member.progressMs = nowMs;
     member.group.changedMs = nowMs;
-    if (request.protocolType === 'consumer' && protocol.metadata.length <= MAX_SUBSCRIPTION_BYTES)
+    if (request.protocolType === 'consumer' && protocol.metadata.length <= MAX_SUBSCRIPTION_BYTES) {
       subscribed(member, readSubscription(protocol.metadata), nowMs);
+    }
   }
 
   #heartbeat(observed: ExchangeOf<typeof CONSUMER_GROUP_HEARTBEAT>, member: Member | undefined, nowMs: number): void {
@@ -207,9 +208,11 @@ export class MemberCollector {
   #wasRemoved(member: Member, atMs: number, isCommitting: boolean): void {
     const { group, client, sessionTimeoutMs } = member;
     const kind = isCommitting ? 'poll' : 'suspected poll';
-    if (member.isPollSuspect) group.timeout = { client, kind, timeoutMs: member.pollIntervalMs!, atMs };
-    else if (member.end === null && sessionTimeoutMs !== null && member.silenceMs >= sessionTimeoutMs)
+    if (member.isPollSuspect) {
+      group.timeout = { client, kind, timeoutMs: member.pollIntervalMs!, atMs };
+    } else if (member.end === null && sessionTimeoutMs !== null && member.silenceMs >= sessionTimeoutMs) {
       group.timeout = { client, kind: 'session', timeoutMs: sessionTimeoutMs, atMs };
+    }
     member.isPollSuspect = false;
   }
 

@@ -126,8 +126,9 @@ export class ReadCollector {
       if (topic === undefined || wanted === undefined || wanted.name !== name) continue;
       for (const [index, { partitionIndex = 0, offset = -1 }] of partitions.entries()) {
         const asked = wanted.partitions[index];
-        if (offset > 0 && asked?.partitionIndex === partitionIndex && Number(asked.timestamp) === LATEST_TIMESTAMP)
+        if (offset > 0 && asked?.partitionIndex === partitionIndex && Number(asked.timestamp) === LATEST_TIMESTAMP) {
           this.#latest.set(latestKey(link, topic, partitionIndex), offset);
+        }
       }
     }
   }
@@ -203,9 +204,11 @@ function delivered(read: Read, endOffset: number, atMs: number): void {
 
 function firstCompressed(records: Buffer | readonly MessagePart[]): Read['compressed'] {
   try {
-    for (const part of [records].flat())
-      for (const { compression: codec, baseOffset: offset } of Buffer.isBuffer(part) ? batches(part) : [])
+    for (const part of [records].flat()) {
+      for (const { compression: codec, baseOffset: offset } of Buffer.isBuffer(part) ? batches(part) : []) {
         if (codec !== 'none' && codec !== 'gzip') return { codec, offset };
+      }
+    }
   } catch {
     // Ignore a corrupt batch here; the background check of the logs reports it.
   }

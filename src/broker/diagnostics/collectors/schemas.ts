@@ -26,8 +26,9 @@ export class SchemaCollector {
   /** Resolves to undefined unless the whole topic could be read. */
   async read(): Promise<Evidence['schemas']> {
     const topic = this.#ports.image().topicsByName.get(this.#ports.config.schemaRegistryTopic);
-    if (topic?.id !== this.#topicId)
+    if (topic?.id !== this.#topicId) {
       [this.#topicId, this.#offset, this.#versions, this.#deletions] = [topic?.id, 0, new Map(), new Map()];
+    }
     if (topic === undefined || !(await this.#catchUp(topic.name).catch(() => false))) return undefined;
     const versions = [...this.#versions.values()];
     const ids = new IntegerSet();
@@ -71,9 +72,11 @@ export class SchemaCollector {
     if (keytype === 'DELETE_SUBJECT' && value !== null) this.#deletions.set(subject, offset);
     else if (keytype === 'SCHEMA' && typeof version === 'number') {
       const { id, deleted } = fieldsOf(value);
-      if (typeof id === 'number')
+      if (typeof id === 'number') {
         this.#versions.set(`${version} ${subject}`, { subject, id, liveOffset: deleted === true ? -1 : offset });
-      else this.#versions.delete(`${version} ${subject}`);
+      } else {
+        this.#versions.delete(`${version} ${subject}`);
+      }
     }
   }
 }

@@ -113,8 +113,9 @@ export class WriteCollector {
         if (transactionalId !== null && !batch.isTransactional) continue;
         producer.onlyTopic = producer.onlyTopic === undefined && batch.count === 1 ? topic : null;
         if (batch.isTransactional && transactionalId !== null) {
-          if (this.#writers.get(batch.producerId)?.producer !== producer)
+          if (this.#writers.get(batch.producerId)?.producer !== producer) {
             this.#writers.set(batch.producerId, { producer, transactionalId: shortened(transactionalId) });
+          }
           this.#heldSince(partition, nowMs);
         }
         this.#checkAge(batch, partition, link, nowMs);

@@ -28,8 +28,9 @@ function ofGroup({ groupId, members, partitions }: GroupView, evidence: Evidence
   const { isFinal, similar, partitionCount } = evidence;
   const subscribers = new Map(members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])));
   // A test may stop its consumer before it checks the findings.
-  for (const { topic, start } of isFinal && members.length === 0 ? partitions : [])
+  for (const { topic, start } of isFinal && members.length === 0 ? partitions : []) {
     if (start !== undefined && partitionCount(topic)) subscribers.set(topic, start.member.client);
+  }
   let missingLeft = MAX_MISSING_PER_GROUP;
   return [...subscribers].flatMap(([topic, client]) => {
     const [use, other] = [{ client, topic, groupId }, similar.get(topic)];

@@ -66,8 +66,9 @@ export async function serveClient(partition: Partition, bytes: Buffer, produce: 
   const { clock, schedulerClient } = produce.broker;
   partition.checkLeader(-1);
   const { name, log } = partition;
-  if (log.config.mirror !== null)
+  if (log.config.mirror !== null) {
     throw new KafkaError('POLICY_VIOLATION', `${name} is a read-only mirror partition and does not accept messages`);
+  }
   new BatchView(bytes).setBaseOffset(0);
   const batch = validateForLeader(bytes, 'client', log.config, name)[0]!;
   if (batch.compression !== 'none') throw new KafkaError('INVALID_RECORD', 'a scheduler request cannot be compressed');

@@ -187,15 +187,17 @@ function preprocess<R extends Resource>(
       const missing = configs.filter((each) => each.value === null && !mayBeNull(each)).map(({ name }) => name);
       if (missing.length > 0) throw invalid(`Null value not supported for : ${missing.join(', ')}`);
     }
-    if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers === undefined)
+    if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers === undefined) {
       throw invalid(`Unknown resource type ${resourceType}`);
+    }
     // Changing a controller's log levels requires the CLUSTER_ACTION permission, as in Kafka's
     // `ControllerApis.handleIncrementalAlterConfigs`.
     const isControllerLogger = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
     const operation = isControllerLogger ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
-    if (resourceType === ConfigResourceType.GROUP)
+    if (resourceType === ConfigResourceType.GROUP) {
       for (const each of configs) checkDeadLetterTopic(each, context, broker);
+    }
     const reassigns = resourceType === ConfigResourceType.BROKER && configs.some(({ name }) => BALANCING.test(name));
     const changesMirror = configs.some(({ name }) => isMirrorKey(name));
     if ((reassigns || changesMirror) && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
@@ -235,8 +237,9 @@ function checkDeadLetterTopic(
   const topic = name === DEAD_LETTER_TOPIC && configOperation !== AlterConfigOp.DELETE ? value?.trim() : undefined;
   if (!topic) return;
   const may = (operation: number) => mayDoToTopic(broker, context, operation, topic);
-  if (may(AclOperation.CREATE) || may(AclOperation.WRITE) || mayDoToCluster(broker, context, AclOperation.CREATE))
+  if (may(AclOperation.CREATE) || may(AclOperation.WRITE) || mayDoToCluster(broker, context, AclOperation.CREATE)) {
     return;
+  }
   throw new KafkaError(
     'TOPIC_AUTHORIZATION_FAILED',
     `setting ${name} requires Create or Write on the topic that it names`,

@@ -130,8 +130,9 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
   /** @param topic undefined if the request names an unknown topic ID */
   protected write(topic: string | undefined, records: Buffer | null): void {
     if (!this.isUrgent) this.#attempt = attemptOf(records);
-    if (topic === undefined)
+    if (topic === undefined) {
       throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${this.#topic.topicId}`);
+    }
     const partition = this.authorize(topic);
     const batch = this.checkBatch(partition, records);
     if (isTransactional(records)) this.#appendInTransaction(partition, batch);
@@ -262,16 +263,18 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
  * appended to the log.
  */
 function checkFormat(records: Buffer, apiVersion: number): void {
-  if (records.length < BATCH_HEADER_BYTES)
+  if (records.length < BATCH_HEADER_BYTES) {
     throw new KafkaError('INVALID_RECORD', 'the records are not a valid record batch');
+  }
   const sizeInBytes = LOG_OVERHEAD_BYTES + records.readInt32BE(LENGTH);
   if (sizeInBytes >= BATCH_HEADER_BYTES) {
     if (sizeInBytes !== records.length) {
       throw new KafkaError('INVALID_RECORD', 'a produce request must have exactly one record batch for each partition');
     }
     const magic = records[MAGIC];
-    if (magic === 0 || magic === 1)
+    if (magic === 0 || magic === 1) {
       throw new KafkaError('INVALID_RECORD', `the record batch has magic ${magic}; only 2 is supported`);
+    }
   }
   const attributes = records[ATTRIBUTES_LOW_BYTE] ?? 0;
   if ((attributes & 0x07) === ZSTD && apiVersion < FIRST_ZSTD_VERSION) {

@@ -334,8 +334,9 @@ export class Appender {
 
   /** Whether the transaction that admitted a batch has ended, because its marker was ahead of it in the work queue. */
   #hasLostTransaction({ records, source }: PendingAppend): boolean {
-    if (source.origin !== 'client' || source.mustBeVerified !== true || records.length < BATCH_HEADER_BYTES)
+    if (source.origin !== 'client' || source.mustBeVerified !== true || records.length < BATCH_HEADER_BYTES) {
       return false;
+    }
     const batch = new BatchView(records);
     return batch.isTransactional && batch.producerId >= 0 && !this.#log.producers.isVerified(batch);
   }
@@ -475,9 +476,11 @@ export class Appender {
     segment.publish();
     for (const { bytes: appended, info, pending } of staged) {
       if (appended === null) continue;
-      if (info.lastOffset - info.baseOffset > MAX_CACHED_OFFSETS) this.#log.tail.clear();
-      else
+      if (info.lastOffset - info.baseOffset > MAX_CACHED_OFFSETS) {
+        this.#log.tail.clear();
+      } else {
         this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
+      }
     }
     const messages = this.#log.publishStaged();
     // Notify the watcher once for the whole write, so that the high watermark advances before the first acknowledgement.

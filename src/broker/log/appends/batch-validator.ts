@@ -93,8 +93,9 @@ function corrupt(batch: BatchView, name: string): KafkaError {
 }
 
 function checkClientBatch(batch: BatchView, name: string): void {
-  if (batch.baseOffset !== 0)
+  if (batch.baseOffset !== 0) {
     throw invalid(`a client batch for ${name} must have base offset 0, not ${batch.baseOffset}`);
+  }
   const { count, lastOffsetDelta } = batch;
   if (count <= 0) throw invalid(`Invalid reported count for record batch: ${count} in topic partition ${name}`);
   if (count !== lastOffsetDelta + 1) {

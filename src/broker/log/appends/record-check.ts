@@ -89,8 +89,9 @@ function checkEach(batch: BatchView, rules: RecordRules, body: Buffer | undefine
     hasBadTimestamps ||= !isKeyMissing;
     errors.push({ batchIndex: cursor.index, message });
   }
-  if (errors.length > 0)
+  if (errors.length > 0) {
     throw new InvalidRecordError(hasBadTimestamps ? 'INVALID_TIMESTAMP' : 'INVALID_RECORD', errors);
+  }
 }
 
 function timestampFault(batch: BatchView, { timestamp: sent, index }: RecordCursor, rules: RecordRules) {

@@ -86,11 +86,13 @@ export function splitScheduled(
       throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record of ${end - start} bytes before compression ${why}`);
     }
     // The count includes the record itself and its schedule header.
-    if (cursor.objects - 2 > MAX_SCHEDULED_HEADERS)
+    if (cursor.objects - 2 > MAX_SCHEDULED_HEADERS) {
       throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record can have at most ${MAX_SCHEDULED_HEADERS} headers`);
+    }
     // The scheduler decodes the keys, which would change such a key, and could triple its size.
-    if (!cursor.hasUtf8HeaderKeys)
+    if (!cursor.hasUtf8HeaderKeys) {
       throw new KafkaError('INVALID_RECORD', 'the header keys of a scheduled record must be valid UTF-8');
+    }
     objects += cursor.objects;
     if (count++ === MAX_RECORDS || objects > MAX_OBJECTS) {
       const limits = `${MAX_RECORDS} records, and ${MAX_OBJECTS} records and headers`;

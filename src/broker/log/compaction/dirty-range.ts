@@ -58,12 +58,14 @@ function firstDirty(
   checkpoint: number | undefined,
 ): Pick<DirtyRange, 'firstDirtyOffset' | 'resetReason'> {
   const from = checkpoint ?? logStartOffset;
-  if (from < logStartOffset)
+  if (from < logStartOffset) {
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is below the log start offset' };
+  }
   // The log was truncated to below the checkpoint, so the records before the checkpoint can no longer be assumed to be
   // compacted.
-  if (from > logEndOffset)
+  if (from > logEndOffset) {
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is above the log end offset' };
+  }
   return { firstDirtyOffset: from, resetReason: null };
 }
 

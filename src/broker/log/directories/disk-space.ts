@@ -189,8 +189,9 @@ export class DiskSpace {
     else if (usableBytes + this.#heldBytes > ENOUGH_RESERVES * reserveBytes) {
       const isNew = clock.monotonic() < this.#openedMs + PLENTY_MS;
       const mayWait = isNew && !this.#isFull && usableBytes > PLENTY_OF_RESERVES * reserveBytes;
-      if (this.#heldBytes >= reserveBytes || (!mayWait && (await this.#makeReserve(reserveBytes))))
+      if (this.#heldBytes >= reserveBytes || (!mayWait && (await this.#makeReserve(reserveBytes)))) {
         this.#becomeWritable();
+      }
     }
     this.#isExhausted = this.#isFull && this.#heldBytes < reserveBytes / 2;
     this.#leftBytes = (await fs.space(this.directory)).usableBytes - reserveBytes;

@@ -236,8 +236,9 @@ export class LogDirectory {
     await this.#fs.makeDirectory(this.path);
     const entries = this.#fs.startup.list(this.path);
     // Without a batch, each log is flushed individually. A batch would miss a log that is linked from another disk.
-    if (!entries.some(({ linkTo }) => linkTo === 'directory'))
+    if (!entries.some(({ linkTo }) => linkTo === 'directory')) {
       this.shutdownBatch = await WriteBatch.begin(this.#fs, this.path).catch(() => undefined);
+    }
     this.#isOpen = true;
     this.#keptWrites = isSameSession(this.#fs, this.path);
     this.#epochBeforeKill = epochOfSession(this.#fs, this.path);

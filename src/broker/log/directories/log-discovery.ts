@@ -101,8 +101,9 @@ export class LogDiscovery {
     await replayJournal({ directory: home.path, fs, logger, replayedTo: home.replayedTo });
     const { logs, leftovers } = await home.open();
     home.loadInventory((topic) => topicId?.(topic));
-    for (const directory of leftovers)
+    for (const directory of leftovers) {
       tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.orphanedFiles, logger));
+    }
     await inParallel(logs, home.wasCleanlyClosed ? 1 : parallelism, (tp) => this.#loadOne(tp, home));
   }
 

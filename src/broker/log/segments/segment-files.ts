@@ -77,8 +77,9 @@ export class SegmentFiles {
     const { fs } = this.storage;
     const before = SUFFIXES.map((file) => this.path(file));
     this.#suffix = suffix;
-    if (suffix === '.deleted')
+    if (suffix === '.deleted') {
       this.storage.deleted = (this.storage.deleted ?? new Map()).set(integerKey(this.baseOffset), this);
+    }
     const after = SUFFIXES.map((file) => this.path(file));
     this.#renamed = this.inTurn(async () => {
       for (const [at, path] of before.entries()) if (await fs.exists(path)) await fs.rename(path, after[at]!);

@@ -268,8 +268,9 @@ export class Segment {
       position += cut.resume;
       if (cut.firstBatchBytes > 0) {
         const isWhole = cut.start + cut.firstBatchBytes <= buffer.length;
-        if (isWhole || (cut.firstBatchBytes > maxBytes && !minOneMessage))
+        if (isWhole || (cut.firstBatchBytes > maxBytes && !minOneMessage)) {
           return { records: NOTHING, nextOffset: from };
+        }
         wantBytes = Math.max(maxBytes, cut.firstBatchBytes);
       } else if (hasHeaderAt(buffer, cut.resume)) {
         return { records: NOTHING, nextOffset: from };

@@ -160,8 +160,9 @@ export class TransactionIndex {
   isSane(baseOffset: number): boolean {
     if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
     for (let entry = 0; entry < this.#count; entry++) {
-      if (this.#bytes.readInt16BE(entry * ENTRY_BYTES) !== VERSION || this.at(entry).lastOffset < baseOffset)
+      if (this.#bytes.readInt16BE(entry * ENTRY_BYTES) !== VERSION || this.at(entry).lastOffset < baseOffset) {
         return false;
+      }
     }
     return true;
   }

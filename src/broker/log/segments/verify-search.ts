@@ -52,8 +52,9 @@ export async function verifySearch(
   checkOffsets(segment, found);
   if (found.lastOffset >= endOffset()) throw corrupt(segment, found, 'offsets beyond the end of the segment');
   const overlaps = next !== undefined && next.baseOffset <= found.lastOffset;
-  if (overlaps && found.baseOffset > found.expectedOffset)
+  if (overlaps && found.baseOffset > found.expectedOffset) {
     throw corrupt(segment, found, 'offsets that overlap the next batch');
+  }
   // Otherwise, an overlap is the next batch's fault if this one has a valid checksum.
   if (overlaps || (isCut && found.baseOffset < offset)) await checkOnce(segment, found);
 }

@@ -99,11 +99,13 @@ function whyNot(
   const ids = newIsr.map((replica) => replica.brokerId);
   const isReplicaList = new Set(ids).size === ids.length && ids.every((id) => partition.replicas.includes(id));
   if (!isReplicaList || !ids.includes(partition.leader)) return 'INVALID_REQUEST';
-  if (leaderRecoveryState !== LeaderRecoveryState.RECOVERED && leaderRecoveryState !== LeaderRecoveryState.RECOVERING)
+  if (leaderRecoveryState !== LeaderRecoveryState.RECOVERED && leaderRecoveryState !== LeaderRecoveryState.RECOVERING) {
     return 'INVALID_REQUEST';
+  }
   const isRecovering = leaderRecoveryState === LeaderRecoveryState.RECOVERING;
-  if (isRecovering && (ids.length > 1 || partition.leaderRecoveryState === LeaderRecoveryState.RECOVERED))
+  if (isRecovering && (ids.length > 1 || partition.leaderRecoveryState === LeaderRecoveryState.RECOVERED)) {
     return 'INVALID_REQUEST';
+  }
   return newIsr.every((replica) => mayBeInSync(state, partition, replica)) ? undefined : 'INELIGIBLE_REPLICA';
 }
 

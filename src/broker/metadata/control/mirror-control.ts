@@ -21,8 +21,9 @@ export function checkMirrorTransition(topic: string, before: Configs | null, aft
 function transitionFault(before: Configs | null, after: Configs): string | undefined {
   const [from, to] = [before && mirrorTopicState(before), mirrorTopicState(after)];
   if (to === null) {
-    if (from?.isStopping === false)
+    if (from?.isStopping === false) {
       return `is mirrored by ${from.mirror}; use \`samsa mirror promote\` to make it writable`;
+    }
     const stray = [...after.keys()].find(isMirrorKey);
     return stray && `cannot have ${stray} without ${MIRROR_TOPIC_KEYS.name}`;
   }

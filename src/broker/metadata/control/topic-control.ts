@@ -58,8 +58,9 @@ export function createTopics(
       response.push(failedTopic(topic.name, toKafkaError(failure)));
     }
   }
-  for (const name of repeated)
+  for (const name of repeated) {
     response.push(failedTopic(name, new KafkaError('INVALID_REQUEST', 'Duplicate topic name.')));
+  }
   if (records.length > MAX_USER_RECORDS) throw tooManyPartitions();
   return { records: request.validateOnly ? [] : records, response };
 }
@@ -291,8 +292,9 @@ export function deleteTopics(
  */
 function checkNothingIsTiered(state: MetadataImage): void {
   for (const { name } of state.topicsByName.values()) {
-    if (state.configs(ConfigResourceType.TOPIC, name).get(REMOTE_STORAGE_ENABLE)?.trim().toLowerCase() !== 'true')
+    if (state.configs(ConfigResourceType.TOPIC, name).get(REMOTE_STORAGE_ENABLE)?.trim().toLowerCase() !== 'true') {
       continue;
+    }
     const why = `Without ${REMOTE_METADATA_TOPIC}, the tiered records of ${name} would be lost.`;
     throw new KafkaError('INVALID_REQUEST', `${why} Delete the tiered topics first.`);
   }
@@ -333,8 +335,9 @@ export function createPartitions(
       response.push({ name: topic.name, error: toKafkaError(failure) });
     }
   }
-  for (const name of repeated)
+  for (const name of repeated) {
     response.push({ name, error: new KafkaError('INVALID_REQUEST', 'Duplicate topic name.') });
+  }
   return { records: request.validateOnly ? [] : records, response };
 }
 

@@ -62,8 +62,9 @@ export function replaceUnreachableLeaders(
       const change = partitionChange({ ...situation, targetIsr, isAcceptableLeader, election: 'online' });
       // Check that the partition would still have a leader. The change may complete a reassignment that removes the
       // only replica that could become the leader.
-      if (change?.leader !== undefined && change.leader >= 0)
+      if (change?.leader !== undefined && change.leader >= 0) {
         records.push(writer.write('PartitionChangeRecord', change));
+      }
     }
     if (records.length > 0) replaced.set(brokerId, records);
   }

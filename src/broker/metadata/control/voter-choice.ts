@@ -40,8 +40,9 @@ export function nextVoterChange<Seat extends QuorumSeat>(
   if (leader === undefined || 2 * silent.length >= voters.length) return undefined;
 
   const replaced = silent.find((voter) => ready.some(({ id }) => id === voter.id));
-  if (replaced !== undefined)
+  if (replaced !== undefined) {
     return { kind: 'remove', seat: replaced, reason: 'its node has a new metadata directory' };
+  }
 
   const apart = onOwnMachines(byPreference(ready, leader));
   const isSpread = apart.length === MAX_CONTROLLERS;

@@ -76,8 +76,9 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
   if (version === RECOVERING_VERSION) {
     throw new DirectoryError(`${path} was left behind by an interrupted recovery: run samsa cluster recover again`);
   }
-  if (version !== '1')
+  if (version !== '1') {
     throw new DirectoryError(`${path} has version ${version ?? 'none'}; only version 1 is supported`);
+  }
   const clusterId = entries.get('cluster.id');
   const nodeId = Number(entries.get('node.id'));
   if (clusterId === undefined || clusterId === '') throw new DirectoryError(`${path} has no cluster.id`);

@@ -226,8 +226,9 @@ export class ImageBuilder {
   #brokerAt(id: number, epoch: number, type: string): BrokerRegistration {
     const broker = this.#brokers.get(id);
     if (broker === undefined) throw new Error(`${type} for broker ${id}, which is not registered`);
-    if (broker.epoch !== epoch)
+    if (broker.epoch !== epoch) {
       throw new Error(`${type} for broker ${id} has epoch ${epoch}, expected ${broker.epoch}`);
+    }
     return broker;
   }
 

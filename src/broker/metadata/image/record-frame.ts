@@ -30,8 +30,9 @@ export function writeFrame<M extends Message>(message: M, version: number, value
 export function openFrame(bytes: Buffer): Frame {
   const reader = new Reader(bytes);
   const frameVersion = reader.uvarint();
-  if (frameVersion !== FRAME_VERSION)
+  if (frameVersion !== FRAME_VERSION) {
     throw new DecodeError(`unsupported metadata record frame version ${frameVersion}`);
+  }
   const apiKey = reader.uvarint();
   const version = reader.uvarint();
   function decode<M extends Message>(message: M): Decoded<M> {

@@ -36,8 +36,9 @@ export class TopicsBuilder {
   }
 
   add(id: string, name: string): void {
-    if (this.#edited.has(id) || this.#from.topicsById.has(id))
+    if (this.#edited.has(id) || this.#from.topicsById.has(id)) {
       throw new Error(`TopicRecord for ${id}, which already exists`);
+    }
     this.#edited.set(id, { id, name, before: undefined, partitions: new Map(), changed: new Set() });
   }
 

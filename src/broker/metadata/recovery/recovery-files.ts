@@ -120,8 +120,9 @@ export async function replaceMetadata(
     ]),
   ];
   const frames = [...imageRecords(image)];
-  for (let at = 0; at < frames.length; at += BATCH_RECORDS)
+  for (let at = 0; at < frames.length; at += BATCH_RECORDS) {
     parts.push(builder.batch(frames.slice(at, at + BATCH_RECORDS)));
+  }
   parts.push(builder.footer());
   const directory = join(metadataLogDir, METADATA_DIRECTORY);
   for (const name of filesIn(fs, directory)) await fs.remove(join(directory, name));

@@ -331,9 +331,11 @@ export class Fetcher {
       followed.failures = 0;
       return true;
     } catch (error) {
-      if (error instanceof DiskFullError || (error instanceof KafkaError && TRANSIENT_ERRORS.has(error.error)))
+      if (error instanceof DiskFullError || (error instanceof KafkaError && TRANSIENT_ERRORS.has(error.error))) {
         this.#retryLater(followed, error);
-      else this.#markFailed(followed, error);
+      } else {
+        this.#markFailed(followed, error);
+      }
       return false;
     }
   }

@@ -41,9 +41,11 @@ export class QuotaRules {
     for (const { entity, values } of quotas) {
       const ip = entity.get(QuotaEntityType.IP);
       for (const [kind, limit] of values) {
-        if (ip === undefined)
+        if (ip === undefined) {
           this.#add(kind, entity.get(QuotaEntityType.USER), entity.get(QuotaEntityType.CLIENT_ID), limit);
-        else this.connectionRates.set(ip, limit);
+        } else {
+          this.connectionRates.set(ip, limit);
+        }
       }
     }
   }

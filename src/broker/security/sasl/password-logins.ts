@@ -73,8 +73,9 @@ export class PasswordLogins implements HttpLogins {
   /** Verifies the credentials. SCRAM key derivations run one at a time, off the event loop. */
   async verify(credentials: string): Promise<Login> {
     const login = await this.#salted(...decoded(credentials));
-    if (login === undefined)
+    if (login === undefined) {
       throw new SaslFailure('invalid username or password', { toClient: 'Invalid username or password' });
+    }
     return login;
   }
 

@@ -66,8 +66,9 @@ export class StoredSegment implements SearchedSegment {
   async read(from: number, bound: number, maxBytes: number): Promise<SegmentRead | undefined> {
     for await (const { bytes } of this.#chunksBefore(from, maxBytes + READ_SLACK_BYTES)) {
       const cut = cutBatches(bytes, from, Math.min(bound, this.#end), maxBytes, true);
-      if (cut.end > cut.start)
+      if (cut.end > cut.start) {
         return { records: fitted(bytes.subarray(cut.start, cut.end)), nextOffset: cut.nextOffset };
+      }
       if (cut.resume < bytes.length) break;
     }
     return undefined;

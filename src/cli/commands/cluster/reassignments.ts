@@ -45,8 +45,9 @@ export async function startMoves(
   const { cluster, output, stdin } = session;
   const { file } = flags;
   const bytesPerSecond = rateOf(flags);
-  if (pairs.length === 0 && file === undefined)
+  if (pairs.length === 0 && file === undefined) {
     throw new UsageError('no reassignments specified: pass one such as orders-0=2,3, or use --file');
+  }
   const ofFile = file === undefined ? [] : parsePlan(file === '-' ? await readAll(stdin) : readText(file), file);
   const assignments = [...ofFile, ...pairs.map(parseMove)];
   const plan = await planManualReassignments(cluster, assignments);

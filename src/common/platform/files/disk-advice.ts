@@ -96,8 +96,9 @@ function aboutPermission(path: string, { userId, nearest, container }: DiskFacts
   const whose = `the broker runs as user ${userId}, and ${nearest.path} belongs to user ${nearest.ownerId}`;
   if (container === 'kubernetes') return `${whose}: set securityContext.fsGroup: ${userId} for the pod`;
   const isBelow = nearest.isDirectory && path.startsWith(`${nearest.path.replace(/\/$/, '')}/`);
-  if (isBelow && !nearest.isOpen)
+  if (isBelow && !nearest.isOpen) {
     return `${whose} and is not accessible to other users: run chmod o+x ${nearest.path} as root`;
+  }
   const chown = `chown -R ${userId} ${path}`;
   if (container === 'docker') {
     if (isBelow && !nearest.isOnVolume) return `${whose}: mount a volume at ${path}`;

@@ -8,8 +8,9 @@ import { join, resolve, sep } from 'node:path';
 export function ignoreInGit(directories: readonly string[]): void {
   for (const directory of directories) {
     try {
-      if (resolve(directory).startsWith(process.cwd() + sep))
+      if (resolve(directory).startsWith(process.cwd() + sep)) {
         writeFileSync(join(directory, '.gitignore'), '# Created by Samsa.\n*\n', { flag: 'wx' });
+      }
     } catch {
       // The file exists, or the disk has a problem that the broker reports itself.
     }

@@ -101,8 +101,9 @@ class SystemCalls implements FileSystem {
       const size = await file.size();
       const map = size < MIN_MAP_BYTES ? undefined : this.#mapper();
       if (map !== undefined) {
-        for (let at = 0; at < size; at += warmUp.length)
+        for (let at = 0; at < size; at += warmUp.length) {
           await file.read(warmUp, 0, Math.min(warmUp.length, size - at), at);
+        }
         const mapped = map(file.descriptor, size);
         if (mapped !== undefined) return { bytes: mapped.bytes, isMapped: true, close: mapped.unmap };
       }

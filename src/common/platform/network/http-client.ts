@@ -149,8 +149,9 @@ export class HttpClient {
       const fail = (cause: Error): void => reject(new HttpFailure(cause.message || codeOf(cause), { cause }));
       const awaitServer = (): void => {
         timer?.cancel();
-        if (!ended.signal.aborted)
+        if (!ended.signal.aborted) {
           timer = this.#clock.after(timeoutMs, () => fail(new Error(`no response for ${timeoutMs} ms`)));
+        }
       };
       const receive = (incoming: IncomingMessage): void => {
         // Copy each chunk as it arrives. Concatenating megabytes at the end would block the event loop.

@@ -47,8 +47,9 @@ export function serveTasks(modules: Readonly<Record<string, () => Promise<object
     usedMb = shared;
     const exported = await modules[name.slice(0, name.indexOf('/'))]?.();
     const task = Object.values(exported ?? {}).find((each) => each?.name === name);
-    if (task === undefined)
+    if (task === undefined) {
       throw new Error(`unknown task ${name}: export it from one of the modules listed in the sandbox's entry point`);
+    }
     tasks.set(name, task);
   }
 

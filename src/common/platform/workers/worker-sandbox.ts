@@ -72,8 +72,9 @@ export class WorkerSandbox implements Sandbox {
     const { owner } = options;
     const { maxQueued, maxQueuedPerOwner } = this.#options;
     const own = this.#queuedBy.get(owner) ?? 0;
-    if (own > 0 && (own >= maxQueuedPerOwner || this.#queued >= maxQueued))
+    if (own > 0 && (own >= maxQueuedPerOwner || this.#queued >= maxQueued)) {
       throw new SandboxError('QUEUE_FULL', 'too many patterns and schemas are waiting to be processed; retry later');
+    }
     this.#count(owner, 1);
     return this.#running.run(owner, () => this.#execute(task, input, options)).finally(() => this.#count(owner, -1));
   }

@@ -123,8 +123,9 @@ export class MessageMemory implements Memory {
 
   /** Waits up to `maxWaitMs` for `hasRoom`, and resolves with its value. Rejects if the signal is aborted. */
   async untilRoom(maxWaitMs: number, signal: AbortSignal | undefined): Promise<boolean> {
-    for (let waitedMs = 0; !this.hasRoom && waitedMs < maxWaitMs; waitedMs += POLL_MS)
+    for (let waitedMs = 0; !this.hasRoom && waitedMs < maxWaitMs; waitedMs += POLL_MS) {
       await sleep(this.#clock, POLL_MS, signal);
+    }
     return this.hasRoom;
   }
 

@@ -93,8 +93,9 @@ export class Routes {
       if (request.method !== 'GET') return;
       // Reserve the total anew, because only a single reservation may exceed the limit while nothing else is in flight.
       memory.shrink(heldBytes);
-      if (!memory.grow(bytes))
+      if (!memory.grow(bytes)) {
         throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
+      }
       heldBytes = bytes;
     };
     let body: Buffer;

@@ -70,8 +70,9 @@ export class RegistryBudget {
       throw new RegistryError('OPERATION_NOT_PERMITTED', `${why}. ${RAISE_ADVICE}`);
     }
     let addedBytes = 0;
-    for (const record of records)
+    for (const record of records) {
       addedBytes += Math.max(bytesOf(record) - (this.#refunds.get(indexKey(record.key)) ?? 0), 0);
+    }
     const maxBytes = Math.floor(this.#maxBytes * (mayUseReserve ? 1 : 1 - DELETION_SHARE));
     if (addedBytes === 0 || this.#usedBytes + addedBytes <= maxBytes) return;
     const why = `The schema registry is full: it uses ${this.#usedBytes} of ${maxBytes} bytes, and this change needs ${addedBytes} more`;

@@ -190,8 +190,9 @@ export class SchemaStore {
   async #load(cluster: Cluster, topicId: string, end: number): Promise<void> {
     if (this.#loading !== undefined) return void (await this.#loading);
     const { clock } = cluster.ports;
-    if (this.#tooLarge?.topicId === topicId && clock.monotonic() < this.#tooLarge.untilMs)
+    if (this.#tooLarge?.topicId === topicId && clock.monotonic() < this.#tooLarge.untilMs) {
       throw new KafkaError('MESSAGE_TOO_LARGE', this.#tooLarge.message);
+    }
     const load = async (): Promise<void> => {
       const offset = await this.#offset(cluster, EARLIEST_TIMESTAMP);
       const budget = new RegistryBudget(this.#maxBytes);
@@ -203,8 +204,9 @@ export class SchemaStore {
       this.#loading = undefined;
     });
     this.#loading = loaded.catch((failure: unknown) => {
-      if (failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE')
+      if (failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE') {
         this.#tooLarge = { topicId, message: failure.message, untilMs: clock.monotonic() + RELOAD_BACKOFF_MS };
+      }
     });
     await loaded;
   }

@@ -64,8 +64,9 @@ describe('the offsets of a mirror topic', () => {
     const { fixture, wait } = await mirroring();
     const offsets = Object.fromEntries(Array.from({ length: 300 }, (_, partition) => [`orders-${partition}`, 1]));
     await fixture.commit(offsets);
-    for (let producerId = 0; producerId < 100; producerId++)
+    for (let producerId = 0; producerId < 100; producerId++) {
       await fixture.commitInTransaction({ 'own-0': 1 }, { producerId });
+    }
     const lookups = vi.spyOn(TimelineMap.prototype, 'get');
     onTestFinished(() => lookups.mockRestore());
     await wait(1.25);

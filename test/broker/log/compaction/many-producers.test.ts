@@ -30,8 +30,9 @@ function abort(baseOffset: number, producerId: number): Buffer {
 
 /** Each of the segments is compacted as a group of its own. */
 async function addSegments(log: Log, count: number, producerId = -1, isTransactional = false): Promise<void> {
-  for (let at = 0; at < count; at++)
+  for (let at = 0; at < count; at++) {
     await log.appendAsFollower(record(log.logEndOffset + 2 ** 31, producerId, isTransactional));
+  }
 }
 
 /** Compacts a log, and returns the result and the sizes of the commands that the job received. */

@@ -19,8 +19,9 @@ async function readCommitted(log: Log): Promise<[number, string][]> {
     const aborted = [...fetched.abortedTransactions!].sort((a, b) => a.firstOffset - b.firstOffset);
     const skipped = new Set<number>();
     for (const batch of batches(Buffer.concat(fetched.records))) {
-      while (aborted.length > 0 && aborted[0]!.firstOffset <= batch.lastOffset)
+      while (aborted.length > 0 && aborted[0]!.firstOffset <= batch.lastOffset) {
         skipped.add(aborted.shift()!.producerId);
+      }
       if (batch.isControl) skipped.delete(batch.producerId);
       else if (!(batch.isTransactional && skipped.has(batch.producerId))) {
         for (const { offset, value } of records(batch)) if (offset >= at) found.push([offset, `${value}`]);

@@ -103,8 +103,9 @@ export class Safety {
   /** Checks that a snapshot matches the committed state at the snapshot's end offset. */
   snapshot(nodeId: number, { endOffset }: OffsetAndEpoch, text: string): void {
     const known = this.#digests.get(endOffset);
-    if (known !== text)
+    if (known !== text) {
       throw new Violation(`node ${nodeId} loads a snapshot of offset ${endOffset} that is not its state`);
+    }
   }
 
   /** Checks log matching: if two logs contain the same batch, they must be identical up to that batch. */

@@ -169,8 +169,9 @@ class SubscriberLoads {
   nextLeastLoaded(): number {
     if (this.#nextLeast === this.#leastEnd) {
       this.#leastLoad++;
-      while (this.#leastEnd < this.#members.length && this.#loadAt(this.#leastEnd) === this.#leastLoad)
+      while (this.#leastEnd < this.#members.length && this.#loadAt(this.#leastEnd) === this.#leastLoad) {
         this.#leastEnd++;
+      }
       this.#nextLeast = 0;
     }
     return this.#members[this.#nextLeast++]!;

@@ -250,9 +250,12 @@ export class ClassicGroup {
   }
 
   #learnTopics(): void {
-    if (!this.usesConsumerProtocol) this.subscribedTopics = null;
-    else if (this.size === 0) this.subscribedTopics = new Set();
-    else
+    if (!this.usesConsumerProtocol) {
+      this.subscribedTopics = null;
+    } else if (this.size === 0) {
+      this.subscribedTopics = new Set();
+    } else {
       this.subscribedTopics = this.protocolName === null ? null : subscribedTopics(this.members(), this.protocolName);
+    }
   }
 }

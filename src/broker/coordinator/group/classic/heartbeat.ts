@@ -14,7 +14,8 @@ export function heartbeat(groups: ClassicGroups, request: HeartbeatRequest): Gro
   const member = group.checkMember(memberId, groupInstanceId);
   groups.checkGeneration(group, memberId, generationId);
   restartSession(groups, group, member);
-  if (group.isIn('PREPARING_REBALANCE'))
+  if (group.isIn('PREPARING_REBALANCE')) {
     throw new KafkaError('REBALANCE_IN_PROGRESS', `group ${groupId} is rebalancing`);
+  }
   return NOTHING;
 }

@@ -44,10 +44,12 @@ export function upgraded(
   const classic = state.classic.get(groupId)!;
   const { consumerMigrationPolicy: policy, consumerMaxSize } = state.config;
   if (policy !== 'bidirectional' && policy !== 'upgrade') throw upgradeError(groupId, 'online upgrade is disabled');
-  if (!classic.usesConsumerProtocol)
+  if (!classic.usesConsumerProtocol) {
     throw upgradeError(groupId, 'the group does not use the consumer embedded protocol');
-  if (classic.size > consumerMaxSize)
+  }
+  if (classic.size > consumerMaxSize) {
     throw upgradeError(groupId, 'the group size exceeds the consumer group maximum size');
+  }
   const records = recordsOfMembers(state, classic);
   const group = new ConsumerGroup(groupId, state.registry);
   for (const record of records) group.replay(record);
@@ -77,8 +79,9 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
       const { topics, rackId } = decodeSubscription(member.metadata(protocolName ?? protocols[0]!.name));
       const names = [...new Set(topics)];
       missing += topics.length - names.filter((name) => topicsByName.has(name)).length;
-      if (missing > MAX_MISSING_TOPICS)
+      if (missing > MAX_MISSING_TOPICS) {
         throw upgradeError(groupId, 'it subscribes to too many topics that do not exist');
+      }
       const hasAssignment = member.assignment.length > 0;
       const { assignedPartitions, userData } = hasAssignment ? decodeAssignment(member.assignment) : NO_PARTITIONS;
       if (userData !== null && userData.length > 0) throw upgradeError(groupId, 'it has a custom assignor');

@@ -51,10 +51,13 @@ export function checkHeartbeat(
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('InstanceId', instanceId);
   checkNotEmpty('RackId', rackId);
-  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) checkJoining(request);
-  else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null)
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
+    checkJoining(request);
+  } else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null) {
     throw invalidRequest("InstanceId can't be null.");
-  else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
+  } else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
+    throw invalidRequest('MemberEpoch is invalid.');
+  }
   if (serverAssignor === null || assignors.includes(serverAssignor)) return;
   const message = `ServerAssignor ${serverAssignor} is not supported. Supported assignors: ${assignors.join(', ')}.`;
   throw new KafkaError('UNSUPPORTED_ASSIGNOR', message);

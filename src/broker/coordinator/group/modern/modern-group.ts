@@ -82,8 +82,9 @@ export abstract class ModernGroup<M extends ModernMember> {
   onReverted(): void {
     this.#roster = null;
     this.checkedTopicsVersion = -1;
-    for (const memberId of this.#acknowledged.keys())
+    for (const memberId of this.#acknowledged.keys()) {
       if (!this.members.has(memberId)) this.#acknowledged.delete(memberId);
+    }
   }
 
   epochs(at?: Offset): GroupEpochs {

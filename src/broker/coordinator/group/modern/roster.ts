@@ -45,8 +45,9 @@ export class Roster<M extends ModernMember> {
     const { memberId, subscription, current } = member;
     this.numMembers--;
     const { instanceId } = subscription;
-    if (typeof instanceId === 'string' && this.instances.get(instanceId) === memberId)
+    if (typeof instanceId === 'string' && this.instances.get(instanceId) === memberId) {
       this.instances.delete(instanceId);
+    }
     for (const [id, epochs] of [...current.assigned, ...current.revoking]) {
       const key = this.#ownerKey(member, id);
       const owned = this.owners.get(key);

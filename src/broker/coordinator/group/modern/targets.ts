@@ -136,8 +136,9 @@ function isSame(a: Assignment | undefined, b: Assignment): boolean {
   if (a?.size !== b.size) return false;
   for (const [topicId, partitions] of b) {
     const others = a.get(topicId);
-    if (others?.length !== partitions.length || partitions.some((partition, i) => others[i] !== partition))
+    if (others?.length !== partitions.length || partitions.some((partition, i) => others[i] !== partition)) {
       return false;
+    }
   }
   return true;
 }

@@ -98,8 +98,9 @@ export function shareHeartbeat(
   const target = updatedTarget(state, next, epoch, shareAssigning(state, group), records);
   const current = before.current.epoch === epoch ? before.current : atTarget(state, member, target);
   const hasOtherPartitions = !areSamePartitions(before.current.assigned, current.assigned);
-  if (hasOtherPartitions || current.epoch !== before.current.epoch)
+  if (hasOtherPartitions || current.epoch !== before.current.epoch) {
     records.push(currentRecord(groupId, memberId, current));
+  }
   shareSessions.start(state, groupId, memberId, subscription);
 
   const needsState = lacksState(state, group, subscription.subscribedTopicNames);

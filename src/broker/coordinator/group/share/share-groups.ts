@@ -61,8 +61,9 @@ export class ShareGroups {
     const { groupId } = request;
     const beat = (state: GroupState) => shareHeartbeat(state, request, client);
     const outcome = await this.#options.write(groupId, 'share-heartbeat', beat).catch(rethrowForHeartbeat);
-    if (outcome.needsState && !this.#changes.isBusy(groupId))
+    if (outcome.needsState && !this.#changes.isBusy(groupId)) {
       void this.#changes.run(groupId, () => this.#initializeNew(groupId));
+    }
     return outcome.response;
   }
 
@@ -135,8 +136,9 @@ export class ShareGroups {
       const initialization = await write(groupId, 'initialize-share-state', begin);
       const [errors] = (await this.#initialize(groupId, initialization, 'topic')).values();
       const [err] = errors?.values() ?? [];
-      if (err !== undefined)
+      if (err !== undefined) {
         logger.warn({ err, groupId }, 'failed to persist share state; the partitions remain unassigned');
+      }
     } catch (err) {
       // Expected errors, such as the group having been deleted or moved to another coordinator, are logged only at
       // debug level.

@@ -44,8 +44,9 @@ export interface ConfiguredTopology {
 export function configureTopology(topology: Topology, existing: ExistingCount): ConfiguredTopology {
   const sources = new Set(topology.subtopologies.flatMap(({ sourceTopics }) => sourceTopics));
   const missing = [...sources].filter((topic) => existing(topic) === undefined).sort();
-  if (missing.length > 0)
+  if (missing.length > 0) {
     return notReady(status('MISSING_SOURCE_TOPICS', `Source topics ${named(missing)} are missing.`));
+  }
   try {
     return withInternalTopics(topology, existing);
   } catch (failure) {

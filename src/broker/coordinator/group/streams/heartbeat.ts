@@ -46,8 +46,9 @@ export function streamsHeartbeat(
 ): GroupWrite<StreamsOutcome> {
   checkHeartbeat(request);
   const { groupId, memberId, memberEpoch } = request;
-  if (memberEpoch === LEAVE_GROUP_MEMBER_EPOCH || memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH)
+  if (memberEpoch === LEAVE_GROUP_MEMBER_EPOCH || memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
     return leaveGroup(state, request);
+  }
   const { group, records: ofType } = groupFor(state, request);
   const records: ModernRecord[] = [];
   const turn = turnOf(state, group, request, client, records);

@@ -49,8 +49,9 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
   }
   const changelogs = subtopologies.flatMap((subtopology) => {
     const count = largest(inputsOf(subtopology).map(countOf));
-    if (count === undefined)
+    if (count === undefined) {
       throw invalidTopology(`No source topics found for subtopology ${subtopology.subtopologyId}`);
+    }
     return subtopology.stateChangelogTopics.map(({ name }): [string, number] => [name, count]);
   });
   return new Map([...counts, ...changelogs]);
@@ -67,8 +68,9 @@ function repartitionCounts(subtopologies: readonly Subtopology[], existing: Exis
   const isOpen = ({ repartitionSinkTopics }: Subtopology) => repartitionSinkTopics.some((name) => !counts.has(name));
   let numPasses = 0;
   for (let open = subtopologies.filter(isOpen); open.length > 0; open = open.filter(isOpen)) {
-    if (++numPasses > MAX_PASSES)
+    if (++numPasses > MAX_PASSES) {
       throw undecided(`, because there is a chain of more than ${MAX_PASSES} repartition topics.`);
+    }
     const numKnown = counts.size;
     for (const { sourceTopics, repartitionSourceTopics, repartitionSinkTopics } of open) {
       const count = largest([

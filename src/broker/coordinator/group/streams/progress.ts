@@ -104,8 +104,9 @@ function updatedEpoch(state: GroupState, group: StreamsGroup, turn: Turn, record
     validatedTopologyEpoch: problem === null ? topology.epoch : -1,
     lastAssignmentConfigs: assignmentConfigs(state, group.groupId),
   };
-  if (!needsAssignment(turn.sender.member.subscription, turn.details) && isDeepStrictEqual(metadata, old))
+  if (!needsAssignment(turn.sender.member.subscription, turn.details) && isDeepStrictEqual(metadata, old)) {
     return old.epoch;
+  }
   records.push(metadataRecord(group.groupId, { ...metadata, epoch: old.epoch + 1 }));
   return old.epoch + 1;
 }

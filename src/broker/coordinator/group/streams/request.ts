@@ -51,12 +51,14 @@ export function checkHeartbeat(request: StreamsHeartbeat): void {
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('InstanceId', instanceId);
   checkNotEmpty('RackId', rackId);
-  if ((request.processId?.length ?? 0) > MAX_REPEATED_ID_LENGTH)
+  if ((request.processId?.length ?? 0) > MAX_REPEATED_ID_LENGTH) {
     throw invalidRequest(`ProcessId can't be longer than ${MAX_REPEATED_ID_LENGTH} characters.`);
-  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) checkJoining(request);
-  else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null)
+  }
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
+    checkJoining(request);
+  } else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null) {
     throw invalidRequest("InstanceId can't be null.");
-  else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
+  } else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
     throw invalidRequest(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`);
   }
   if (ROLES.some((role) => (request[role] === null) !== (request.activeTasks === null))) {

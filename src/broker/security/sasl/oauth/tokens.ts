@@ -24,8 +24,9 @@ export function tokenCheck(config: OAuthConfig, clock: Clock, logger: Logger): T
     const times = { currentDate: new Date(clock.now()), clockTolerance: clockSkewMs / 1000 };
     const claims = await claimsOf(token, times).catch(refuse);
     const subject = claims[subjectClaim];
-    if (typeof subject !== 'string' || subject.trim() === '')
+    if (typeof subject !== 'string' || subject.trim() === '') {
       throw new InvalidToken(`it has no "${subjectClaim}" claim`);
+    }
     const scopes = scopesOf(claims[scopeClaim], scopeClaim);
     if (!requiredScopes.every((scope) => scopes.includes(scope))) {
       throw new InvalidToken(`it lacks one of the scopes ${requiredScopes.join(' ')}`, requiredScopes);
@@ -75,8 +76,9 @@ function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
 function refuse(failure: unknown): never {
   const isAboutClaims = failure instanceof errors.JWTClaimValidationFailed || failure instanceof errors.JWTExpired;
   if (isAboutClaims) throw new InvalidToken(failure.message);
-  if (failure instanceof errors.JWKSNoMatchingKey)
+  if (failure instanceof errors.JWKSNoMatchingKey) {
     throw new InvalidToken('its signing key is not in the key set of the identity provider');
+  }
   if (failure instanceof errors.JWSSignatureVerificationFailed) throw new InvalidToken('its signature is invalid');
   throw new InvalidToken('it is malformed, or its algorithm is not allowed');
 }
@@ -140,8 +142,9 @@ class KeySet {
   };
 
   readonly #known: JWTVerifyGetKey = (header, token) => {
-    if (this.#keys === undefined)
+    if (this.#keys === undefined) {
       throw new errors.JWKSNoMatchingKey('the keys of the identity provider have not been loaded');
+    }
     return this.#keys(header, token);
   };
 

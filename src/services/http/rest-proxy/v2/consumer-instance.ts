@@ -64,8 +64,9 @@ export class ConsumerInstance {
    */
   subscribe(topics: WantedTopics): Promise<void> {
     return this.#mutex.run(async () => {
-      if (this.#reader !== undefined)
+      if (this.#reader !== undefined) {
         throw illegal('Subscription to topics and manual assignment are mutually exclusive');
+      }
       this.#seekBack();
       await this.#member?.close();
       const { groupId, offsetReset, autoCommit } = this.settings;
@@ -84,8 +85,9 @@ export class ConsumerInstance {
 
   assign(partitions: readonly TopicPartition[]): Promise<void> {
     return this.#mutex.run(async () => {
-      if (this.#member !== undefined)
+      if (this.#member !== undefined) {
         throw illegal('Subscription to topics and manual assignment are mutually exclusive');
+      }
       const { groupId, offsetReset } = this.settings;
       // Partitions that stay assigned keep their position.
       const known = this.#consumedPositions().filter(({ offset }) => offset >= 0);
@@ -194,8 +196,9 @@ export class ConsumerInstance {
       // instance's other requests.
       const there = new Set(await existing(this.#cluster, offsets ?? []));
       const missing = offsets?.find((each) => !there.has(each));
-      if (missing)
+      if (missing) {
         throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${partitionName(missing)}`);
+      }
       const options = { ignoresDeleted: offsets === null };
       if (this.#member === undefined) await commitOffsets(this.#cluster, this.settings.groupId, wanted, options);
       else await this.#member.commit(wanted, options);

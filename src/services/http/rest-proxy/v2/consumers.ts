@@ -204,8 +204,9 @@ function settingsIn(body: Body) {
 async function topicsIn(body: Body, match: PatternMatcher): Promise<WantedTopics> {
   const { topics, topic_pattern: pattern } = body ?? {};
   if (Array.isArray(topics) && topics.every((topic) => typeof topic === 'string')) return topics;
-  if (typeof pattern !== 'string')
+  if (typeof pattern !== 'string') {
     throw unprocessable('specify either topics (a list of names) or topic_pattern (a string)');
+  }
   const matching = (names: readonly string[]) =>
     match(pattern, names).catch((cause: unknown) => {
       if (!(cause instanceof PatternError)) throw cause;

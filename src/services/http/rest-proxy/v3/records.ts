@@ -257,7 +257,8 @@ function timeIn(timestamp: string | number | null | undefined): number | undefin
   // Drop any sub-millisecond digits, because Kafka timestamps have millisecond precision. Confluent's REST Proxy does
   // the same.
   const time = typeof timestamp === 'number' ? timestamp : seconds * 1000 + Math.floor(nanos / 1e6);
-  if (!Number.isInteger(time) || Number.isNaN(new Date(time).getTime()))
+  if (!Number.isInteger(time) || Number.isNaN(new Date(time).getTime())) {
     throw badRequest('timestamp must be a valid ISO 8601 date with a time and a time zone: 2024-02-29T12:00:00Z');
+  }
   return time;
 }

@@ -60,8 +60,9 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
     }),
     async (request, reply) => {
       const removed = await deleteAcls(context.clientOf(request).cluster, [filterFor(coded(request.query))]);
-      if (removed.length === 0)
+      if (removed.length === 0) {
         throw new KafkaError('RESOURCE_NOT_FOUND', 'there is no such ACL; GET /acls lists them');
+      }
       reply.status(204);
     },
   );

@@ -169,8 +169,9 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
       admin.refuseSystemTopicChanges(planned, context.systemTopics);
       const work: Work = (own, run) => admin.changeTopics(own, changeRequest, planned, { ...run, bytesPerSecond });
       if (!preview && isLong) return start(request, reply, `Change of ${changeRequest.topics.join(', ')}`, work);
-      if (!preview)
+      if (!preview) {
         await context.outliving(request, (own) => work(own.cluster, { signal: context.stopping, onEvent() {} }));
+      }
       return { topics: planned.topics, moves: planned.moves, changed: !preview };
     },
   );

@@ -75,8 +75,9 @@ class Decoder {
       }
       case 'record': {
         const parts: string[] = [];
-        for (const field of type.fields.values())
+        for (const field of type.fields.values()) {
           parts.push(`${this.#text(field.name)}:${this.value(field.type, depth + 1)}`);
+        }
         return `{${parts.join()}}`;
       }
     }

@@ -134,8 +134,9 @@ class Encoder {
     if (scale !== undefined) {
       const text = value instanceof JsonNumber ? value.text : value;
       if (typeof text === 'string') bytes = decimalOf(type, text, scale);
-      if (bytes === undefined)
+      if (bytes === undefined) {
         return mustBe(`a decimal within its precision, with at most ${scale} digits after the point`);
+      }
     } else {
       if (typeof value === 'string') bytes = Buffer.from(value, isDefault ? 'latin1' : 'base64');
       if (bytes === undefined || (!isDefault && bytes.toString('base64') !== value)) return mustBe('base64');

@@ -207,8 +207,9 @@ export class TypeReader {
         return false;
       case 'array':
       case 'map':
-        if (!(Array.isArray(value) || value instanceof Map) || value instanceof Map !== (type.kind === 'map'))
+        if (!(Array.isArray(value) || value instanceof Map) || value instanceof Map !== (type.kind === 'map')) {
           return false;
+        }
         for (const each of value.values()) if (!this.#isValue(each, type.items, depth + 1)) return false;
         return true;
       case 'record':

@@ -114,7 +114,7 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
     reader.kind === 'anyOf' ||
     (before.length === 1 && (parts.length === 1 || reader.kind === 'oneOf')) ||
     (parts.length === 1 && writer.kind === 'allOf');
-  if (!isWider)
+  if (!isWider) {
     return [
       problem(
         'COMBINED_TYPE_CHANGED',
@@ -122,6 +122,7 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
         `The schema kind is ${reader.kind} in {reader} and ${writer.kind} in {writer}`,
       ),
     ];
+  }
   if (reader.kind === 'allOf' && parts.length > before.length) {
     return [problem('PRODUCT_TYPE_EXTENDED', '', 'There are more conditions in {reader} than in {writer}')];
   }

@@ -73,8 +73,9 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
     const test = (text: string): boolean => {
       // Throw if the pattern cannot be evaluated. Treating that as a match could let invalid values through, and so
       // could treating it as a mismatch, for example inside a `not` keyword.
-      if (pattern === undefined)
+      if (pattern === undefined) {
         throw invalidValue(`the pattern ${source} is invalid, too long, or has a backreference`);
+      }
       return pattern(text);
     };
     // Ajv uses `toString()` as the pattern's cache key.

@@ -51,10 +51,13 @@ function compare(messages: Messages, reader: Declaration, writer: Declaration): 
     const { field, oneof } = written;
     const read = now.get(number);
     const why = `The field ${field.name} of {writer} is missing in {reader}`;
-    if (read !== undefined) problems.push(...fieldProblems(messages, read, written, `/${number}`));
-    else if (field.label === 'LABEL_REQUIRED') problems.push(problem('REQUIRED_FIELD_REMOVED', `/${number}`, why));
-    else if (oneof !== undefined && remaining.has(oneof))
+    if (read !== undefined) {
+      problems.push(...fieldProblems(messages, read, written, `/${number}`));
+    } else if (field.label === 'LABEL_REQUIRED') {
+      problems.push(problem('REQUIRED_FIELD_REMOVED', `/${number}`, why));
+    } else if (oneof !== undefined && remaining.has(oneof)) {
       problems.push(problem('ONEOF_FIELD_REMOVED', `/${oneof}/${number}`, why));
+    }
   }
   for (const [number, { field }] of now) {
     if (field.label !== 'LABEL_REQUIRED' || before.has(number)) continue;

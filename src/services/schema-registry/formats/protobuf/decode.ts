@@ -171,8 +171,9 @@ class Decoder {
       // Check that the text parses back to the same value. Some values have no text form: `nanos` can be out of range,
       // and a FieldMask path can contain uppercase letters.
       const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
-      if (JSON.stringify(textType.parse(text)?.map(plain)) === JSON.stringify(values.map(plain)))
+      if (JSON.stringify(textType.parse(text)?.map(plain)) === JSON.stringify(values.map(plain))) {
         return this.#text(text);
+      }
       throw invalidValue(`invalid ${type.name} value`);
     }
     if (wellKnownName(type) === 'Any') {

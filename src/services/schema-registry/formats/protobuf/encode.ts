@@ -80,8 +80,9 @@ class Encoder {
 
   #wellKnown(type: protobuf.Type, value: JsonTree): Given[] {
     const textType = TEXT_TYPES.get(type.name);
-    if (textType === undefined)
+    if (textType === undefined) {
       return [{ field: fieldOf(type, wellKnownName(type) === 'Value' ? kindOf(value) : 1), value }];
+    }
     const values = typeof value === 'string' ? textType.parse(value) : undefined;
     if (values === undefined) throw this.#mismatch(`must be ${textType.advice}`);
     return values.map((each, index) => ({ field: fieldOf(type, index + 1), value: each }));

@@ -97,8 +97,9 @@ export class Linker {
 
   #objectOf(fullName: string): protobuf.ReflectionObject | null {
     let found: protobuf.ReflectionObject | null = this.root;
-    for (const name of fullName.split('.').slice(1))
+    for (const name of fullName.split('.').slice(1)) {
       found = found instanceof protobuf.Namespace || found instanceof protobuf.Type ? found.get(name) : null;
+    }
     return found;
   }
 
@@ -141,8 +142,9 @@ export class Linker {
 
   #resolveField(field: FieldDescriptor, scope: string): void {
     const { name, number = 0, typeName, extendee } = field;
-    if (number < 1 || number > MAX_FIELD_NUMBER)
+    if (number < 1 || number > MAX_FIELD_NUMBER) {
       throw invalidSchema(`the field ${name} has the invalid number ${number}`);
+    }
     if (extendee !== undefined) field.extendee = this.#find(extendee, scope).fullName;
     if (typeName === undefined) return;
     const { fullName, message } = this.#find(typeName, scope);

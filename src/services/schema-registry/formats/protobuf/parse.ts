@@ -23,8 +23,9 @@ const MAX_CONTEXT_LENGTH = 2000;
 export function parseFile(text: string): ProtoFile {
   const { statements: all, fileOptions, table } = statementsOf(new Tokens(text));
   const context = all.flatMap((each) => (CONTEXT.test(each.text) ? each.text.replace(/\s+/g, ' ') : [])).join('');
-  if (context.length > MAX_CONTEXT_LENGTH)
+  if (context.length > MAX_CONTEXT_LENGTH) {
     throw invalidSchema('the syntax, package and feature declarations are too long');
+  }
   const parse = (statement: Statement) => parseStatement(context, statement);
   const dependency: string[] = [];
   const publicDependency: number[] = [];

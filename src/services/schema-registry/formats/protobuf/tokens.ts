@@ -45,8 +45,9 @@ export class Tokens {
       this.#text += breaks || ' ';
     }
     this.next = this.#match(TOKEN);
-    if (this.next.length > MAX_NAME_LENGTH && isWord(this.next))
+    if (this.next.length > MAX_NAME_LENGTH && isWord(this.next)) {
       throw invalidSchema(`a name on line ${this.line} is too long`);
+    }
     return taken;
   }
 

@@ -69,8 +69,9 @@ const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)V
  */
 export function wellKnownName(type: protobuf.ReflectionObject | null): string | undefined {
   const google = type?.parent?.parent;
-  if (type?.parent?.name !== 'protobuf' || google?.name !== 'google' || google.parent?.parent !== null)
+  if (type?.parent?.name !== 'protobuf' || google?.name !== 'google' || google.parent?.parent !== null) {
     return undefined;
+  }
   const { name } = type;
   return TEXT_TYPES.has(name) || WRAPPER.test(name) || ['Value', 'NullValue', 'Any'].includes(name) ? name : undefined;
 }
