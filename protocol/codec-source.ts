@@ -29,7 +29,9 @@ export function compileSource(
   const generator = new SourceGenerator(message, version, exact, inSteps);
   const name = generator[direction](message.fields, message.name, inSteps);
   const build = new Function(
-    ...['DecodeError', 'EncodeError', 'EMPTY'],
+    'DecodeError',
+    'EncodeError',
+    'EMPTY',
     `'use strict';\n${generator.functions.join('\n')}\nreturn ${name};`,
   );
   return build(DecodeError, EncodeError, Buffer.alloc(0));

@@ -32,10 +32,17 @@ const copiers: Record<string, Copier> = {
   },
   async 'MirrorMaker 2'(source, destination, topic) {
     const lines = [
-      ...['clusters=a,b', `a.bootstrap.servers=${source.address}`, `b.bootstrap.servers=${destination.address}`],
-      ...['a->b.enabled=true', `a->b.topics=${topic}`, 'tasks.max=2', 'plugin.discovery=service_load'],
+      'clusters=a,b',
+      `a.bootstrap.servers=${source.address}`,
+      `b.bootstrap.servers=${destination.address}`,
+      'a->b.enabled=true',
+      `a->b.topics=${topic}`,
+      'tasks.max=2',
+      'plugin.discovery=service_load',
       'replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy',
-      ...['b.producer.batch.size=262144', 'b.producer.linger.ms=10', 'replication.factor=1'],
+      'b.producer.batch.size=262144',
+      'b.producer.linger.ms=10',
+      'replication.factor=1',
       ...['offset-syncs', 'checkpoints', 'heartbeats'].map((what) => `${what}.topic.replication.factor=1`),
       ...['config', 'offset', 'status'].map((what) => `${what}.storage.replication.factor=1`),
     ];

@@ -87,8 +87,10 @@ export async function startWithTls(name: string, where: Where): Promise<BenchBro
   const lines = [
     'security.protocol=SSL',
     'ssl.endpoint.identification.algorithm=',
-    ...['ssl.keystore.type=PEM', `ssl.keystore.location=${keystore}`],
-    ...['ssl.truststore.type=PEM', `ssl.truststore.location=${truststore}`],
+    'ssl.keystore.type=PEM',
+    `ssl.keystore.location=${keystore}`,
+    'ssl.truststore.type=PEM',
+    `ssl.truststore.location=${truststore}`,
   ];
   writeFileSync(clientConfig, lines.join('\n'));
   return { ...broker, address, clientConfig };

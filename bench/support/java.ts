@@ -174,9 +174,19 @@ export function perfToolsScenario({
       const all = records + warmupRecords;
       const produced = await watch(broker, () =>
         runTool(tool.producerPerformance, [
-          ...['--topic', topic.name, '--num-records', `${all}`, '--warmup-records', `${warmupRecords}`],
-          ...['--record-size', `${recordBytes}`, '--throughput', `${throughput}`],
-          ...['--bootstrap-server', broker.address, ...clientOptions(broker)],
+          '--topic',
+          topic.name,
+          '--num-records',
+          `${all}`,
+          '--warmup-records',
+          `${warmupRecords}`,
+          '--record-size',
+          `${recordBytes}`,
+          '--throughput',
+          `${throughput}`,
+          '--bootstrap-server',
+          broker.address,
+          ...clientOptions(broker),
         ]),
       );
       const gigabytes = (all * recordBytes) / 1e9;
@@ -198,8 +208,15 @@ function clientOptions({ clientConfig }: BenchBroker): string[] {
 async function consume(broker: BenchBroker, topic: Topic, records: number, gigabytes: number): Promise<Figures> {
   const { result, figures } = await watch(broker, () =>
     runTool(tool.consumerPerformance, [
-      ...['--bootstrap-server', broker.address, '--topic', topic.name, ...clientOptions(broker)],
-      ...['--num-records', `${records}`, '--timeout', '30000'],
+      '--bootstrap-server',
+      broker.address,
+      '--topic',
+      topic.name,
+      ...clientOptions(broker),
+      '--num-records',
+      `${records}`,
+      '--timeout',
+      '30000',
     ]),
   );
   return {

@@ -189,9 +189,12 @@ describe('on loopback addresses', () => {
       const settings = [
         `listeners=PLAINTEXT://${host}:9092,CONTROLLER://${host}:9093,SSL://${host}:9094`,
         'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL,SSL:SSL',
-        ...['inter.broker.listener.name=SSL', 'ssl.client.auth=required'],
-        ...['ssl.keystore.type=PEM', `ssl.keystore.location=${keystore}`],
-        ...['ssl.truststore.type=PEM', `ssl.truststore.location=${truststore}`],
+        'inter.broker.listener.name=SSL',
+        'ssl.client.auth=required',
+        'ssl.keystore.type=PEM',
+        `ssl.keystore.location=${keystore}`,
+        'ssl.truststore.type=PEM',
+        `ssl.truststore.location=${truststore}`,
       ];
       return new Machine(place, number, [
         '--host',

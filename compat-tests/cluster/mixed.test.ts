@@ -36,8 +36,10 @@ const options = suiteOptions({
 });
 /** Settings for clusters that start with one or two brokers. */
 const fewBrokers = [
-  ...['offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=4'],
-  ...['transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1'],
+  'offsets.topic.replication.factor=1',
+  'offsets.topic.num.partitions=4',
+  'transaction.state.log.replication.factor=1',
+  'transaction.state.log.min.isr=1',
   'transaction.state.log.num.partitions=4',
   'share.coordinator.state.topic.replication.factor=1',
 ];

@@ -38,7 +38,9 @@ class Nodes {
     };
     const set = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]);
     this.process = spawn(process.execPath, [
-      ...[samsaScript(), 'start', ...set],
+      samsaScript(),
+      'start',
+      ...set,
       ...(brokers === undefined ? [] : ['--brokers', String(brokers)]),
     ]);
     this.ended = new Promise((resolve) => this.process.once('close', (code) => resolve(code)));

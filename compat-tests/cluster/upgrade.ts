@@ -18,7 +18,8 @@ export const fromLevel = '4.3';
 export const settings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',
-  ...['offsets.topic.num.partitions=4', 'transaction.state.log.num.partitions=4'],
+  'offsets.topic.num.partitions=4',
+  'transaction.state.log.num.partitions=4',
 ];
 
 /** A running cluster, with Apache Kafka's tools and the commands of its writer. */

@@ -139,7 +139,10 @@ export class Cluster {
     const own = settings.flatMap((each) => (typeof each === 'function' ? each(node) : each));
     writeFileSync(node.properties, `${[...node.settings, this.#quorumSetting(), ...own].join('\n')}\n`);
     const args = [
-      ...['format', `--cluster-id=${this.clusterId}`, '--config', node.properties],
+      'format',
+      `--cluster-id=${this.clusterId}`,
+      '--config',
+      node.properties,
       ...(node.isController ? quorum : []),
       ...(release === undefined ? [] : ['--release-version', release]),
     ];

@@ -29,8 +29,10 @@ export async function tlsListener(): Promise<TlsListener> {
     address: `localhost:${port}`,
     listeners: [{ name: 'SSL', host: 'localhost', port, protocol: 'SSL' }],
     settings: [
-      ...[`${prefix}.keystore.type=PEM`, `${prefix}.keystore.location=${keystore}`],
-      ...[`${prefix}.truststore.type=PEM`, `${prefix}.truststore.location=${truststore}`],
+      `${prefix}.keystore.type=PEM`,
+      `${prefix}.keystore.location=${keystore}`,
+      `${prefix}.truststore.type=PEM`,
+      `${prefix}.truststore.location=${truststore}`,
       `${prefix}.client.auth=required`,
     ],
     keystore,

@@ -31,7 +31,9 @@ export async function connectHealthyClient(
     const records = buildBatch([{ key: null, value: Buffer.from('healthy'), headers: [], timestamp: Date.now() }]);
     const producedMs = await timed(async () => {
       const { responses } = await client.request('Produce', 9, {
-        ...{ transactionalId: null, acks: -1, timeoutMs: 10_000 },
+        transactionalId: null,
+        acks: -1,
+        timeoutMs: 10_000,
         topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
       });
       const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!;
@@ -39,7 +41,10 @@ export async function connectHealthyClient(
     });
     const fetchedMs = await timed(async () => {
       const { responses } = await client.request('Fetch', 12, {
-        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000, sessionEpoch: -1 },
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxBytes: 1_000_000,
+        sessionEpoch: -1,
         topics: [{ topic, partitions: [{ partition: 0, fetchOffset: offset, partitionMaxBytes: 1_000_000 }] }],
       });
       if (responses[0]!.partitions[0]!.records?.length !== records.length) throw new Error('Fetch: wrong record');

@@ -117,8 +117,15 @@ async function fetchAll(
 ): Promise<ResponseOf<'Fetch'>['responses'][number]['partitions']> {
   const partitions = wanted.map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1024 ** 2 }));
   const { responses } = await client.request('Fetch', 11, {
-    ...{ replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 50 * 1024 ** 2, isolationLevel: 0 },
-    ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
+    replicaId: -1,
+    maxWaitMs: 0,
+    minBytes: 0,
+    maxBytes: 50 * 1024 ** 2,
+    isolationLevel: 0,
+    sessionId: 0,
+    sessionEpoch: -1,
+    forgottenTopicsData: [],
+    rackId: '',
     topics: [{ topic, partitions }],
   });
   const results = responses[0]!.partitions;

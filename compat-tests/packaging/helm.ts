@@ -63,19 +63,25 @@ export const NAMESPACE = 'shop';
 
 /** Values that turn on every feature. */
 export const everything = {
-  ...{ replicas: 4, clusterId: '4L6g3nShT-eMCtK--X86sw', tls: { secretName: 'certificate' } },
-  ...{ rack: { from: 'nodeLabel' }, persistence: { storageClass: 'fast' }, podLabels: { team: 'shop' } },
+  replicas: 4,
+  clusterId: '4L6g3nShT-eMCtK--X86sw',
+  tls: { secretName: 'certificate' },
+  rack: { from: 'nodeLabel' },
+  persistence: { storageClass: 'fast' },
+  podLabels: { team: 'shop' },
   config: { 'log.retention.ms': 1_209_600_000, 'auto.create.topics.enable': false },
   env: [{ name: 'KAFKA_NUM_PARTITIONS', value: '2' }],
-  ...{ nodeSelector: { disk: 'ssd' }, tolerations: [{ key: 'kafka', operator: 'Exists' }], priorityClassName: 'high' },
-  ...{
-    sasl: { enabled: true, users: ['admin', 'billing'] },
-    monitoring: { enabled: true, labels: { release: 'main' } },
-  },
-  ...{ service: { annotations: { team: 'shop' } }, serviceAccount: { name: 'kafka', annotations: { role: 'backup' } } },
+  nodeSelector: { disk: 'ssd' },
+  tolerations: [{ key: 'kafka', operator: 'Exists' }],
+  priorityClassName: 'high',
+  sasl: { enabled: true, users: ['admin', 'billing'] },
+  monitoring: { enabled: true, labels: { release: 'main' } },
+  service: { annotations: { team: 'shop' } },
+  serviceAccount: { name: 'kafka', annotations: { role: 'backup' } },
   networkPolicy: { from: [{ podSelector: { matchLabels: { team: 'shop' } } }] },
   extraVolumes: [{ name: 'init', configMap: { name: 'topics' } }],
-  ...{ extraVolumeMounts: [{ name: 'init', mountPath: '/init' }], initFile: '/init/topics.yaml' },
+  extraVolumeMounts: [{ name: 'init', mountPath: '/init' }],
+  initFile: '/init/topics.yaml',
   image: { pullSecrets: [{ name: 'registry' }] },
 };
 

@@ -135,8 +135,11 @@ export async function labelOfNode({ env, node, label, root = '' }) {
   try {
     const secret = (name) => readFileSync(`${root}/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
     const request = {
-      ...{ host: env.KUBERNETES_SERVICE_HOST, port: env.KUBERNETES_SERVICE_PORT, path: `/api/v1/nodes/${node}` },
-      ...{ ca: secret('ca.crt'), headers: { authorization: `Bearer ${secret('token').trim()}` } },
+      host: env.KUBERNETES_SERVICE_HOST,
+      port: env.KUBERNETES_SERVICE_PORT,
+      path: `/api/v1/nodes/${node}`,
+      ca: secret('ca.crt'),
+      headers: { authorization: `Bearer ${secret('token').trim()}` },
       signal: AbortSignal.timeout(20_000),
     };
     const answer = await new Promise((resolve, reject) => get(request, resolve).on('error', reject));

@@ -26,9 +26,17 @@ const CACHE = '/usr/local/lib/samsa';
  * mount point. If the mount point did not exist, Docker would create one that only root can write to.
  */
 const WRITABLE = [
-  ...['/var/lib/samsa', '/var/lib/kafka', '/var/lib/kafka/data', '/bitnami', '/bitnami/kafka', '/bitnami/kafka/data'],
-  ...['/bitnami/kafka/config', '/kafka', '/tmp/kraft-combined-logs', '/tmp/kafka-logs'],
-  ...['/opt/bitnami/kafka/config'],
+  '/var/lib/samsa',
+  '/var/lib/kafka',
+  '/var/lib/kafka/data',
+  '/bitnami',
+  '/bitnami/kafka',
+  '/bitnami/kafka/data',
+  '/bitnami/kafka/config',
+  '/kafka',
+  '/tmp/kraft-combined-logs',
+  '/tmp/kafka-logs',
+  '/opt/bitnami/kafka/config',
 ];
 /** Where Apache's and Confluent's images have a sample `server.properties`. */
 const SAMPLE_DIRECTORIES = ['/opt/kafka/config', '/opt/kafka/config/kraft', '/etc/kafka', '/etc/kafka/kraft'];
@@ -36,8 +44,17 @@ const MOUNT_POINTS = ['/etc/kafka/secrets', '/mnt/shared/config', '/docker-entry
 
 /** The names in `deploy/image/tools/tools.ts`. */
 const KAFKA_TOOLS = [
-  ...['kafka-topics', 'kafka-broker-api-versions', 'kafka-cluster', 'kafka-metadata-quorum', 'kafka-configs', 'cub'],
-  ...['kafka-console-producer', 'kafka-console-consumer', 'kafka-consumer-groups', 'kafka-acls', 'kafka-get-offsets'],
+  'kafka-topics',
+  'kafka-broker-api-versions',
+  'kafka-cluster',
+  'kafka-metadata-quorum',
+  'kafka-configs',
+  'cub',
+  'kafka-console-producer',
+  'kafka-console-consumer',
+  'kafka-consumer-groups',
+  'kafka-acls',
+  'kafka-get-offsets',
 ];
 /**
  * Where Confluent's, Apache's and Bitnami's images have a tool.
@@ -53,8 +70,12 @@ const pathsOf = (tool) => [
  */
 const LINKS = {
   'entrypoint.mjs': [
-    ...['/usr/local/bin/samsa-entrypoint', '/etc/kafka/docker/run', '/entrypoint.sh', '/run.sh'],
-    ...['/opt/bitnami/scripts/kafka/entrypoint.sh', '/opt/bitnami/scripts/kafka/run.sh'],
+    '/usr/local/bin/samsa-entrypoint',
+    '/etc/kafka/docker/run',
+    '/entrypoint.sh',
+    '/run.sh',
+    '/opt/bitnami/scripts/kafka/entrypoint.sh',
+    '/opt/bitnami/scripts/kafka/run.sh',
   ],
   'ready.mjs': ['/usr/local/bin/samsa-ready'],
 };
@@ -146,7 +167,11 @@ export function bundleTools() {
   const { outputFiles } = require('esbuild').buildSync({
     entryPoints: [join(root, 'deploy', 'image', 'tools', 'main.ts')],
     external: Object.keys(require('../../package.json').dependencies),
-    ...{ absWorkingDir: root, bundle: true, format: 'esm', platform: 'node', write: false },
+    absWorkingDir: root,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    write: false,
     // The bundled CommonJS libraries require Node's modules.
     banner: { js: "var require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
   });

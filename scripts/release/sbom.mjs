@@ -54,7 +54,10 @@ function npmComponents(installed) {
     const { version, license, integrity, name = path.split('node_modules/').at(-1) } = packages[path];
     const content = Buffer.from(integrity.replace('sha512-', ''), 'base64').toString('hex');
     return {
-      ...{ type: 'library', name, version, purl: `pkg:npm/${name.replace('@', '%40')}@${version}` },
+      type: 'library',
+      name,
+      version,
+      purl: `pkg:npm/${name.replace('@', '%40')}@${version}`,
       ...(license === undefined ? {} : { licenses: [{ expression: license }] }),
       ...(integrity.startsWith('sha512-') ? { hashes: [{ alg: 'SHA-512', content }] } : {}),
     };

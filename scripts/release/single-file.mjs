@@ -13,8 +13,10 @@ import { ownTarget, targetNamed } from './targets.mjs';
  * applications.
  */
 const INJECTION = [
-  ...['--sentinel-fuse', 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'],
-  ...['--macho-segment-name', 'NODE_SEA'],
+  '--sentinel-fuse',
+  'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2',
+  '--macho-segment-name',
+  'NODE_SEA',
 ];
 
 /**

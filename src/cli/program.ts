@@ -19,9 +19,12 @@ const COMPLETION_COMMANDS = ['completion', 'complete'];
 /** Running `samsa` without a command starts a broker for development, with the web console and findings in its log. */
 const DEFAULT_COMMAND = [
   'start',
-  ...['--default', 'http.listeners=http://localhost:8082'],
-  ...['--default', 'samsa.diagnostics=full'],
-  ...['--default', 'samsa.group.remove.disconnected.members=true'],
+  '--default',
+  'http.listeners=http://localhost:8082',
+  '--default',
+  'samsa.diagnostics=full',
+  '--default',
+  'samsa.group.remove.disconnected.members=true',
 ];
 const PROGRAM_OPTIONS = ['-h', '--help', '-V', '--version'];
 

@@ -20,8 +20,14 @@ const MAX_UNCOMMITTED = 1000;
 
 /** The findings that count at the end of a test even if they have only just begun (ADR 0230). */
 export const FINAL_CODES: ReadonlySet<FindingCode> = new Set([
-  ...['starts-at-latest', 'missing-topic', 'empty-topic', 'open-transaction'],
-  ...['poison-pill', 'stalled-consumer', 'slow-batch', 'missing-codec'],
+  'starts-at-latest',
+  'missing-topic',
+  'empty-topic',
+  'open-transaction',
+  'poison-pill',
+  'stalled-consumer',
+  'slow-batch',
+  'missing-codec',
 ] as const);
 
 type Listed = Pick<ApplicationFinding, 'code' | 'status' | 'text' | 'advice'>;

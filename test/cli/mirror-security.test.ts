@@ -201,8 +201,10 @@ it('a mirror uses a renewed certificate for its next connection', async () => {
   });
   const from = (await listen(source)).replace('127.0.0.1', 'localhost');
   await write('renewed.properties', {
-    ...{ 'bootstrap.servers': from, 'security.protocol': 'SSL' },
-    ...{ 'ssl.keystore.location': await keystoreOf('old'), 'ssl.truststore.location': await write('ca.pem', ca.cert) },
+    'bootstrap.servers': from,
+    'security.protocol': 'SSL',
+    'ssl.keystore.location': await keystoreOf('old'),
+    'ssl.truststore.location': await write('ca.pem', ca.cert),
   });
   const { port } = await startTestBroker({ 'samsa.mirror.config.dir': directory });
   await samsa(port, `samsa mirror start renewed --from ${from}`);

@@ -48,7 +48,10 @@ test.each([
   const [port, httpPort, controllerPort] = [await freePort(), await freePort(), await freePort()];
   const flags = [
     ...args.map((arg) => arg.replace('CONTROLLER_PORT', `${controllerPort}`)),
-    ...['--port', `${port}`, '--http-port', `${httpPort}`],
+    '--port',
+    `${port}`,
+    '--http-port',
+    `${httpPort}`,
     ...(created === undefined ? [] : ['--data-dir', 'here']),
   ];
   const child = spawn(process.execPath, [MAIN, ...flags], { cwd: home, stdio: ['ignore', 'pipe', 'inherit'] });

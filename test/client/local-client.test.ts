@@ -51,8 +51,13 @@ describe('local client', () => {
 
       expect((await readAll(client, 't')).messages).toEqual([
         {
-          ...{ topic: 't', partition: 0, offset: 0, timestamp: 1_000 },
-          ...{ key: Buffer.from('k'), value: Buffer.from('first'), headers: [{ key: 'h', value: Buffer.from('x') }] },
+          topic: 't',
+          partition: 0,
+          offset: 0,
+          timestamp: 1_000,
+          key: Buffer.from('k'),
+          value: Buffer.from('first'),
+          headers: [{ key: 'h', value: Buffer.from('x') }],
         },
         { topic: 't', partition: 0, offset: 1, timestamp: 2_000, key: Buffer.from('k'), value: null, headers: [] },
       ]);

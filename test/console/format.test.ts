@@ -38,7 +38,12 @@ test('classifies JSON tokens by kind', () => {
 
 test('only objects and arrays are treated as JSON documents', () => {
   expect([' {"a":1}', '[]', '42', '"text"', '{a:1}', '[log] started'].map(isJsonDocument)).toEqual([
-    ...[true, true, false, false, false, false],
+    true,
+    true,
+    false,
+    false,
+    false,
+    false,
   ]);
 });
 
@@ -135,8 +140,15 @@ test('CSV export quotes cells and escapes spreadsheet formulas', () => {
 
 test('aligns the metric histories of all brokers on one time axis, with gaps for missing samples', () => {
   const history = (seconds: number[], values: number[]) => ({
-    ...{ intervalMs: 10_000, seconds, messagesIn: values, bytesIn: [], bytesOut: [] },
-    ...{ produceMs: [], fetchMs: [], residentBytes: [], cpu: [] },
+    intervalMs: 10_000,
+    seconds,
+    messagesIn: values,
+    bytesIn: [],
+    bytesOut: [],
+    produceMs: [],
+    fetchMs: [],
+    residentBytes: [],
+    cpu: [],
   });
   const { seconds, columns } = timelineOf([
     history([103, 113], [1, 2]),

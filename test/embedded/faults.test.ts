@@ -292,14 +292,16 @@ describe('faults', () => {
     const send = async (topic: string, batch: Buffer): Promise<number> => {
       const client = await connected(broker);
       const body = {
-        ...{ acks: -1, timeoutMs: NEVER_MS },
+        acks: -1,
+        timeoutMs: NEVER_MS,
         topicData: [{ name: topic, partitionData: [{ index: 0, records: batch }] }],
       };
       const { responses } = await client.request(produce, 9, body);
       return responses[0]!.partitionResponses[0]!.errorCode;
     };
     const { producerId, producerEpoch } = await (await connected(broker)).request(initProducerId, 4, {
-      ...{ transactionalId: null, transactionTimeoutMs: 1_000 },
+      transactionalId: null,
+      transactionTimeoutMs: 1_000,
     });
     const record = { timestamp: 1, key: null, value: Buffer.from('x') };
     const idempotent = buildBatch([record], { producerId, producerEpoch, baseSequence: 0 });
@@ -330,7 +332,9 @@ describe('faults', () => {
     const client = await connected(broker);
     await client.request(findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
     const commit = {
-      ...{ groupId: 'g', generationIdOrMemberEpoch: -1, memberId: '' },
+      groupId: 'g',
+      generationIdOrMemberEpoch: -1,
+      memberId: '',
       topics: [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset: 1 }] }],
     };
     broker.faults.inject({ api: 'OffsetCommit', after: true, disconnect: true, count: 1 });

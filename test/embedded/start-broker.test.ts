@@ -157,7 +157,8 @@ describe('embedded broker', () => {
     await broker.createTopic('t');
     const client = await connected(broker);
     const open = client.request(fetch, 12, {
-      ...{ maxWaitMs: NEVER_MS, minBytes: 1 },
+      maxWaitMs: NEVER_MS,
+      minBytes: 1,
       topics: [{ topic: 't', partitions: [{ partition: 0, partitionMaxBytes: 1_000 }] }],
     });
     expect((await open).responses[0]!.partitions[0]!.highWatermark).toBe(0);
@@ -403,7 +404,8 @@ describe('embedded broker', () => {
     expect(await broker.committedOffsets('g')).toEqual([]);
     const partitions = [{ partitionIndex: 1, committedOffset: 5 }];
     await client.request(offsetCommit, 7, {
-      ...{ groupId: 'g', generationIdOrMemberEpoch: -1 },
+      groupId: 'g',
+      generationIdOrMemberEpoch: -1,
       topics: [{ name: 't', partitions }],
     });
     expect(await broker.committedOffsets('g')).toEqual([{ topic: 't', partition: 1, offset: 5 }]);
@@ -429,7 +431,9 @@ describe('embedded broker', () => {
     await client.request(api.syncGroup, 2, { ...member, assignments: [{ memberId, assignment }] });
     const commit = (committedOffset: number) =>
       client.request(offsetCommit, 7, {
-        ...{ groupId: 'g', generationIdOrMemberEpoch: generationId, memberId },
+        groupId: 'g',
+        generationIdOrMemberEpoch: generationId,
+        memberId,
         topics: [{ name: 't', partitions: [{ partitionIndex: 1, committedOffset }] }],
       });
     const notYet = (reason: string) =>
@@ -541,7 +545,9 @@ describe('embedded broker', () => {
     const inPlace = async () => {
       const anything = { resourceTypeFilter: ResourceType.ANY, resourceNameFilter: null, principalFilter: null };
       const acls = await client.request(api.describeAcls, 3, {
-        ...{ ...anything, hostFilter: null, patternTypeFilter: PatternType.ANY },
+        ...anything,
+        hostFilter: null,
+        patternTypeFilter: PatternType.ANY,
         operation: AclOperation.ANY,
         permissionType: AclPermission.ANY,
       });
@@ -555,7 +561,9 @@ describe('embedded broker', () => {
         ],
       });
       return {
-        ...{ acls: acls.resources, quotas: quotas.entries ?? [], users: users.results },
+        acls: acls.resources,
+        quotas: quotas.entries ?? [],
+        users: users.results,
         configs: described.results.map((result) => result.configs.map(({ name, value }) => [name, value])),
       };
     };

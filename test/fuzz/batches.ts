@@ -13,8 +13,17 @@ import type { FuzzRandom } from './support.ts';
 const { ATTRIBUTES, BATCH_HEADER_BYTES, CRC, LENGTH, LOG_OVERHEAD_BYTES } = layout;
 const CODECS: readonly CompressionType[] = ['gzip', 'snappy', 'lz4', 'zstd'];
 const HEADER_FIELDS = [
-  ...[0, 4, layout.PARTITION_LEADER_EPOCH, ATTRIBUTES, layout.LAST_OFFSET_DELTA, layout.BASE_TIMESTAMP],
-  ...[layout.MAX_TIMESTAMP, layout.PRODUCER_ID, layout.PRODUCER_ID + 4, layout.BASE_SEQUENCE, layout.COUNT],
+  0,
+  4,
+  layout.PARTITION_LEADER_EPOCH,
+  ATTRIBUTES,
+  layout.LAST_OFFSET_DELTA,
+  layout.BASE_TIMESTAMP,
+  layout.MAX_TIMESTAMP,
+  layout.PRODUCER_ID,
+  layout.PRODUCER_ID + 4,
+  layout.BASE_SEQUENCE,
+  layout.COUNT,
 ];
 
 export function validBatch(random: FuzzRandom, options: BatchOptions = {}): Buffer {

@@ -23,7 +23,9 @@ import { damagedBatch, validBatch } from './batches.ts';
 import { type FuzzRandom, fuzz, inTime, isLong, PROGRAMMING_ERROR, timeoutMs } from './support.ts';
 
 const SETTINGS = [
-  ...['listeners=PLAINTEXT://127.0.0.1:0', 'log.retention.ms=-1', 'log.cleaner.enable=false'],
+  'listeners=PLAINTEXT://127.0.0.1:0',
+  'log.retention.ms=-1',
+  'log.cleaner.enable=false',
   'metadata.log.max.record.bytes.between.snapshots=1000',
 ];
 

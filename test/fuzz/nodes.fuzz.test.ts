@@ -25,10 +25,20 @@ const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA';
 function ofQuorum(epoch: number, offset: number): Known['byName'] {
   const epochs = [epoch, epoch, epoch + 1, epoch + 7];
   return {
-    ...{ topicName: ['__cluster_metadata'], topic: ['__cluster_metadata'], name: ['__cluster_metadata'] },
-    ...{ topicId: ['AAAAAAAAAAAAAAAAAAAAAQ'], partitionIndex: [0], partition: [0], replicaId: [1, 2, 3] },
-    ...{ replicaEpoch: epochs, leaderEpoch: epochs, currentLeaderEpoch: epochs, lastOffsetEpoch: epochs },
-    ...{ lastOffset: [offset, offset + 1000], fetchOffset: [0, offset, offset + 1000], lastFetchedEpoch: epochs },
+    topicName: ['__cluster_metadata'],
+    topic: ['__cluster_metadata'],
+    name: ['__cluster_metadata'],
+    topicId: ['AAAAAAAAAAAAAAAAAAAAAQ'],
+    partitionIndex: [0],
+    partition: [0],
+    replicaId: [1, 2, 3],
+    replicaEpoch: epochs,
+    leaderEpoch: epochs,
+    currentLeaderEpoch: epochs,
+    lastOffsetEpoch: epochs,
+    lastOffset: [offset, offset + 1000],
+    fetchOffset: [0, offset, offset + 1000],
+    lastFetchedEpoch: epochs,
   };
 }
 
@@ -39,12 +49,26 @@ function known({ topicsByName, brokers, clusterId, offset, epoch: quorumEpoch }:
   const node = [1, 2, 3];
   return {
     byName: {
-      ...{ clusterId: [clusterId], brokerId: [2, 3], controllerId: node, replicaId: node, voterId: node },
-      ...{ brokerEpoch: [epoch], previousBrokerEpoch: [-1, epoch], currentMetadataOffset: [offset] },
-      ...{ topicId: [topic.id], topic: ['t'], topicName: ['t'], id: directories, partitionIndex: [0, 1, 2] },
-      ...{ features: [supportedFeatures], logDirs: [directories], incarnationId: ['AAAAAAAAAAAAAAAAAAAAyA'] },
+      clusterId: [clusterId],
+      brokerId: [2, 3],
+      controllerId: node,
+      replicaId: node,
+      voterId: node,
+      brokerEpoch: [epoch],
+      previousBrokerEpoch: [-1, epoch],
+      currentMetadataOffset: [offset],
+      topicId: [topic.id],
+      topic: ['t'],
+      topicName: ['t'],
+      id: directories,
+      partitionIndex: [0, 1, 2],
+      features: [supportedFeatures],
+      logDirs: [directories],
+      incarnationId: ['AAAAAAAAAAAAAAAAAAAAyA'],
       listeners: [[{ name: 'PLAINTEXT', host: 'node3', port: 9092, securityProtocol: 0 }]],
-      ...{ leaderEpoch: [leaderEpoch], partitionEpoch: [partitionEpoch], currentLeaderEpoch: [-1, leaderEpoch] },
+      leaderEpoch: [leaderEpoch],
+      partitionEpoch: [partitionEpoch],
+      currentLeaderEpoch: [-1, leaderEpoch],
       ...(OF_QUORUM.includes(apiKey) ? ofQuorum(quorumEpoch, offset) : {}),
     },
     oddness: 8,

@@ -82,7 +82,10 @@ describe('the hand-written header codecs', () => {
         const writer = new Writer();
         codec(requestHeader, version).encode(
           {
-            ...{ requestApiKey: 0, requestApiVersion, correlationId: -7, clientId },
+            requestApiKey: 0,
+            requestApiVersion,
+            correlationId: -7,
+            clientId,
             ...(version === 2 ? { unknownTaggedFields: fields } : {}),
           },
           writer,

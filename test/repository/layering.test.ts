@@ -221,7 +221,10 @@ const decompressors = [
 const fetchers = [
   'cli',
   // Other kinds of `fetch`: replication, and the program that embeds the broker.
-  ...['broker/handlers/01-fetch-metadata.ts', 'broker/raft', 'broker/replication', 'embedded'],
+  'broker/handlers/01-fetch-metadata.ts',
+  'broker/raft',
+  'broker/replication',
+  'embedded',
   // One fetch per request, poll or page.
   'broker/diagnostics/collectors/schemas.ts',
   'client/groups/group-consumer.ts',
@@ -258,16 +261,17 @@ const jsonParsers = [
   ...['json/json-skeleton.ts', 'json/request-json.ts'].map((file) => `services/http/${file}`),
   // What brokers, administrators or an identity provider wrote.
   'protocol/samsa/schema/read-trace.ts',
-  ...[
-    'admin/mirror/definition.ts',
-    'common/platform/logging',
-    'common/storage/manifest.ts',
-    'client/connection/oauth-token.ts',
-  ],
+  'admin/mirror/definition.ts',
+  'common/platform/logging',
+  'common/storage/manifest.ts',
+  'client/connection/oauth-token.ts',
   ...['balancing/stored-batch.ts', 'diagnostics/trace.ts', 'log/directories'].map((file) => `broker/${file}`),
   ...['mirroring/coordinator.ts', 'raft/quorum-state.ts', 'security/sasl/oauth'].map((file) => `broker/${file}`),
   // Code that runs in the user's own program.
-  ...['admin/backup', 'cli', 'chaos', 'client/queue/queue-message.ts'],
+  'admin/backup',
+  'cli',
+  'chaos',
+  'client/queue/queue-message.ts',
 ];
 
 /** Exports that only the listed folders and files may import as values. `*` stands for all exports of a module. */
@@ -334,7 +338,11 @@ const BACKTRACKING = new RegExp(
 );
 const mayBacktrack = [
   // The operator's own arguments, variables and files.
-  ...['cli', 'chaos', 'common/config/properties.ts', 'broker/config/sources', 'broker/config/warnings.ts'],
+  'cli',
+  'chaos',
+  'common/config/properties.ts',
+  'broker/config/sources',
+  'broker/config/warnings.ts',
   'broker/metadata/directories',
   // Runs in a sandbox with a time limit.
   'services/schema-registry/formats',

@@ -248,8 +248,10 @@ describe('between two backups', () => {
 
   it('a key stays deleted even if compaction has removed its tombstone', async () => {
     const configs = {
-      ...{ 'cleanup.policy': 'compact', 'delete.retention.ms': '5000' },
-      ...{ 'min.cleanable.dirty.ratio': '0', 'segment.ms': '1000' },
+      'cleanup.policy': 'compact',
+      'delete.retention.ms': '5000',
+      'min.cleanable.dirty.ratio': '0',
+      'segment.ms': '1000',
     };
     const world = await Backups.start([1], 1, configs);
     await world.produce({ key: 'gone', value: 'a' }, { key: 'kept', value: 'b' });

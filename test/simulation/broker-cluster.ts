@@ -229,8 +229,12 @@ async function formattedDisk(id: number, voters: readonly number[], logDirs: str
   const clock = new VirtualTime();
   const fs = new MemoryFileSystem({ now: () => clock.now() });
   await formatDirectories({
-    ...{ nodeId: id, logDirs, metadataLogDir: logDirs[0]! },
-    ...{ fs, clock, random: seededRandom(id) },
+    nodeId: id,
+    logDirs,
+    metadataLogDir: logDirs[0]!,
+    fs,
+    clock,
+    random: seededRandom(id),
     clusterId: CLUSTER_ID,
     controllerEndpoint: { name: LISTENER, host: `node${id}`, port: CONTROLLER_PORT },
     quorum: voters.includes(id)

@@ -34,7 +34,10 @@ class Watched extends NewNodes {
 
   async create(name: string, brokerIds: readonly number[], configs: Readonly<Record<string, string>> = {}) {
     const topic = {
-      ...{ name, numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds }] },
+      name,
+      numPartitions: -1,
+      replicationFactor: -1,
+      assignments: [{ partitionIndex: 0, brokerIds }],
       configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
     };
     const response = this.client.then((client) => client.send(api.createTopics, { topics: [topic] }));

@@ -20,7 +20,8 @@ it('an in-process client produces to and fetches from partitions on all brokers'
   const values = async (offset: number, maxWaitMs?: number) => {
     // Only partition 4 receives further messages, so the fetch positions of the other partitions stop at offset 1.
     const positions = messages.map(({ partition }) => ({
-      ...{ topic: 't', partition },
+      topic: 't',
+      partition,
       offset: partition === 4 ? offset : Math.min(offset, 1),
     }));
     const fetched = await client.fetch({ partitions: positions, ...(maxWaitMs === undefined ? {} : { maxWaitMs }) });

@@ -31,7 +31,11 @@ export async function runQuorum(seed: number): Promise<QuorumRun> {
       nodes.delete(name);
       ends.set(id, 0);
       const node: QuorumNode = new QuorumNode({
-        ...{ id, ports, directory: '/data', host: name, port: PORT },
+        id,
+        ports,
+        directory: '/data',
+        host: name,
+        port: PORT,
         listener: {
           onCommitted: (batch) => {
             safety.committed(id, batch);

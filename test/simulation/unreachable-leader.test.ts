@@ -24,7 +24,9 @@ async function clusterWith(settings: Record<string, string>, assignments: number
   await world.boot([1, 2, 3, 4], [4], { 'leader.imbalance.check.interval.seconds': '5', ...settings });
   const client = world.newClient();
   const topic = {
-    ...{ name: 'orders', numPartitions: -1, replicationFactor: -1 },
+    name: 'orders',
+    numPartitions: -1,
+    replicationFactor: -1,
     assignments: assignments.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
   };
   await world.finish((await world.finish(client.broker(4))).send(api.createTopics, { topics: [topic] }));

@@ -42,7 +42,9 @@ export class World {
     this.troubleMs = troubleMs;
     this.random = seededRandom(seed);
     this.network = new SimulatedNetwork({
-      ...{ clock: this.time, random: this.random, delayMs: [0.1, 2] },
+      clock: this.time,
+      random: this.random,
+      delayMs: [0.1, 2],
       onSegment: (from, to, segment) => {
         this.#trace = crc32(segment, crc32(`${this.time.monotonic()} ${from} ${to} `, this.#trace));
       },
@@ -59,7 +61,7 @@ export class World {
    * @param files the initial contents of its disk
    */
   add(name: string, program: Program, files?: MemoryFileSystem): SimulatedMachine {
-    const machine = new SimulatedMachine({ ...{ name, random: this.random, network: this.network }, clock: this.time });
+    const machine = new SimulatedMachine({ name, random: this.random, network: this.network, clock: this.time });
     if (files !== undefined) machine.disk.copyFrom(files);
     this.machines.push(machine);
     this.#programs.set(machine, program);

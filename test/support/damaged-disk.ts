@@ -111,12 +111,10 @@ export function batchesOn(disk: Disk): StoredBatch[] {
   return [...disk].flatMap(([path, file]) => {
     if (!path.endsWith('.log') || path.startsWith(METADATA)) return [];
     return [...batches(file)].map((batch) => ({
-      ...{
-        partition: path.slice(0, path.indexOf('/')),
-        path,
-        position: batch.start,
-        bytes: Buffer.from(batch.bytes()),
-      },
+      partition: path.slice(0, path.indexOf('/')),
+      path,
+      position: batch.start,
+      bytes: Buffer.from(batch.bytes()),
       values: new Map(Array.from(records(batch), ({ offset, value }) => [offset, String(value)])),
     }));
   });
@@ -220,8 +218,15 @@ async function readInto(
   const [, topic, partition] = /^(.*)-(\d+)$/.exec(name)!;
   const partitions = [{ partition: Number(partition), fetchOffset, partitionMaxBytes: 1_000_000 }];
   const { responses } = await client.request(api.fetch, 11, {
-    ...{ replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 1_000_000, isolationLevel: 0 },
-    ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
+    replicaId: -1,
+    maxWaitMs: 0,
+    minBytes: 0,
+    maxBytes: 1_000_000,
+    isolationLevel: 0,
+    sessionId: 0,
+    sessionEpoch: -1,
+    forgottenTopicsData: [],
+    rackId: '',
     topics: [{ topic: topic!, partitions }],
   });
   const response = responses[0]!.partitions[0]!;

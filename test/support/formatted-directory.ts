@@ -11,10 +11,18 @@ import { systemRandom } from '../../src/common/platform/random.ts';
 export async function directoryOf(release: string, kind: 'standalone' | 'static' = 'standalone'): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   await formatDirectories({
-    ...{ nodeId: 1, logDirs: [directory], metadataLogDir: directory, quorum: { kind } },
+    nodeId: 1,
+    logDirs: [directory],
+    metadataLogDir: directory,
+    quorum: { kind },
     controllerEndpoint: { name: 'CONTROLLER', host: 'localhost', port: 9093 },
-    ...{ metadataVersion: metadataVersionLevel(release)!, features: new Map(), scram: [], ignoreFormatted: false },
-    ...{ fs: new NodeFileSystem(), clock: new SystemClock(), random: systemRandom },
+    metadataVersion: metadataVersionLevel(release)!,
+    features: new Map(),
+    scram: [],
+    ignoreFormatted: false,
+    fs: new NodeFileSystem(),
+    clock: new SystemClock(),
+    random: systemRandom,
   });
   return directory;
 }

@@ -27,7 +27,10 @@ export const LISTENER = 'CONTROLLER';
 /** The Raft timeouts are a tenth of Kafka's defaults. */
 const config = {
   ...defaultRaftConfig,
-  ...{ electionTimeoutMs: 100, electionBackoffMaxMs: 100, fetchTimeoutMs: 300, fetchSnapshotMaxBytes: 1000 },
+  electionTimeoutMs: 100,
+  electionBackoffMaxMs: 100,
+  fetchTimeoutMs: 300,
+  fetchSnapshotMaxBytes: 1000,
 };
 
 export interface QuorumNodeOptions {
@@ -84,7 +87,8 @@ export class QuorumNode {
         return dispatcher.dispatch(frame, connection, turn);
       },
       limits: defaultNetLimits,
-      ...{ clock: ports.clock, network: ports.network },
+      clock: ports.clock,
+      network: ports.network,
       logger: silentLogger,
     });
   }

@@ -37,8 +37,13 @@ const brokerSettings = [
   'super.users=User:ANONYMOUS',
 ];
 const everySecond = [
-  ...['refresh.topics', 'refresh.groups', 'sync.topic.configs', 'sync.topic.acls'],
-  ...['emit.heartbeats', 'emit.checkpoints', 'sync.group.offsets'],
+  'refresh.topics',
+  'refresh.groups',
+  'sync.topic.configs',
+  'sync.topic.acls',
+  'emit.heartbeats',
+  'emit.checkpoints',
+  'sync.group.offsets',
 ];
 const mirrorSettings = [
   'tasks.max=2',

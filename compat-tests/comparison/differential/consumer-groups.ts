@@ -156,7 +156,11 @@ async function fullGroup(ask: Ask, beat: Beat, join: Join) {
   await join('full: a static fourth is rejected', 'd', { ...full, instanceId: 'two' });
   await join('full: a member joins again', 'b', full);
   await ask('consumer group: full: a classic fourth is rejected', 'JoinGroup', 3, {
-    ...{ ...full, memberId: '', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, protocolType: 'consumer' },
+    ...full,
+    memberId: '',
+    sessionTimeoutMs: 10_000,
+    rebalanceTimeoutMs: 10_000,
+    protocolType: 'consumer',
     // A version 0 subscription with no topics.
     protocols: [{ name: 'range', metadata: Buffer.from('000000000000ffffffff', 'hex') }],
   });

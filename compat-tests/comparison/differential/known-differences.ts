@@ -57,10 +57,16 @@ export const knownDifferences = new Map([
   ...named(
     'Apache Kafka fails internally with UNKNOWN_SERVER_ERROR; Samsa reports invalid records',
     [
-      ...['50 bytes of 0xFF', '6-byte size varint', 'plain records as gzip'],
-      ...['gzip, truncated', 'gzip, truncated trailer'],
+      '50 bytes of 0xFF',
+      '6-byte size varint',
+      'plain records as gzip',
+      'gzip, truncated',
+      'gzip, truncated trailer',
       ...[1, 2, 3, 4].map((codec) => `garbage of codec ${codec}`),
-      ...['codec 5', 'codec 7', 'first offset 1, compressed', 'equal offsets, compressed'],
+      'codec 5',
+      'codec 7',
+      'first offset 1, compressed',
+      'equal offsets, compressed',
     ].map((what) => `plain: ${what} (Produce v9)`),
   ),
   [
@@ -71,7 +77,8 @@ export const knownDifferences = new Map([
     'Apache Kafka does not validate record offsets; its consumers skip such records or lose their position',
     [
       ...['first offset 1', 'equal offsets', 'offset below 0', 'offsets in reverse'].map((what) => `plain: ${what}`),
-      ...['converted: equal offsets', 'converted: equal offsets, compressed'],
+      'converted: equal offsets',
+      'converted: equal offsets, compressed',
     ].map((what) => `${what} (Produce v9)`),
   ),
   ...named('Apache Kafka does not validate the sizes of compressed records; its consumers get stuck there', [

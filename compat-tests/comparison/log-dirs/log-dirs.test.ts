@@ -61,8 +61,16 @@ async function fill() {
   const server = ['--bootstrap-server', broker.address];
   await runTool(tool.topics, [...server, '--create', '--topic', topic, '--partitions', '1']);
   await runTool(tool.producerPerformance, [
-    ...['--topic', topic, '--num-records', `${count}`, '--record-size', '500', '--throughput', '-1'],
-    ...['--command-property', `bootstrap.servers=${broker.address}`],
+    '--topic',
+    topic,
+    '--num-records',
+    `${count}`,
+    '--record-size',
+    '500',
+    '--throughput',
+    '-1',
+    '--command-property',
+    `bootstrap.servers=${broker.address}`,
   ]);
 }
 
@@ -114,7 +122,14 @@ async function isWholeIn(to: string) {
   const { logs, futures } = await places();
   assert.deepEqual([logs.map(({ dir }) => dir), futures], [[to], []]);
   const consumed = await runTool(tool.consumerPerformance, [
-    ...['--bootstrap-server', broker.address, '--topic', topic, '--num-records', `${count}`, '--timeout', '30000'],
+    '--bootstrap-server',
+    broker.address,
+    '--topic',
+    topic,
+    '--num-records',
+    `${count}`,
+    '--timeout',
+    '30000',
   ]);
   assert.equal(Number(consumed.trim().split('\n').at(-1)!.split(',')[4]), count);
 }

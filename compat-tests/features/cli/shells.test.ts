@@ -96,8 +96,12 @@ async function check({ line, prints, serves }: Invocation, streams: Streams, clo
   writeFileSync(join(cwd, '0'), '');
   const env = {
     ...process.env,
-    ...{ SHELL: '/bin/bash', NODE: process.execPath, MAIN: samsaScript() },
-    ...{ PORT: `${port}`, OTHER_PORT: `${otherPort}`, SAMSA_BOOTSTRAP_SERVER: broker.bootstrapServers },
+    SHELL: '/bin/bash',
+    NODE: process.execPath,
+    MAIN: samsaScript(),
+    PORT: `${port}`,
+    OTHER_PORT: `${otherPort}`,
+    SAMSA_BOOTSTRAP_SERVER: broker.bootstrapServers,
   };
   // The outer shell keeps the terminal open, and ignores SIGHUP so that it can record the exit code.
   const samsa = `(trap - HUP; echo $BASHPID >pid; exec "$NODE" "$MAIN" ${line} ${streams.map(redirection).join(' ')})`;

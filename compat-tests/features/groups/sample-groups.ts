@@ -132,8 +132,12 @@ async function joinClassic(request: Requester, groupId: string) {
   const metadata = Buffer.from('0000' + '00000001000562696c6c73' + 'ffffffff', 'hex');
   const assignment = Buffer.from('0000' + '00000001000562696c6c73' + '0000000100000000' + 'ffffffff', 'hex');
   const { memberId, generationId } = await request('JoinGroup', 3, {
-    ...{ groupId, memberId: '', sessionTimeoutMs: SESSION_MS, rebalanceTimeoutMs: SESSION_MS },
-    ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata }] },
+    groupId,
+    memberId: '',
+    sessionTimeoutMs: SESSION_MS,
+    rebalanceTimeoutMs: SESSION_MS,
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata }],
   });
   await request('SyncGroup', 3, { groupId, memberId, generationId, assignments: [{ memberId, assignment }] });
   return { memberId, generationId };

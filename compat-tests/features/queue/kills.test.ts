@@ -44,8 +44,11 @@ const kinds = options.kind.split(',').map(kindOf);
 const nodes = [0, 1, 2].map((at) => kinds[at % kinds.length]!);
 const cluster = useCluster(nodes, {
   settings: [
-    ...['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'],
-    ...['offsets.topic.num.partitions=3', 'share.coordinator.state.topic.num.partitions=3'],
+    'num.partitions=6',
+    'default.replication.factor=3',
+    'min.insync.replicas=2',
+    'offsets.topic.num.partitions=3',
+    'share.coordinator.state.topic.num.partitions=3',
     `group.share.min.record.lock.duration.ms=${LOCK_MS}`,
     // Disable automatic leader changes. A leader change releases all record locks, but workers notice this immediately
     // only if the old leader has died.

@@ -72,12 +72,27 @@ export async function performance(address: string, topic: string, records: numbe
   const server = ['--bootstrap-server', address];
   await runTool(tool.topics, [...server, '--create', '--topic', topic, '--partitions', '1']);
   const produced = await runTool(tool.producerPerformance, [
-    ...['--topic', topic, '--num-records', `${records}`, '--record-size', '100', '--throughput', '100000'],
-    ...['--warmup-records', `${Math.floor(records / 3)}`, '--command-property', `bootstrap.servers=${address}`],
+    '--topic',
+    topic,
+    '--num-records',
+    `${records}`,
+    '--record-size',
+    '100',
+    '--throughput',
+    '100000',
+    '--warmup-records',
+    `${Math.floor(records / 3)}`,
+    '--command-property',
+    `bootstrap.servers=${address}`,
   ]);
   const consumed = await runTool(tool.consumerPerformance, [
     ...server,
-    ...['--topic', topic, '--num-records', `${records}`, '--timeout', '30000'],
+    '--topic',
+    topic,
+    '--num-records',
+    `${records}`,
+    '--timeout',
+    '30000',
   ]);
   return { produced, consumed };
 }

@@ -15,8 +15,16 @@ import { HANG_MS } from '../wait.ts';
  * mounts and loop devices. The shell stays alive as PID 1, to reap orphaned processes.
  */
 const SANDBOX = [
-  ...['unshare', '--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
-  ...['bash', '-c', 'ip link set lo up && COMPAT_SANDBOX=1 "$@"; exit $?', 'bash'],
+  'unshare',
+  '--net',
+  '--mount',
+  '--pid',
+  '--mount-proc',
+  '--kill-child',
+  'bash',
+  '-c',
+  'ip link set lo up && COMPAT_SANDBOX=1 "$@"; exit $?',
+  'bash',
 ];
 
 export function pool({ isSandboxed }: { isSandboxed: boolean }): PoolRunnerInitializer {

@@ -69,7 +69,12 @@ export async function startTarget({ nodeArgs }: BrokerOptions = {}) {
     await Promise.all([nextMessage(), prepare(request)]);
     const { clusterId } = await request('Metadata', 12, { topics: [] });
     return {
-      ...{ url: broker.url, log: () => broker.log, ports, clusterId, request, stop },
+      url: broker.url,
+      log: () => broker.log,
+      ports,
+      clusterId,
+      request,
+      stop,
       residentMib: () => memoryMib(broker.pid),
       /** The healthy client's worst latency and the broker's peak memory since the last call. */
       async measure() {
@@ -98,8 +103,13 @@ export async function startTarget({ nodeArgs }: BrokerOptions = {}) {
 /** Creates the ACLs for the privileged user, and makes the broker load its coordinators. */
 async function prepare(request: Requester) {
   const creations = resourceTypes.map((resourceType) => ({
-    ...{ resourceType, resourceName: resourceType === 4 ? 'kafka-cluster' : '*', resourcePatternType: 3 },
-    ...{ principal: `User:${users[1]}`, host: '*', operation: 2, permissionType: 3 },
+    resourceType,
+    resourceName: resourceType === 4 ? 'kafka-cluster' : '*',
+    resourcePatternType: 3,
+    principal: `User:${users[1]}`,
+    host: '*',
+    operation: 2,
+    permissionType: 3,
   }));
   const { results } = await request('CreateAcls', 3, { creations });
   if (results.some(({ errorCode }) => errorCode !== 0)) throw new Error(`CreateAcls: ${JSON.stringify(results)}`);

@@ -217,8 +217,14 @@ function compile(moduleResolution: 'node16' | 'bundler' | 'node10'): void {
     node10: ['commonjs', ['types.cts']],
   }[moduleResolution];
   const compilerOptions = {
-    ...{ strict: true, noEmit: true, exactOptionalPropertyTypes: true, skipLibCheck: false, target: 'es2022' },
-    ...{ types: ['node'], module, moduleResolution },
+    strict: true,
+    noEmit: true,
+    exactOptionalPropertyTypes: true,
+    skipLibCheck: false,
+    target: 'es2022',
+    types: ['node'],
+    module,
+    moduleResolution,
   };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
   // The newest compiler is much faster, but no longer supports node10.

@@ -97,7 +97,9 @@ fullTest('loads renewed certificates under mTLS traffic, and outlives the old on
   });
   const issue = (untilMs: number) =>
     generate([{ name: 'commonName', value: 'samsa' }], {
-      ...{ extensions, algorithm: 'sha256', notAfterDate: new Date(untilMs) },
+      extensions,
+      algorithm: 'sha256',
+      notAfterDate: new Date(untilMs),
       ca: { key: ca.private, cert: ca.cert },
     });
   const expiryMs = Date.now() + SHORT_LIFETIME_MS;

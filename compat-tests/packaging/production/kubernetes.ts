@@ -180,9 +180,11 @@ export class Release {
       ...Object.entries(env).map(([variable, value]) => `--env=${variable}=${value}`),
       `--user=${pod.securityContext.runAsUser}:${pod.securityContext.runAsGroup}`,
       `--read-only=${container.securityContext.readOnlyRootFilesystem}`,
-      ...['--read-only-tmpfs=false', `--cap-drop=${container.securityContext.capabilities.drop}`],
+      '--read-only-tmpfs=false',
+      `--cap-drop=${container.securityContext.capabilities.drop}`,
       ...(container.command ? [`--entrypoint=${JSON.stringify(container.command)}`] : []),
-      ...[IMAGE, ...(container.args ?? []).map(expand)],
+      IMAGE,
+      ...(container.args ?? []).map(expand),
     ]);
     this.#pods[index] = { address, template };
   }

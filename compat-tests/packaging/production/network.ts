@@ -31,8 +31,20 @@ export async function createNetwork(home: string) {
     async start(name: string, host: string, args: string[]): Promise<string> {
       const address = `${SUBNET}.${++last}`;
       await podman(
-        ...['run', '--detach', '--name', name, '--hostname', name, '--network', 'hosts', '--ip', address],
-        ...['--dns=127.0.0.1', '--no-hosts', `--volume=${file}:/etc/hosts:ro`, ...args],
+        'run',
+        '--detach',
+        '--name',
+        name,
+        '--hostname',
+        name,
+        '--network',
+        'hosts',
+        '--ip',
+        address,
+        '--dns=127.0.0.1',
+        '--no-hosts',
+        `--volume=${file}:/etc/hosts:ro`,
+        ...args,
       );
       // By default a bridge borrows the MAC address of a container, and is unreachable for a while when that one ends.
       await outputOf(['ip', 'link', 'set', bridge, 'address', '02:00:00:00:00:01']);

@@ -99,8 +99,13 @@ function status(quorum: Quorum, leader: Replica, clusterId: string | null): stri
 
 function replication({ currentVoters, observers }: Quorum, leader: Replica): string[] {
   const row = (role: string) => (each: Replica) => [
-    ...[each.replicaId, each.replicaDirectoryId, each.logEndOffset, leader.logEndOffset - each.logEndOffset],
-    ...[each.lastFetchTimestamp, each.lastCaughtUpTimestamp, role],
+    each.replicaId,
+    each.replicaDirectoryId,
+    each.logEndOffset,
+    leader.logEndOffset - each.logEndOffset,
+    each.lastFetchTimestamp,
+    each.lastCaughtUpTimestamp,
+    role,
   ];
   const rows = [
     ['NodeId', 'DirectoryId', 'LogEndOffset', 'Lag', 'LastFetchTimestamp', 'LastCaughtUpTimestamp', 'Status'],

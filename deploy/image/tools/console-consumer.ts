@@ -8,9 +8,20 @@ import { type Formatter, formatterOf } from './formatter.ts';
 import { CONNECTION, choice, Options, type Tool, topicPattern, whenConnected } from './options.ts';
 
 const OPTIONS = [
-  ...['topic=', 'include=', 'partition=', 'offset=', 'group=', 'from-beginning', 'max-messages=', 'timeout-ms='],
-  ...['isolation-level=', 'command-property=', 'formatter=', 'formatter-property='],
-  ...['key-deserializer=', 'value-deserializer='],
+  'topic=',
+  'include=',
+  'partition=',
+  'offset=',
+  'group=',
+  'from-beginning',
+  'max-messages=',
+  'timeout-ms=',
+  'isolation-level=',
+  'command-property=',
+  'formatter=',
+  'formatter-property=',
+  'key-deserializer=',
+  'value-deserializer=',
 ];
 /** Kafka 4 has removed or deprecated these names, but most tutorials use them. */
 const OLD_NAMES = ['whitelist=', 'consumer.config=', 'consumer-property=', 'property='];

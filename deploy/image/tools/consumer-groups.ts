@@ -87,8 +87,15 @@ async function describe(session: Session, options: Options): Promise<void> {
     } else {
       const lags = (await lagsOf(cluster, group)).filter(({ offset, member }) => offset !== null || member);
       const rows = lags.map(({ topic, partition, offset, end, lag, member }) => [
-        ...[id, topic, partition, offset, end, offset === null ? null : lag],
-        ...[member?.memberId, member?.host, member?.clientId],
+        id,
+        topic,
+        partition,
+        offset,
+        end,
+        offset === null ? null : lag,
+        member?.memberId,
+        member?.host,
+        member?.clientId,
       ]);
       const header = 'GROUP,TOPIC,PARTITION,CURRENT-OFFSET,LOG-END-OFFSET,LAG,CONSUMER-ID,HOST,CLIENT-ID';
       if (rows.length > 0) printTable(session, header, rows);

@@ -12,7 +12,12 @@ export type Formatter = (message: ConsumedMessage, cluster: Cluster) => Promise<
 const FIELDS = ['timestamp', 'partition', 'offset', 'headers', 'key', 'value'] as const;
 const PROPERTIES = [
   ...FIELDS.map((field) => `print.${field}`),
-  ...['key.separator', 'line.separator', 'headers.separator', 'null.literal', 'key.deserializer', 'value.deserializer'],
+  'key.separator',
+  'line.separator',
+  'headers.separator',
+  'null.literal',
+  'key.deserializer',
+  'value.deserializer',
 ];
 
 export function formatterOf(options: Options): Formatter {

@@ -19,17 +19,23 @@ import { apiName } from './request-stats.ts';
  * excluded.
  */
 const NAMING_FIELDS: ReadonlySet<string> = new Set([
-  ...['name', 'topic', 'topicName', 'topicNames', 'resourceName', 'resourceNameFilter', 'entityName', 'key', 'feature'],
-  ...[
-    'groupId',
-    'groupsNames',
-    'principal',
-    'principalFilter',
-    'ownerPrincipalName',
-    'brokerId',
-    'controllerId',
-    'voterId',
-  ],
+  'name',
+  'topic',
+  'topicName',
+  'topicNames',
+  'resourceName',
+  'resourceNameFilter',
+  'entityName',
+  'key',
+  'feature',
+  'groupId',
+  'groupsNames',
+  'principal',
+  'principalFilter',
+  'ownerPrincipalName',
+  'brokerId',
+  'controllerId',
+  'voterId',
 ]);
 /**
  * The number of values to scan before yielding to the event loop. Scanning this many takes about half a millisecond.

@@ -75,7 +75,9 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
       const isDefault = (setting: string): boolean => hasDefaultHttp && setting.startsWith(HTTP_LISTENERS);
       return startNode({
         args: [
-          ...['start', '--supervised', ...(file === undefined ? [] : [file])],
+          'start',
+          '--supervised',
+          ...(file === undefined ? [] : [file]),
           ...(env.SAMSA_KAFKA_ENV === 'true' ? ['--from-env'] : []),
           ...(options.init === undefined ? [] : ['--init', options.init]),
           ...[...settings.filter(isDefault), ...defaults].flatMap((setting) => ['--default', setting]),

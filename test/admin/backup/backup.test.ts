@@ -310,8 +310,12 @@ test('a backup and a restore work over TLS and SASL, and a backup needs only the
   });
   const as = (user: string, ...args: string[]) => {
     const properties = {
-      ...{ 'security.protocol': 'SASL_SSL', 'ssl.truststore.type': 'PEM', 'ssl.truststore.certificates': ca.cert },
-      ...{ 'sasl.mechanism': 'PLAIN', 'sasl.username': user, 'sasl.password': 'secret' },
+      'security.protocol': 'SASL_SSL',
+      'ssl.truststore.type': 'PEM',
+      'ssl.truststore.certificates': ca.cert,
+      'sasl.mechanism': 'PLAIN',
+      'sasl.username': user,
+      'sasl.password': 'secret',
     };
     const options = Object.entries(properties).flatMap((entry) => ['-X', entry.join('=')]);
     return run(...args, '-b', broker.bootstrapServers, ...options);

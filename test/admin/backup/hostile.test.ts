@@ -31,8 +31,13 @@ test.each(Object.entries(ARCHIVES))('a restore refuses a backup with %s', async 
 test('an edited backup grants nothing beyond what it restores, and a dry run lists every ACL', async () => {
   const directory = await backUp();
   const acl = (resourceType: number, resourceName: string) => ({
-    ...{ resourceType, resourceName, patternType: PatternType.LITERAL, principal: 'User:mallory', host: '*' },
-    ...{ operation: AclOperation.ALL, permissionType: AclPermission.ALLOW },
+    resourceType,
+    resourceName,
+    patternType: PatternType.LITERAL,
+    principal: 'User:mallory',
+    host: '*',
+    operation: AclOperation.ALL,
+    permissionType: AclPermission.ALLOW,
   });
   const { CLUSTER, TOPIC, GROUP, TRANSACTIONAL_ID } = ResourceType;
   const acls = [

@@ -28,13 +28,13 @@ async function audited(settings: Record<string, string> = WITH_ACLS) {
 }
 
 const acl = (permissionType: number, operation: number, resourceName: string) => ({
-  ...{
-    resourceType: ResourceType.TOPIC,
-    resourcePatternType: PatternType.PREFIXED,
-    principal: 'User:alice',
-    host: '*',
-  },
-  ...{ permissionType, operation, resourceName },
+  resourceType: ResourceType.TOPIC,
+  resourcePatternType: PatternType.PREFIXED,
+  principal: 'User:alice',
+  host: '*',
+  permissionType,
+  operation,
+  resourceName,
 });
 
 it('an administrative change is logged once, with the user and the affected resources but without config values', async () => {

@@ -17,7 +17,9 @@ it('a leader with a corrupt log hands leadership to an intact replica and copies
   for (const id of [1, 2]) {
     const { config } = loadBrokerConfig({
       set: [
-        ...[`node.id=${id}`, `listeners=PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`, 'log.dirs=/data'],
+        `node.id=${id}`,
+        `listeners=PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`,
+        'log.dirs=/data',
         'controller.quorum.bootstrap.servers=node1:9093',
       ],
     });

@@ -14,7 +14,8 @@ it('a DescribeConfigs response contains at most 500,000 configs, and resources b
   const each = 100_000;
   const entries = describeLoggers(new Map(Array.from({ length: each }, (_, i) => [String(i), 'INFO'])));
   const resources = Array.from({ length: 12 }, (_, i) => ({
-    ...{ resourceType: 2, resourceName: `topic-${i}` },
+    resourceType: 2,
+    resourceName: `topic-${i}`,
     configurationKeys: null,
   }));
   const request = { resources, includeSynonyms: false, includeDocumentation: false };

@@ -39,15 +39,19 @@ async function fill(broker: Broker, topic: string, round: number): Promise<void>
 /** Runs `samsa format --ignore-formatted`. */
 function formatAgain(fs: MemoryFileSystem, logDirs: readonly string[]): Promise<string[]> {
   return formatDirectories({
-    ...{ nodeId: 1, clusterId: CLUSTER, logDirs, metadataLogDir: logDirs[0]!, fs, ignoreFormatted: true },
-    ...{
-      metadataVersion: metadataVersionLevel('4.3')!,
-      features: new Map(),
-      scram: [],
-      quorum: { kind: 'standalone' },
-    },
-    ...{ controllerEndpoint: { name: 'CONTROLLER', host: 'localhost', port: 9093 } },
-    ...{ clock: new SystemClock(), random: seededRandom(1) },
+    nodeId: 1,
+    clusterId: CLUSTER,
+    logDirs,
+    metadataLogDir: logDirs[0]!,
+    fs,
+    ignoreFormatted: true,
+    metadataVersion: metadataVersionLevel('4.3')!,
+    features: new Map(),
+    scram: [],
+    quorum: { kind: 'standalone' },
+    controllerEndpoint: { name: 'CONTROLLER', host: 'localhost', port: 9093 },
+    clock: new SystemClock(),
+    random: seededRandom(1),
   });
 }
 

@@ -52,9 +52,15 @@ describe('the start command', () => {
 
   test("by default accepts clients from the Docker host, enables HTTP, and stores data in the image's volume", () => {
     expect(start(container([]))).toEqual([
-      ...['start', '--default', 'listeners=PLAINTEXT://:9092', '--default', 'log.dir=/var/lib/samsa/data'],
-      ...['--default', 'http.listeners=http://0.0.0.0:8082'],
-      ...['--default', 'advertised.listeners=PLAINTEXT://localhost:9092'],
+      'start',
+      '--default',
+      'listeners=PLAINTEXT://:9092',
+      '--default',
+      'log.dir=/var/lib/samsa/data',
+      '--default',
+      'http.listeners=http://0.0.0.0:8082',
+      '--default',
+      'advertised.listeners=PLAINTEXT://localhost:9092',
     ]);
   });
 

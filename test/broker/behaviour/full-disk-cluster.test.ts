@@ -21,8 +21,11 @@ it('a broker whose disk fills up gives up leadership of its replicated partition
   for (const id of [1, 2]) {
     const { config } = loadBrokerConfig({
       set: [
-        ...[`node.id=${id}`, `listeners=PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`, 'log.dirs=/data'],
-        ...['controller.quorum.bootstrap.servers=node1:9093', `samsa.log.dir.reserve.bytes=${MIB}`],
+        `node.id=${id}`,
+        `listeners=PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`,
+        'log.dirs=/data',
+        'controller.quorum.bootstrap.servers=node1:9093',
+        `samsa.log.dir.reserve.bytes=${MIB}`,
       ],
     });
     const machine = world.add(`node${id}`, async (ports) => {

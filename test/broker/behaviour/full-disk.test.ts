@@ -33,7 +33,10 @@ async function start(fs: FileSystem, settings: Record<string, string> = {}) {
   });
   const errors: string[] = [];
   const logger: Logger = {
-    ...{ debug: () => {}, info: () => {}, warn: () => {}, child: () => logger },
+    debug: () => {},
+    info: () => {},
+    warn: () => {},
+    child: () => logger,
     error: (_, message) => void errors.push(message),
   };
   const broker = await Broker.start({ config, logger, fs });
@@ -57,7 +60,8 @@ async function create(client: RawClient, name: string): Promise<number> {
 async function produce(client: RawClient, name: string, bytes: number): Promise<number> {
   const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.alloc(bytes) }]);
   const { responses } = await client.request(api.produce, 9, {
-    ...{ acks: -1, timeoutMs: NEVER_MS },
+    acks: -1,
+    timeoutMs: NEVER_MS,
     topicData: [{ name, partitionData: [{ index: 0, records }] }],
   });
   return responses[0]!.partitionResponses[0]!.errorCode;

@@ -29,9 +29,18 @@ function pieces(random: Random): Buffer[] {
     }
   }
   const tokens = [
-    ...['', '\0\0', '\0alice\0', '\0alice\0wrong', 'bob\0alice\0wrong', '\0\0\0\0'],
-    ...['n,,n=alice,r=abc', 'n,a=bob,n=alice,r=abc', 'n,,n=nobody,r=abc,tokenauth=true', 'y,,n=alice,r=abc'],
-    ...['c=biws,r=abc,p=', `c=biws,r=abc,p=${random.bytes(32).toString('base64')}`],
+    '',
+    '\0\0',
+    '\0alice\0',
+    '\0alice\0wrong',
+    'bob\0alice\0wrong',
+    '\0\0\0\0',
+    'n,,n=alice,r=abc',
+    'n,a=bob,n=alice,r=abc',
+    'n,,n=nobody,r=abc,tokenauth=true',
+    'y,,n=alice,r=abc',
+    'c=biws,r=abc,p=',
+    `c=biws,r=abc,p=${random.bytes(32).toString('base64')}`,
   ].map((text) => Buffer.from(text));
   for (const authBytes of tokens) {
     add(authBytes);

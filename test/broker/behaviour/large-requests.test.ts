@@ -73,7 +73,8 @@ describe('a request with thousands of entries', () => {
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('value') }]);
     const produce = (indexes: readonly number[]) =>
       client.request(api.produce, 9, {
-        ...{ acks: 1, timeoutMs: NEVER_MS },
+        acks: 1,
+        timeoutMs: NEVER_MS,
         topicData: [{ name: 'orders', partitionData: indexes.map((index) => ({ index, records })) }],
       });
     const results = await Promise.all([produce(numbers.slice(0, 5000).reverse()), produce([0])]);
@@ -91,12 +92,15 @@ describe('a request with thousands of entries', () => {
     await client.request(api.createTopics, 7, orders);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.alloc(10_000) }]);
     await client.request(api.produce, 9, {
-      ...{ acks: 1, timeoutMs: NEVER_MS },
+      acks: 1,
+      timeoutMs: NEVER_MS,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
     });
     const partitions = numbers.map(() => ({ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }));
     const { responses } = await client.request(api.fetch, 11, {
-      ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1 },
+      maxWaitMs: 0,
+      minBytes: 1,
+      maxBytes: 1,
       topics: [{ topic: 'orders', partitions }],
     });
     const filled = responses[0]!.partitions.filter((each) => Buffer.concat([each.records ?? []].flat()).length > 0);
@@ -158,7 +162,11 @@ describe('a request with thousands of entries', () => {
     const names = numbers.slice(0, 5000).map((i) => `${i}`.padStart(240, 'x'));
     const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 };
     const fetched = client.request(api.fetch, 11, {
-      ...{ replicaId: -1, maxWaitMs: NEVER_MS, minBytes: 1, maxBytes: 1000, sessionEpoch: -1 },
+      replicaId: -1,
+      maxWaitMs: NEVER_MS,
+      minBytes: 1,
+      maxBytes: 1000,
+      sessionEpoch: -1,
       topics: [{ topic: 'orders', partitions: [partition] }],
       forgottenTopicsData: names.map((topic) => ({ topic, partitions: [] })),
     });
@@ -167,7 +175,8 @@ describe('a request with thousands of entries', () => {
     expect(topics).toHaveLength(names.length);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('value') }]);
     await other.request(api.produce, 9, {
-      ...{ acks: 1, timeoutMs: NEVER_MS },
+      acks: 1,
+      timeoutMs: NEVER_MS,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
     });
     expect((await fetched).responses).toHaveLength(1);
@@ -209,7 +218,9 @@ describe('a large request that cannot be split', () => {
     const events: string[] = [];
     const slices = { isOver: true, begin: () => slices, pause: async () => events.push('pause') };
     const broker = {
-      ...{ authorizer: null, image: () => emptyImage('cluster'), config: { maxRequestPartitionSizeLimit: 10 } },
+      authorizer: null,
+      image: () => emptyImage('cluster'),
+      config: { maxRequestPartitionSizeLimit: 10 },
       timeBudget: { slices: () => slices },
       topics: { isValidName: () => events.push('describe') },
     };

@@ -27,8 +27,15 @@ async function produce(client: RawClient, value: string): Promise<void> {
 
 async function values(client: RawClient): Promise<string[]> {
   const { responses } = await client.request(api.fetch, 11, {
-    ...{ replicaId: -1, maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000, isolationLevel: 0 },
-    ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
+    replicaId: -1,
+    maxWaitMs: 0,
+    minBytes: 1,
+    maxBytes: 1_000_000,
+    isolationLevel: 0,
+    sessionId: 0,
+    sessionEpoch: -1,
+    forgottenTopicsData: [],
+    rackId: '',
     topics: [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }] }],
   });
   const { errorCode, records } = responses[0]!.partitions[0]!;

@@ -8,12 +8,16 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 const orders = { name: 'orders', id: 'b3JkZXJzAAAAAAAAAAAAAA', partitions: new Map() };
 const image = { clusterId: 'cluster', brokers: new Map(), topicsByName: new Map([['orders', orders]]) };
 const broker = {
-  ...{ authorizer: null, config: { nodeId: 1 }, timeBudget: new TimeBudget(new SystemClock()) },
+  authorizer: null,
+  config: { nodeId: 1 },
+  timeBudget: new TimeBudget(new SystemClock()),
   image: () => image,
 } as unknown as BrokerContext;
 const request = {
-  ...{ topics: null, allowAutoTopicCreation: false },
-  ...{ includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false },
+  topics: null,
+  allowAutoTopicCreation: false,
+  includeClusterAuthorizedOperations: false,
+  includeTopicAuthorizedOperations: false,
 };
 
 function ask(responseTurn: RequestContext['responseTurn']) {

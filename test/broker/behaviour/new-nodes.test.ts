@@ -112,7 +112,8 @@ it('the default replication factor is the broker count, up to three, unless it i
   await nodes.form([1, 2, 3, 4]);
   expect(await nodes.time.finish(created('second'), SOON_MS)).toBe(3);
   expect(await nodes.time.finish(shown(), SOON_MS)).toMatchObject({
-    ...{ value: '3', configSource: ConfigSource.DEFAULT_CONFIG },
+    value: '3',
+    configSource: ConfigSource.DEFAULT_CONFIG,
     synonyms: [{ name: 'default.replication.factor', value: '3', source: ConfigSource.DEFAULT_CONFIG }],
   });
   const fixed = new NewNodes(8);

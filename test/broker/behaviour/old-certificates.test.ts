@@ -66,12 +66,18 @@ test('a listener can use a legacy certificate, accepts legacy certificates from 
 
 test('an HTTPS listener can use a legacy certificate', async () => {
   const { http } = await startHttp({
-    ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'http.listeners': 'https://127.0.0.1:0' },
+    listeners: 'PLAINTEXT://127.0.0.1:0',
+    'http.listeners': 'https://127.0.0.1:0',
     ...stores(broker),
   });
   const { port } = http.listeners[0]!;
   const asked = request({
-    ...{ host: '127.0.0.1', port, path: '/ready', servername: 'localhost', ca: ca.cert, agent: false },
+    host: '127.0.0.1',
+    port,
+    path: '/ready',
+    servername: 'localhost',
+    ca: ca.cert,
+    agent: false,
     ciphers: `${DEFAULT_CIPHERS}:@SECLEVEL=0`,
   });
   asked.end();

@@ -31,7 +31,12 @@ class Controller extends QuorumNode {
 
   constructor(id: number, directory: string, news: () => void) {
     super({
-      ...{ id, directory, ports, config, host: '127.0.0.1', port: 0 },
+      id,
+      directory,
+      ports,
+      config,
+      host: '127.0.0.1',
+      port: 0,
       listener: {
         onCommitted: ({ frames }) => {
           this.committed.push(...frames.map(String));

@@ -48,7 +48,8 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
   const { topicId } = topics[0]!;
   const produceTo = async (partitions: readonly number[], timeoutMs: number) => {
     const { responses } = await client.request(api.produce, 9, {
-      ...{ acks: -1, timeoutMs },
+      acks: -1,
+      timeoutMs,
       topicData: [{ name: 'orders', partitionData: partitions.map((index) => ({ index, records: batch(['v']) })) }],
     });
     return responses[0]!.partitionResponses;
@@ -58,7 +59,9 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
   const follow = async (fetchOffset: number, logStartOffset = 0, followed = topicId) => {
     const wanted = { partition: 0, fetchOffset, logStartOffset, partitionMaxBytes: 1 << 20 };
     const { responses } = await follower.request(api.fetch, 17, {
-      ...{ maxWaitMs: 0, minBytes: 1, sessionEpoch: -1 },
+      maxWaitMs: 0,
+      minBytes: 1,
+      sessionEpoch: -1,
       replicaState: { replicaId: SECOND, replicaEpoch: brokerEpoch },
       topics: [{ topicId: followed, partitions: [wanted] }],
     });
@@ -147,7 +150,8 @@ describe('a partition with a follower', () => {
     const consumer = await samsa.connect();
     const consume = async () => {
       const { responses } = await consumer.request(api.fetch, 12, {
-        ...{ maxWaitMs: 0, sessionEpoch: -1 },
+        maxWaitMs: 0,
+        sessionEpoch: -1,
         topics: [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] }],
       });
       const { highWatermark, records } = responses[0]!.partitions[0]!;
@@ -203,7 +207,9 @@ describe('a partition with a follower', () => {
       'transaction.state.log.replication.factor': '2',
     });
     const topic = {
-      ...{ name: '__transaction_state', numPartitions: -1, replicationFactor: -1 },
+      name: '__transaction_state',
+      numPartitions: -1,
+      replicationFactor: -1,
       assignments: [{ partitionIndex: 0, brokerIds: [1, SECOND] }],
       configs: [{ name: 'min.insync.replicas', value: '2' }],
     };
@@ -281,7 +287,9 @@ describe('a partition with a follower', () => {
     const { samsa, client, follow, reassign } = await withFollower();
     const consumer = await samsa.connect();
     const waiting = consumer.request(api.fetch, 16, {
-      ...{ maxWaitMs: NEVER_MS, minBytes: 1, sessionEpoch: -1 },
+      maxWaitMs: NEVER_MS,
+      minBytes: 1,
+      sessionEpoch: -1,
       topics: [{ topicId: await topicIdOf(client), partitions: [{ partition: 0, partitionMaxBytes: 1000 }] }],
     });
     await follow(0);
@@ -292,7 +300,8 @@ describe('a partition with a follower', () => {
     const fetched = await waiting;
     expect([fetched.responses[0]!.partitions[0], fetched.nodeEndpoints]).toMatchObject([leader, endpoints]);
     const { responses, nodeEndpoints } = await client.request(api.produce, 10, {
-      ...{ acks: 1, timeoutMs: NEVER_MS },
+      acks: 1,
+      timeoutMs: NEVER_MS,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch(['v']) }] }],
     });
     expect([responses[0]!.partitionResponses[0], nodeEndpoints]).toMatchObject([leader, endpoints]);

@@ -112,8 +112,11 @@ test('a controller-only node presents its renewed certificate', { tags: 'long' }
   const keystore = join(directory, 'keystore.pem');
   await writeFile(keystore, before.key + before.cert);
   const settings = {
-    ...{ 'process.roles': 'controller', 'node.id': '1', 'log.dirs': join(directory, 'data') },
-    ...{ listeners: 'CONTROLLER://localhost:0', 'controller.listener.names': 'CONTROLLER' },
+    'process.roles': 'controller',
+    'node.id': '1',
+    'log.dirs': join(directory, 'data'),
+    listeners: 'CONTROLLER://localhost:0',
+    'controller.listener.names': 'CONTROLLER',
     'listener.security.protocol.map': 'CONTROLLER:SSL',
     'listener.name.controller.ssl.keystore.type': 'PEM',
     'listener.name.controller.ssl.keystore.location': keystore,

@@ -15,8 +15,13 @@ it('unset string fields in responses are null or empty, matching Apache Kafka', 
   });
   const client = await samsa.connect();
   const acl = {
-    ...{ resourceType: 2, resourceName: 't', resourcePatternType: 3 },
-    ...{ principal: 'User:a', host: '*', operation: 3, permissionType: 3 },
+    resourceType: 2,
+    resourceName: 't',
+    resourcePatternType: 3,
+    principal: 'User:a',
+    host: '*',
+    operation: 3,
+    permissionType: 3,
   };
   const anyAcl = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
 

@@ -68,7 +68,11 @@ it('a heartbeat that is too large to store is rejected with INVALID_REQUEST', as
   const member = { memberId: 'b', rebalanceTimeoutMs: 60_000 };
   const refused = { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: expect.stringContaining('max.message.bytes') };
   const streams = {
-    ...{ groupId: 's', ...member, activeTasks: [], standbyTasks: [], warmupTasks: [] },
+    groupId: 's',
+    ...member,
+    activeTasks: [],
+    standbyTasks: [],
+    warmupTasks: [],
     topology: { subtopologies: [{ subtopologyId: '0', sourceTopics: ['orders'] }] },
     clientTags: names.map((key) => ({ key, value: '' })),
   };

@@ -51,7 +51,10 @@ async function startTls(settings: Record<string, string> = {}, lines: string[] =
     const connection = await BrokerConnection.open(
       { host: 'localhost', port },
       {
-        ...{ clientId: 'tls', sasl: undefined, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS },
+        clientId: 'tls',
+        sasl: undefined,
+        requestTimeoutMs: NEVER_MS,
+        connectTimeoutMs: NEVER_MS,
         tls: { ca: ca.cert, ...shown, verifiesHostName: true, ...tls },
       },
       { clock: new SystemClock(), random: systemRandom },

@@ -67,7 +67,9 @@ describe('transactional requests', () => {
     ]);
     const second = { ...first, producerEpoch: first.producerEpoch + 1 };
     expect(await end(client, first, true)).toEqual({
-      ...{ error: 'NONE', producerId: second.producerId, producerEpoch: second.producerEpoch },
+      error: 'NONE',
+      producerId: second.producerId,
+      producerEpoch: second.producerEpoch,
     });
     expect(await add(client, second)).toEqual(['NONE', 'NONE']);
     expect(await end(client, second, false)).toMatchObject({ error: 'NONE', producerEpoch: 2 });
@@ -102,8 +104,10 @@ describe('transactional requests', () => {
     const producer = await init(client);
     const topics = [...ORDERS, { name: 'missing', partitions: [0] }, { name: '__consumer_offsets', partitions: [0] }];
     expect(await add(client, producer, 3, topics)).toEqual([
-      ...['OPERATION_NOT_ATTEMPTED', 'OPERATION_NOT_ATTEMPTED'],
-      ...['UNKNOWN_TOPIC_OR_PARTITION', 'TOPIC_AUTHORIZATION_FAILED'],
+      'OPERATION_NOT_ATTEMPTED',
+      'OPERATION_NOT_ATTEMPTED',
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      'TOPIC_AUTHORIZATION_FAILED',
     ]);
     expect(await describeId(client)).toMatchObject({ transactionState: 'Empty', topics: [] });
   });

@@ -36,7 +36,9 @@ async function produce(client: RawClient, value: string, options: Produced = {})
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true, ...more };
   const batch = buildBatch([{ timestamp: 1000, key: null, value: Buffer.from(value) }], producer);
   const { responses } = await client.request(api.produce, version, {
-    ...{ transactionalId, acks: -1, timeoutMs: NEVER_MS },
+    transactionalId,
+    acks: -1,
+    timeoutMs: NEVER_MS,
     topicData: [{ name: 'orders', partitionData: [{ index: partition, records: batch }] }],
   });
   return errorName(responses[0]!.partitionResponses[0]!.errorCode);
@@ -46,7 +48,8 @@ async function produce(client: RawClient, value: string, options: Produced = {})
 async function initProducer(client: RawClient) {
   await client.request(api.findCoordinator, 4, { keyType: 1, coordinatorKeys: ['tx'] });
   const { errorCode, producerId, producerEpoch } = await client.request(api.initProducerId, 5, {
-    ...{ transactionalId: 'tx', transactionTimeoutMs: 60_000 },
+    transactionalId: 'tx',
+    transactionTimeoutMs: 60_000,
   });
   expect(errorCode).toBe(ErrorCode.NONE);
   return { producerId, producerEpoch };
@@ -74,7 +77,8 @@ async function end(client: RawClient, options: Marker, version = 2): Promise<str
 
 async function endOffset(client: RawClient, isolationLevel: number): Promise<number> {
   const { topics } = await client.request(api.listOffsets, 7, {
-    ...{ replicaId: -1, isolationLevel },
+    replicaId: -1,
+    isolationLevel,
     topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -1n }] }],
   });
   return topics[0]!.partitions[0]!.offset;
@@ -83,7 +87,9 @@ async function endOffset(client: RawClient, isolationLevel: number): Promise<num
 /** Returns the fetched values, and the response fields that a consumer uses to skip aborted records. */
 async function consume(client: RawClient, isolationLevel: number, wait = { minBytes: 0, maxWaitMs: 0 }) {
   const { responses } = await client.request(api.fetch, 12, {
-    ...{ ...wait, isolationLevel, sessionEpoch: -1 },
+    ...wait,
+    isolationLevel,
+    sessionEpoch: -1,
     topics: [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] }],
   });
   const { records: found, abortedTransactions, lastStableOffset } = responses[0]!.partitions[0]!;
@@ -176,10 +182,15 @@ describe('a transactional batch', () => {
     expect(await produce(client, 'a', { transactionalId: null })).toBe('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
     const of = (producerId: number) =>
       buildBatch([{ timestamp: 1000, key: null, value: null }], {
-        ...{ producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true },
+        producerId,
+        producerEpoch: 0,
+        baseSequence: 0,
+        isTransactional: true,
       });
     const { responses } = await client.request(api.produce, ADDED_BEFORE, {
-      ...{ transactionalId: 'tx', acks: -1, timeoutMs: NEVER_MS },
+      transactionalId: 'tx',
+      acks: -1,
+      timeoutMs: NEVER_MS,
       topicData: [
         {
           name: 'orders',
@@ -206,7 +217,9 @@ describe('a transactional batch', () => {
         'NONE',
       );
       const { errorCode, ...next } = await client.request(api.endTxn, 5, {
-        ...{ ...producer, transactionalId: 'tx', committed: value !== 'b' },
+        ...producer,
+        transactionalId: 'tx',
+        committed: value !== 'b',
       });
       expect(errorCode).toBe(ErrorCode.NONE);
       expect(next).toMatchObject({ producerId: producer.producerId, producerEpoch: producer.producerEpoch + 1 });

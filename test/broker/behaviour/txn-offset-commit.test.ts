@@ -50,7 +50,10 @@ async function commit(
 ): Promise<string> {
   const { partitionIndex, ...topic } = place;
   const { topics } = await client.request(api.txnOffsetCommit, version, {
-    ...{ transactionalId: 'tx', groupId: 'billing', ...producer, ...member },
+    transactionalId: 'tx',
+    groupId: 'billing',
+    ...producer,
+    ...member,
     topics: [{ ...topic, partitions: [{ partitionIndex, committedOffset: offset, committedMetadata: null }] }],
   });
   return errorName(topics[0]!.partitions[0]!.errorCode);
@@ -119,12 +122,15 @@ describe('TxnOffsetCommit', () => {
   it('writes the offsets of a very large request in pieces', async () => {
     const producer = await newProducer();
     const partitions = Array.from({ length: 2500 }, (_, committedOffset) => ({
-      ...{ partitionIndex: 0, committedOffset },
+      partitionIndex: 0,
+      committedOffset,
       // Together they exceed the size of one batch.
       committedMetadata: 'm'.repeat(500),
     }));
     const { topics } = await client.request(api.txnOffsetCommit, ADDS_GROUP, {
-      ...{ transactionalId: 'tx', groupId: 'billing', ...producer },
+      transactionalId: 'tx',
+      groupId: 'billing',
+      ...producer,
       topics: [{ name: 'orders', partitions }],
     });
     expect(topics[0]!.partitions.filter(({ errorCode }) => errorCode === ErrorCode.NONE)).toHaveLength(2500);

@@ -155,7 +155,9 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   ],
   28: () => [
     {
-      ...{ transactionalId: 'tx', groupId: 'g', producerId: 1 },
+      transactionalId: 'tx',
+      groupId: 'g',
+      producerId: 1,
       topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 1 }, { partitionIndex: 9 }] }],
     },
   ],

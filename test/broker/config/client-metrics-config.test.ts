@@ -20,9 +20,16 @@ test('client metrics match patterns use java.util.regex syntax', async () => {
 });
 
 test.each([
-  ...['client_id', 'client_id=', '=a', 'color=red', 'client_id=a=b', 'client_id=(', 'client_id=*a'],
+  'client_id',
+  'client_id=',
+  '=a',
+  'color=red',
+  'client_id=a=b',
+  'client_id=(',
+  'client_id=*a',
   // Java matches these patterns by backtracking, so a crafted client ID could make them run forever.
-  ...['client_id=(?!a)(b+)+', 'client_id=(a)\\1'],
+  'client_id=(?!a)(b+)+',
+  'client_id=(a)\\1',
 ])('the match pattern %s is rejected with the same error as in Kafka', async (pattern) => {
   await expect(validateMatchPatterns(pattern, matchJava)).rejects.toThrow(
     expect.objectContaining({ error: 'INVALID_CONFIG', message: `Illegal client matching pattern: ${pattern}` }),

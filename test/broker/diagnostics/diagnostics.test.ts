@@ -134,8 +134,11 @@ describe('a trace', () => {
     await client.request(apis.createTopics, 7, { topics: [{ name: 't', configs }] });
     const { requests } = await readTrace(client, { after });
     expect(requests.map(({ api, request }) => `${api} ${request !== null}`)).toEqual([
-      ...['Produce true', 'Fetch true'],
-      ...['SaslAuthenticate false', 'IncrementalAlterConfigs false', 'CreateTopics false'],
+      'Produce true',
+      'Fetch true',
+      'SaslAuthenticate false',
+      'IncrementalAlterConfigs false',
+      'CreateTopics false',
     ]);
     expect(requests[0]!.request).toMatchObject({ topicData: [{ partitionData: [{ recordsSizeInBytes: 83 }] }] });
     for (const form of [secret, [...Buffer.from(secret)].join()]) expect(JSON.stringify(requests)).not.toContain(form);

@@ -12,8 +12,21 @@ const { config } = loadBrokerConfig({ set: ['node.id=1'] });
 const keys: [string, ConfigKey][] = Object.entries(brokerKeys);
 const altered = keys.filter(([, { update }]) => update !== undefined).map(([name]) => name);
 const VALUES = [
-  ...['', '-9223372036854775808', '-2', '-1', '0', '1', '1.5', '9223372036854775807'],
-  ...['true', 'compact', 'gzip', 'LogAppendTime', '*', 'a,b', '10.0.0.1:5'],
+  '',
+  '-9223372036854775808',
+  '-2',
+  '-1',
+  '0',
+  '1',
+  '1.5',
+  '9223372036854775807',
+  'true',
+  'compact',
+  'gzip',
+  'LogAppendTime',
+  '*',
+  'a,b',
+  '10.0.0.1:5',
 ];
 
 /** Returns the config view of a broker for which these configs are stored in the cluster metadata. */

@@ -125,8 +125,12 @@ export class BusyLog {
     this.#fs = new MemoryFileSystem({ tracksDurability: true, random, now: () => this.#clock.now(), takeTime });
     this.#config = {
       ...defaultLogConfig,
-      ...{ flushMessages, preallocate, retentionMs: -1, indexIntervalBytes: 100 },
-      ...{ segmentBytes: pick(random, [200, 400, 900]), fileDeleteDelayMs: pick(random, [0, 500]) },
+      flushMessages,
+      preallocate,
+      retentionMs: -1,
+      indexIntervalBytes: 100,
+      segmentBytes: pick(random, [200, 400, 900]),
+      fileDeleteDelayMs: pick(random, [0, 500]),
       ...pick<Partial<LogConfig>>(random, MAINTENANCE[maintenance]),
     };
   }
@@ -161,8 +165,13 @@ export class BusyLog {
 
   async #open(): Promise<void> {
     this.#logs = await LogManager.open({
-      ...{ dirs: ['/data'], fs: this.#fs, clock: this.#clock, random: seededRandom(1) },
-      ...{ logger: linesLogger(this.#messages), configFor: () => this.#config, topicName: () => 'orders' },
+      dirs: ['/data'],
+      fs: this.#fs,
+      clock: this.#clock,
+      random: seededRandom(1),
+      logger: linesLogger(this.#messages),
+      configFor: () => this.#config,
+      topicName: () => 'orders',
     });
     const log = await this.#logs.getOrCreate({ topic: 'orders', partition: 0 }, TOPIC_ID);
     const remote: Pick<RemotePart, 'copiedUntil'> = { copiedUntil: () => log.tiered.copyableEnd };

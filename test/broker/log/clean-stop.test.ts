@@ -152,7 +152,10 @@ class Disk {
   start(config: LogConfig = defaultLogConfig): Promise<LogManager> {
     return LogManager.open({
       dirs: ['/data'],
-      ...{ fs: this.fs, clock: this.#clock, logger: silentLogger, cleaner: null },
+      fs: this.fs,
+      clock: this.#clock,
+      logger: silentLogger,
+      cleaner: null,
       configFor: () => config,
     });
   }
@@ -164,7 +167,9 @@ async function fill(logs: LogManager, count: number, leaderEpoch: number, flushe
     const log = await logs.getOrCreate({ topic: 't', partition }, TOPIC_ID);
     log.beginEpoch(leaderEpoch, 'leader');
     const records = buildBatch([{ timestamp: NOW, key: null, value: Buffer.from(`${partition}`) }], {
-      ...{ producerId: partition, producerEpoch: 0, baseSequence: leaderEpoch - 1 },
+      producerId: partition,
+      producerEpoch: 0,
+      baseSequence: leaderEpoch - 1,
     });
     await log.appendAsLeader(records, { leaderEpoch, origin: 'client' });
     log.updateHighWatermark(log.logEndOffset);

@@ -23,7 +23,11 @@ function disk() {
   const fs = new MemoryFileSystem({ now: () => clock.now() });
   const open = (more: Partial<LogManagerOptions> = {}) =>
     LogManager.open({
-      ...{ dirs: ['/data'], fs, clock, logger: silentLogger, configFor: () => defaultLogConfig },
+      dirs: ['/data'],
+      fs,
+      clock,
+      logger: silentLogger,
+      configFor: () => defaultLogConfig,
       topicName: (id) => (id === TOPIC_ID ? 'orders' : undefined),
       topicId: (name) => (name === 'orders' ? TOPIC_ID : undefined),
       ...more,

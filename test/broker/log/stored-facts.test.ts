@@ -33,7 +33,10 @@ async function threeSegments(more: Partial<LogManagerOptions> = {}, random = see
   const clock = new SimulatedClock(NOW);
   const open = (config: Partial<LogConfig> = {}) =>
     LogManager.open({
-      ...{ dirs: ['/a', '/b'], fs, clock, logger: silentLogger },
+      dirs: ['/a', '/b'],
+      fs,
+      clock,
+      logger: silentLogger,
       configFor: () => ({ ...defaultLogConfig, segmentBytes: SIZE * 2, ...config }),
       ...more,
     });

@@ -132,8 +132,13 @@ describe("a node's data directories", () => {
     test.disk.bytes = Buffer.alloc(0);
     const state = (ids: readonly number[]) =>
       JSON.stringify({
-        ...{ clusterId: '', leaderId: 1, leaderEpoch: 1, votedId: -1, appliedOffset: 0 },
-        ...{ currentVoters: ids.map((voterId) => ({ voterId })), data_version: 0 },
+        clusterId: '',
+        leaderId: 1,
+        leaderEpoch: 1,
+        votedId: -1,
+        appliedOffset: 0,
+        currentVoters: ids.map((voterId) => ({ voterId })),
+        data_version: 0,
       });
     writeFileSync(join(directory, 'quorum-state'), state([1, 2, 3]));
     await expect(test.start()).rejects.toThrow('names no voters, and neither does the configuration');

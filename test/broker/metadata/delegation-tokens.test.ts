@@ -42,7 +42,9 @@ describe('a delegation token', () => {
     const { token, hmac } = await requestsTo(node.controller).createToken(alice);
     expect(hmac).toEqual(createHmac('sha512', 'secret').update(token.tokenId).digest());
     expect(token).toMatchObject({
-      ...{ owner: 'User:alice', requester: 'User:alice', renewers: ['User:bob'] },
+      owner: 'User:alice',
+      requester: 'User:alice',
+      renewers: ['User:bob'],
       issueTimestamp: test.clock.now(),
       maxTimestamp: test.clock.now() + config.tokens.maxLifetimeMs,
       expirationTimestamp: test.clock.now() + config.tokens.expiryTimeMs,

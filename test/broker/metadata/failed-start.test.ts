@@ -13,8 +13,15 @@ const DIRECTORY = '/data/__cluster_metadata-0';
 async function usedDisk() {
   const fs = new MemoryFileSystem();
   const options: MetadataNodeOptions = {
-    ...{ nodeId: 1, logDirs: ['/data'], metadataLogDir: '/data', config, fs },
-    ...{ clock: new SimulatedClock(), random: seededRandom(1), logger: silentLogger, onFatal() {} },
+    nodeId: 1,
+    logDirs: ['/data'],
+    metadataLogDir: '/data',
+    config,
+    fs,
+    clock: new SimulatedClock(),
+    random: seededRandom(1),
+    logger: silentLogger,
+    onFatal() {},
     snapshotConfig: { ...defaultSnapshotConfig, maxBytes: 1 },
   };
   const node = await startNode(options);

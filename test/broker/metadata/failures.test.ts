@@ -67,14 +67,25 @@ describe('a failed write to the metadata log', () => {
       }),
       acls: requestsTo(controller).createAcls([
         {
-          ...{ resourceType: 2, resourceName: 't', patternType: 3, principal: 'User:a', host: '*' },
-          ...{ operation: 3, permissionType: 3 },
+          resourceType: 2,
+          resourceName: 't',
+          patternType: 3,
+          principal: 'User:a',
+          host: '*',
+          operation: 3,
+          permissionType: 3,
         },
       ]),
       producerIds: requestsTo(controller).allocateProducerIds(1, before.brokers.get(1)!.epoch),
       broker: controller.registerBroker({
-        ...{ brokerId: 2, clusterId, incarnationId: 'AAAAAAAAAAAAAAAAAAAAyA', endpoints: [], rack: null },
-        ...{ directories: ['AAAAAAAAAAAAAAAAAAAAyQ'], features: supportedFeatures, previousBrokerEpoch: -1 },
+        brokerId: 2,
+        clusterId,
+        incarnationId: 'AAAAAAAAAAAAAAAAAAAAyA',
+        endpoints: [],
+        rack: null,
+        directories: ['AAAAAAAAAAAAAAAAAAAAyQ'],
+        features: supportedFeatures,
+        previousBrokerEpoch: -1,
       }),
     };
     for (const response of Object.values(asked)) {
@@ -85,7 +96,9 @@ describe('a failed write to the metadata log', () => {
     const { offset: _, epoch: __, ...after } = test.node.image();
     const { nextProducerId, scramCredentials, clientQuotas, brokers, features } = after;
     expect({ nextProducerId, scramCredentials, clientQuotas, features }).toEqual({
-      ...{ nextProducerId: before.nextProducerId, scramCredentials: new Map(), clientQuotas: new Map() },
+      nextProducerId: before.nextProducerId,
+      scramCredentials: new Map(),
+      clientQuotas: new Map(),
       features: before.features,
     });
     expect([...brokers.keys()]).toEqual([1]);

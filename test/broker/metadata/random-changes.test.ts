@@ -28,7 +28,10 @@ function change(random: Random, controller: QuorumController, image: MetadataIma
       requestsTo(controller).createTopics({
         topics: [
           {
-            ...{ name, numPartitions: one(1, 3), replicationFactor: 1, assignments: [] },
+            name,
+            numPartitions: one(1, 3),
+            replicationFactor: 1,
+            assignments: [],
             configs: one([], [{ name: one('min.insync.replicas', 'retention.ms'), value: '1' }]),
           },
         ],
@@ -67,30 +70,44 @@ function change(random: Random, controller: QuorumController, image: MetadataIma
             ops: [{ key: one('producer_byte_rate', 'consumer_byte_rate'), value: one(null, 1, 2) }],
           },
         ],
-        ...{ unknownHosts: new Set<string>(), validateOnly: false },
+        unknownHosts: new Set<string>(),
+        validateOnly: false,
       }),
     () =>
       requestsTo(controller).alterScramCredentials({
         deletions: [{ name: 'x', mechanism: one(1, 2) }],
         upsertions: [
           {
-            ...{ name: 'y', mechanism: one(1, 2), iterations: 4096 },
-            ...{ salt: random.bytes(8), saltedPassword: random.bytes(32) },
+            name: 'y',
+            mechanism: one(1, 2),
+            iterations: 4096,
+            salt: random.bytes(8),
+            saltedPassword: random.bytes(32),
           },
         ],
       }),
     () =>
       requestsTo(controller).createAcls([
         {
-          ...{ resourceType: 2, resourceName: name, patternType: one(3, 4), principal: user, host: '*' },
-          ...{ operation: one(3, 4), permissionType: one(2, 3) },
+          resourceType: 2,
+          resourceName: name,
+          patternType: one(3, 4),
+          principal: user,
+          host: '*',
+          operation: one(3, 4),
+          permissionType: one(2, 3),
         },
       ]),
     () =>
       requestsTo(controller).deleteAcls([
         {
-          ...{ resourceType: 1, resourceName: one(name, null), patternType: one(1, 2), principal: user, host: null },
-          ...{ operation: 1, permissionType: 1 },
+          resourceType: 1,
+          resourceName: one(name, null),
+          patternType: one(1, 2),
+          principal: user,
+          host: null,
+          operation: 1,
+          permissionType: 1,
         },
       ]),
     () =>

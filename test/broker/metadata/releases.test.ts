@@ -34,7 +34,11 @@ describe('a cluster formatted for an older release', () => {
     formatDirectories({
       ...test.options(),
       controllerEndpoint: { name: 'CONTROLLER', host: 'localhost', port: 19193 },
-      ...{ quorum: { kind: 'standalone' }, metadataVersion, features: new Map(), scram: [], ignoreFormatted: false },
+      quorum: { kind: 'standalone' },
+      metadataVersion,
+      features: new Map(),
+      scram: [],
+      ignoreFormatted: false,
     });
 
   it('keeps its partition leaders after an upgrade to a metadata.version that has directory IDs', async () => {
@@ -54,7 +58,9 @@ describe('a cluster formatted for an older release', () => {
       { error: null },
     ]);
     expect(node.image().topicsByName.get('a')?.partitions.get(0)).toMatchObject({
-      ...{ leader: 1, isr: [1], leaderEpoch: 0 },
+      leader: 1,
+      isr: [1],
+      leaderEpoch: 0,
       directories: [directoryId],
     });
     expect(node.image().brokers.get(1)).toEqual({ ...registered, directories: [directoryId] });
@@ -81,7 +87,10 @@ describe('a cluster formatted for an older release', () => {
       const { controller } = test.node;
       await requestsTo(controller).createTopics({
         topics: ['a', 'b'].map((name) => ({
-          ...{ name, numPartitions: 2, replicationFactor: 1, assignments: [] },
+          name,
+          numPartitions: 2,
+          replicationFactor: 1,
+          assignments: [],
           configs: [{ name: 'retention.ms', value: '1' }],
         })),
         validateOnly: false,
@@ -99,8 +108,13 @@ describe('a cluster formatted for an older release', () => {
       });
       await requestsTo(controller).createAcls([
         {
-          ...{ resourceType: 2, resourceName: 't', patternType: 3, principal: 'User:a', host: '*' },
-          ...{ operation: 3, permissionType: 3 },
+          resourceType: 2,
+          resourceName: 't',
+          patternType: 3,
+          principal: 'User:a',
+          host: '*',
+          operation: 3,
+          permissionType: 3,
         },
       ]);
       const keys = { iterations: 4096, salt: Buffer.alloc(8), saltedPassword: Buffer.alloc(32) };

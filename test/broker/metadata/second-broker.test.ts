@@ -468,8 +468,14 @@ describe('a broker registration', () => {
     await reassign([1, SECOND]);
     await alterIsr([1, SECOND]);
     const request = {
-      ...{ brokerId: SECOND, clusterId: node.clusterId, incarnationId: 'AAAAAAAAAAAAAAAAAAAA0A', endpoints: [] },
-      ...{ rack: null, directories: [DIRECTORY], features: supportedFeatures, previousBrokerEpoch: -1 },
+      brokerId: SECOND,
+      clusterId: node.clusterId,
+      incarnationId: 'AAAAAAAAAAAAAAAAAAAA0A',
+      endpoints: [],
+      rack: null,
+      directories: [DIRECTORY],
+      features: supportedFeatures,
+      previousBrokerEpoch: -1,
     };
     const { records } = registerBroker(node.image(), config, request, { brokerEpoch: 99, hasSession: false });
     expect(records.map(({ type }) => type)).toEqual(['PartitionChangeRecord', 'RegisterBrokerRecord']);

@@ -84,7 +84,8 @@ describe('metadata snapshots', () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     const value = 'x'.repeat(32_000);
     const resources = Array.from({ length: 600 }, (_, i) => ({
-      ...{ resourceType: 16, resourceName: `subscription-${i}` },
+      resourceType: 16,
+      resourceName: `subscription-${i}`,
       configs: [{ name: 'metrics', configOperation: 0, value }],
     }));
     await requestsTo(test.node.controller).incrementalAlterConfigs(resources, false);

@@ -65,12 +65,13 @@ describe('a single-voter quorum', () => {
     const first = quorum.epoch;
     for (const replicaEpoch of [first + 1, first + 3]) {
       await quorum.vote({
-        ...{
-          clusterId: null,
-          voter: { id: -1, directoryId: NO_DIRECTORY },
-          replica: { id: 7, directoryId: NO_DIRECTORY },
-        },
-        ...{ replicaEpoch, lastOffset: 1, lastOffsetEpoch: 0, preVote: false },
+        clusterId: null,
+        voter: { id: -1, directoryId: NO_DIRECTORY },
+        replica: { id: 7, directoryId: NO_DIRECTORY },
+        replicaEpoch,
+        lastOffset: 1,
+        lastOffsetEpoch: 0,
+        preVote: false,
       });
       await expect.poll(() => quorum.isLeader && quorum.epoch === replicaEpoch + 1).toBe(true);
     }
@@ -99,9 +100,13 @@ describe('a single-voter quorum', () => {
     const { epoch } = quorum;
     const last = 2 ** 31 - 1;
     const vote = await quorum.vote({
-      ...{ clusterId: null, voter: { id: -1, directoryId: NO_DIRECTORY } },
-      ...{ replica: { id: 7, directoryId: NO_DIRECTORY }, replicaEpoch: last },
-      ...{ lastOffset: 1, lastOffsetEpoch: 0, preVote: false },
+      clusterId: null,
+      voter: { id: -1, directoryId: NO_DIRECTORY },
+      replica: { id: 7, directoryId: NO_DIRECTORY },
+      replicaEpoch: last,
+      lastOffset: 1,
+      lastOffsetEpoch: 0,
+      preVote: false,
     });
     expect(vote).toMatchObject({ error: 'INVALID_REQUEST', voteGranted: false, leaderEpoch: epoch });
     const request = { clusterId: null, leaderId: 7, leaderEpoch: last, leaderEndpoints: [] };

@@ -55,14 +55,13 @@ it('a request can delete at most 10,000 ACLs', { tags: 'long' }, async () => {
   await requestsTo(controller).createAcls(acls(0, 10_000));
   await requestsTo(controller).createAcls(acls(10_000, 1));
   const any = {
-    ...{
-      resourceType: ResourceType.ANY,
-      resourceName: null,
-      patternType: PatternType.ANY,
-      principal: null,
-      host: null,
-    },
-    ...{ operation: AclOperation.ANY, permissionType: AclPermission.ANY },
+    resourceType: ResourceType.ANY,
+    resourceName: null,
+    patternType: PatternType.ANY,
+    principal: null,
+    host: null,
+    operation: AclOperation.ANY,
+    permissionType: AclPermission.ANY,
   };
   await expect(requestsTo(controller).deleteAcls([any])).rejects.toMatchObject({
     error: 'INVALID_REQUEST',
@@ -95,8 +94,11 @@ describe('a request that would exhaust memory is rejected before it is executed'
 
   it('when creating topics', async () => {
     const topics = names(10_000).map((name) => ({
-      ...{ name, numPartitions: 10_000, replicationFactor: 1 },
-      ...{ assignments: [], configs: [] },
+      name,
+      numPartitions: 10_000,
+      replicationFactor: 1,
+      assignments: [],
+      configs: [],
     }));
     await expect(requestsTo(test.node.controller).createTopics({ topics, validateOnly: false })).rejects.toMatchObject({
       error: 'POLICY_VIOLATION',
@@ -107,8 +109,11 @@ describe('a request that would exhaust memory is rejected before it is executed'
   it('when creating partitions', async () => {
     const { controller } = test.node;
     const topics = names(2_000).map((name) => ({
-      ...{ name, numPartitions: 1, replicationFactor: 1 },
-      ...{ assignments: [], configs: [] },
+      name,
+      numPartitions: 1,
+      replicationFactor: 1,
+      assignments: [],
+      configs: [],
     }));
     await requestsTo(controller).createTopics({ topics, validateOnly: false });
     const refused = {
@@ -139,8 +144,11 @@ it('name collisions are detected among thousands of topics in one request', { ta
   const { controller } = test.node;
   const topics = (mark: string) =>
     Array.from({ length: 4_900 }, (_, index) => ({
-      ...{ name: `a${mark}${index + 10_000}`, numPartitions: 1, replicationFactor: 1 },
-      ...{ assignments: [], configs: [] },
+      name: `a${mark}${index + 10_000}`,
+      numPartitions: 1,
+      replicationFactor: 1,
+      assignments: [],
+      configs: [],
     }));
   await requestsTo(controller).createTopics({ topics: topics('.'), validateOnly: false });
   const again = await requestsTo(controller).createTopics({ topics: topics('_'), validateOnly: false });

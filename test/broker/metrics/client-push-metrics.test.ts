@@ -11,7 +11,10 @@ const sample = (
   attributes: Record<string, string> = {},
   kind: 'counter' | 'gauge' = 'counter',
 ) => ({
-  ...{ clientInstanceId: 'c1', name, kind, value },
+  clientInstanceId: 'c1',
+  name,
+  kind,
+  value,
   attributes: new Map(Object.entries(attributes)),
 });
 

@@ -60,8 +60,12 @@ describe('metrics', () => {
     await first.request(api.findCoordinator, 3, { key: 'g', keyType: 0 });
     const join = (client: RawClient, memberId = '') =>
       client.request(api.joinGroup, 3, {
-        ...{ groupId: 'g', sessionTimeoutMs: NEVER_MS, rebalanceTimeoutMs: 30_000, memberId },
-        ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: Buffer.alloc(0) }] },
+        groupId: 'g',
+        sessionTimeoutMs: NEVER_MS,
+        rebalanceTimeoutMs: 30_000,
+        memberId,
+        protocolType: 'consumer',
+        protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
       });
     const { memberId, generationId } = await join(first);
     await first.request(api.syncGroup, 2, { groupId: 'g', generationId, memberId, assignments: [] });

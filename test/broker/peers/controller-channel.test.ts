@@ -111,7 +111,11 @@ describe("a broker's request to the controller", () => {
       previousBrokerEpoch: -1,
     };
     const registered = controllers.channel.registerBroker({
-      ...{ ...registration, endpoints: [], rack: null, directories: [], features: [] },
+      ...registration,
+      endpoints: [],
+      rack: null,
+      directories: [],
+      features: [],
     });
     await expect(controllers.time.finish(registered, 60_000)).rejects.toMatchObject({ error: 'REQUEST_TIMED_OUT' });
     expect(Math.round(controllers.time.monotonic() / 100)).toBe(SESSION_MS / 100);

@@ -20,8 +20,16 @@ it('a broker uses network connections for requests to other brokers, but handles
   const ports = { clock: new SystemClock(), random: systemRandom };
   const nodeConnections = new NodeConnections({ config, settings: () => config.settings, ports, logger: silentLogger });
   const registered = {
-    ...{ id: 1, epoch: 1, incarnationId: '', features: [], rack: null, fenced: false, inControlledShutdown: false },
-    ...{ endpoints: broker.advertisedListeners, directories: [], cordonedDirectories: null },
+    id: 1,
+    epoch: 1,
+    incarnationId: '',
+    features: [],
+    rack: null,
+    fenced: false,
+    inControlledShutdown: false,
+    endpoints: broker.advertisedListeners,
+    directories: [],
+    cordonedDirectories: null,
   };
   const image = {
     ...emptyImage('c'),

@@ -26,8 +26,14 @@ async function fetchSpanned(
   await replicas.append('plain');
   for (let id = 0; id < OPEN; id++) await leader.append(marker('abort', id), 'coordinator');
   const wanted = Array.from({ length: repeats }, () => ({
-    ...{ topic: 'orders', topicId: TOPIC_ID, partition: 0, fetchOffset: OPEN, maxBytes: 100 },
-    ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: 0 },
+    topic: 'orders',
+    topicId: TOPIC_ID,
+    partition: 0,
+    fetchOffset: OPEN,
+    maxBytes: 100,
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: -1,
+    logStartOffset: 0,
   }));
   const fetchMemory = new FetchMemory(memoryBytes);
   const onSent: (() => void)[] = [];
@@ -36,15 +42,26 @@ async function fetchSpanned(
   const reads = await new Fetch(
     wanted,
     {
-      ...{ client: 'User:alice', maxWaitMs: 0, minBytes: 1, maxBytes, isolation, mayStayInFile: false },
-      ...{ readsAnyReplica: false, closestReplica: undefined, throttle: undefined, follower: undefined },
+      client: 'User:alice',
+      maxWaitMs: 0,
+      minBytes: 1,
+      maxBytes,
+      isolation,
+      mayStayInFile: false,
+      readsAnyReplica: false,
+      closestReplica: undefined,
+      throttle: undefined,
+      follower: undefined,
       find: () => {
         started++;
         return leader;
       },
     },
     {
-      ...{ responseTurn: () => started < goneAt, onDisconnect: () => () => {}, waitEnded: () => {}, hasRecords: false },
+      responseTurn: () => started < goneAt,
+      onDisconnect: () => () => {},
+      waitEnded: () => {},
+      hasRecords: false,
       onResponseSent: (sent) => onSent.push(sent),
       ...earlierParts,
     },

@@ -72,10 +72,18 @@ class Bench {
   async response(partition?: PartitionResponse, more: Partial<FetchOutcome> = {}): Promise<void> {
     const partitions = [
       {
-        ...{ partitionIndex: 0, errorCode: 0, highWatermark: 0, lastStableOffset: -1, logStartOffset: 0 },
-        ...{ divergingEpoch: NO_DIVERGENCE, currentLeader: { leaderId: -1, leaderEpoch: -1 } },
-        ...{ snapshotId: { endOffset: -1, epoch: -1 }, abortedTransactions: null, preferredReadReplica: -1 },
-        ...{ records: null, ...partition },
+        partitionIndex: 0,
+        errorCode: 0,
+        highWatermark: 0,
+        lastStableOffset: -1,
+        logStartOffset: 0,
+        divergingEpoch: NO_DIVERGENCE,
+        currentLeader: { leaderId: -1, leaderEpoch: -1 },
+        snapshotId: { endOffset: -1, epoch: -1 },
+        abortedTransactions: null,
+        preferredReadReplica: -1,
+        records: null,
+        ...partition,
       },
     ];
     const responses = partition === undefined ? [] : [{ topic: '', topicId: TOPIC_ID, partitions }];
@@ -104,7 +112,11 @@ describe('a fetcher', () => {
     const asked = { partition: 0, fetchOffset: 0, currentLeaderEpoch: 1, lastFetchedEpoch: -1, logStartOffset: 0 };
     expect(bench.waiting).toMatchObject([
       {
-        ...{ sessionId: 0, sessionEpoch: 0, maxWaitMs: 0, minBytes: 1, maxBytes: 10_000 },
+        sessionId: 0,
+        sessionEpoch: 0,
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxBytes: 10_000,
         replicaState: { replicaId: 2, replicaEpoch: 102 },
         topics: [{ topicId: TOPIC_ID, partitions: [{ ...asked, partitionMaxBytes: 1000 }] }],
       },
@@ -113,7 +125,10 @@ describe('a fetcher', () => {
     expect([bench.follower.log.logEndOffset, bench.follower.log.highWatermark]).toEqual([2, 1]);
     expect(bench.waiting).toMatchObject([
       {
-        ...{ sessionId: SESSION, sessionEpoch: 1, maxWaitMs: 500, forgottenTopicsData: [] },
+        sessionId: SESSION,
+        sessionEpoch: 1,
+        maxWaitMs: 500,
+        forgottenTopicsData: [],
         topics: [{ partitions: [{ ...asked, fetchOffset: 2, lastFetchedEpoch: 1 }] }],
       },
     ]);
@@ -258,7 +273,11 @@ describe('a fetcher whose next records are only in remote storage (KIP-405)', ()
       finish = resolve;
     });
     bench.follower.log.tiered.remote = {
-      ...{ highestOffset: 4, copiedUntil: () => 5, segments: () => [], read: vi.fn(), poll: vi.fn() },
+      highestOffset: 4,
+      copiedUntil: () => 5,
+      segments: () => [],
+      read: vi.fn(),
+      poll: vi.fn(),
       startFor: () => lookup,
     };
     await bench.response({ errorCode: ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE });

@@ -24,8 +24,12 @@ it('a lagging replica uses a separate connection until it is in sync', async () 
       },
     },
     limits: { maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, partitionMaxBytes: 1000, maxBackoffMs: 1000 },
-    ...{ localBrokerId: 2, brokerEpoch: () => 102, clock: replicas.clock, logger: silentLogger },
-    ...{ release: () => {}, fetchersPerLeader: () => 1 },
+    localBrokerId: 2,
+    brokerEpoch: () => 102,
+    clock: replicas.clock,
+    logger: silentLogger,
+    release: () => {},
+    fetchersPerLeader: () => 1,
     connect: (leaderId, fetcher) => ({
       fetch: () => {
         requests.push(`${leaderId}: ${fetcher}`);

@@ -18,13 +18,20 @@ function bench() {
     fail: (e: Error) => void;
   }[] = [];
   const changes = new IsrChanges({
-    ...{ clock, logger: linesLogger(lines), brokerId: 1, brokerEpoch: () => 101 },
+    clock,
+    logger: linesLogger(lines),
+    brokerId: 1,
+    brokerEpoch: () => 101,
     alterPartitions: (request) => new Promise((response, fail) => requests.push({ request, response, fail })),
   });
   const change = (partitionIndex: number) => ({
-    ...{ topicId: TOPIC, partitionIndex, leaderEpoch: 1, partitionEpoch: 3 },
+    topicId: TOPIC,
+    partitionIndex,
+    leaderEpoch: 1,
+    partitionEpoch: 3,
     newIsr: [{ brokerId: 1, brokerEpoch: 101 }],
-    ...{ name: `t-${partitionIndex}`, before: [1, 2] },
+    name: `t-${partitionIndex}`,
+    before: [1, 2],
   });
   /** Returns the partition numbers in each request that has been sent so far. */
   const sent = () =>
@@ -38,9 +45,18 @@ function responseTo({ topics }: PartitionAlterations, error: ErrorName = 'NONE')
     partitions: partitions.map(({ partitionIndex, leaderEpoch, partitionEpoch, newIsr }) => {
       const isr = newIsr.map(({ brokerId }) => brokerId);
       const partition = {
-        ...{ partition: partitionIndex, replicas: [1, 2], isr, leader: 1, leaderEpoch },
-        ...{ partitionEpoch: partitionEpoch + 1, removingReplicas: [], addingReplicas: [], directories: [] },
-        ...{ leaderRecoveryState: 0, elr: [], lastKnownElr: [] },
+        partition: partitionIndex,
+        replicas: [1, 2],
+        isr,
+        leader: 1,
+        leaderEpoch,
+        partitionEpoch: partitionEpoch + 1,
+        removingReplicas: [],
+        addingReplicas: [],
+        directories: [],
+        leaderRecoveryState: 0,
+        elr: [],
+        lastKnownElr: [],
       };
       return { partitionIndex, error, partition: error === 'NONE' ? partition : null };
     }),

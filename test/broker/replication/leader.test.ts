@@ -88,7 +88,9 @@ describe('ISR expansion', () => {
     await replicas.fetch(2, { fetchOffset: 10 });
     expect(replicas.proposals.map(({ change }) => change)).toMatchObject([
       {
-        ...{ partitionIndex: 0, leaderEpoch: 1, partitionEpoch: 1 },
+        partitionIndex: 0,
+        leaderEpoch: 1,
+        partitionEpoch: 1,
         newIsr: [
           { brokerId: 1, brokerEpoch: 101 },
           { brokerId: 2, brokerEpoch: 102 },

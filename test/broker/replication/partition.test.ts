@@ -35,7 +35,11 @@ async function bench(config: Partial<LogConfig> = {}) {
   const brokers = new Map<number, BrokerRegistration>();
   const proposals: IsrChange[] = [];
   const ports = {
-    ...{ localBrokerId: BROKER, clock, logger: silentLogger, brokers: () => brokers, maxLagMs: 30_000 },
+    localBrokerId: BROKER,
+    clock,
+    logger: silentLogger,
+    brokers: () => brokers,
+    maxLagMs: 30_000,
     mayBeFenced: () => false,
     isrCounts: { shrinks: 0, expands: 0, refused: 0 },
     totalTraffic: new Traffic(),

@@ -128,8 +128,16 @@ export class Replicas {
   /** Changes a broker's registration in the metadata. */
   broker(id: number, change: Partial<BrokerRegistration>): void {
     const before = this.brokers.get(id) ?? {
-      ...{ id, epoch: 100 + id, incarnationId: '', endpoints: [], features: [], rack: null },
-      ...{ fenced: false, inControlledShutdown: false, directories: [], cordonedDirectories: null },
+      id,
+      epoch: 100 + id,
+      incarnationId: '',
+      endpoints: [],
+      features: [],
+      rack: null,
+      fenced: false,
+      inControlledShutdown: false,
+      directories: [],
+      cordonedDirectories: null,
     };
     this.brokers.set(id, { ...before, ...change });
   }
@@ -195,16 +203,27 @@ export class Replicas {
   ): FetchReads | PromiseLike<FetchReads> {
     const key = JSON.stringify([id, leaderId, wanted]);
     const all = this.#wanted.get(key) ?? {
-      ...{ topic: 'orders', topicId: TOPIC_ID, partition: 0, maxBytes: 1024 ** 2 },
-      ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: 0, ...wanted },
+      topic: 'orders',
+      topicId: TOPIC_ID,
+      partition: 0,
+      maxBytes: 1024 ** 2,
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
+      logStartOffset: 0,
+      ...wanted,
     };
     this.#wanted.set(key, all);
     const parked = this.#parked.get(leaderId)!;
     return new Fetch(
       [all],
       {
-        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1024 ** 2, mayStayInFile: false },
-        ...{ readsAnyReplica: false, closestReplica: undefined, throttle: undefined },
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxBytes: 1024 ** 2,
+        mayStayInFile: false,
+        readsAnyReplica: false,
+        closestReplica: undefined,
+        throttle: undefined,
         client: id === undefined ? 'User:alice' : FOLLOWERS,
         isolation: id === undefined ? 'highWatermark' : 'logEnd',
         follower: id === undefined ? undefined : { brokerId: id, brokerEpoch: this.brokers.get(id)?.epoch ?? -1 },
@@ -212,8 +231,11 @@ export class Replicas {
         ...options,
       },
       {
-        ...{ responseTurn: () => true, onDisconnect: () => () => {}, onResponseSent: (sent) => sent() },
-        ...{ waitEnded: () => {}, hasRecords: false },
+        responseTurn: () => true,
+        onDisconnect: () => () => {},
+        onResponseSent: (sent) => sent(),
+        waitEnded: () => {},
+        hasRecords: false,
         ...response,
       },
       { clock: this.clock, parked, fetchMemory: this.fetchMemory, buffers: new BufferPool() },

@@ -75,7 +75,12 @@ test("one user's open transactions cannot hold any number of delayed messages", 
   const request = { ...target, ...position, batch, transactionalId: 't' };
   const schedule = (producerId: number, owner: string) => () =>
     new Scheduling({ ...request, producerId, owner } as SchedulerRequest).step({
-      ...{ state, nowMs: 0, random: systemRandom, heldMs: 0, refusal: null, refusalToResume: () => null },
+      state,
+      nowMs: 0,
+      random: systemRandom,
+      heldMs: 0,
+      refusal: null,
+      refusalToResume: () => null,
     });
   expect(schedule(2, 'mallory')).toThrow('commit more often');
   expect(schedule(0, 'accomplice')).toThrow('commit more often');

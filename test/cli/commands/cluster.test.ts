@@ -22,7 +22,12 @@ test("samsa cluster lists each node's roles, leader count and replica count, bef
     expect(before).toMatchObject({ controllerId });
     expect(before.nodes).toEqual(
       cluster.brokers.map(({ nodeId, address }) => ({
-        ...{ node: nodeId, roles: 'broker,controller', address, rack: null, leads: 1, replicas: 3 },
+        node: nodeId,
+        roles: 'broker,controller',
+        address,
+        rack: null,
+        leads: 1,
+        replicas: 3,
         state: nodeId === controllerId ? 'active controller' : 'up',
         version: packageJson.version,
       })),
@@ -48,11 +53,20 @@ test("samsa cluster lists each node's roles, leader count and replica count, bef
 
 /** Builds a partition in the shape of a Metadata response. */
 const partition = (leaderId: number, replicaNodes: number[], isrNodes: number[]) => ({
-  ...{ errorCode: 0, partitionIndex: 0, leaderId, leaderEpoch: 1, replicaNodes, isrNodes },
+  errorCode: 0,
+  partitionIndex: 0,
+  leaderId,
+  leaderEpoch: 1,
+  replicaNodes,
+  isrNodes,
   offlineReplicas: [] as number[],
 });
 const topic = (name: string, ...partitions: ReturnType<typeof partition>[]) => ({
-  ...{ errorCode: 0, name, topicId: '', isInternal: false, topicAuthorizedOperations: 0 },
+  errorCode: 0,
+  name,
+  topicId: '',
+  isInternal: false,
+  topicAuthorizedOperations: 0,
   partitions: partitions.map((each, partitionIndex) => ({ ...each, partitionIndex })),
 });
 
@@ -191,7 +205,10 @@ test('reports topics whose min.insync.replicas a single broker cannot satisfy, i
 
 const NOW_MS = 100_000;
 const voter = (nodeId: number, lastFetchMs = NOW_MS, directoryId = `directory-${nodeId}`): QuorumReplica => ({
-  ...{ nodeId, directoryId, lastFetchMs, lastCaughtUpMs: lastFetchMs },
+  nodeId,
+  directoryId,
+  lastFetchMs,
+  lastCaughtUpMs: lastFetchMs,
 });
 const quorum = (voters: readonly QuorumReplica[], more: Partial<Parameters<typeof quorumFindings>[0]> = {}) =>
   quorumFindings({
@@ -206,7 +223,11 @@ const quorum = (voters: readonly QuorumReplica[], more: Partial<Parameters<typeo
 
 test('an offline or nearly full log directory is reported as a problem, with advice', () => {
   const dir = (broker: number, usableBytes: number, isOffline = false) => ({
-    ...{ broker, usableBytes, isOffline, path: '/data', totalBytes: 10 ** 12 },
+    broker,
+    usableBytes,
+    isOffline,
+    path: '/data',
+    totalBytes: 10 ** 12,
   });
   expect(logDirFindings([dir(1, 10 ** 11), dir(2, 10 ** 6), dir(3, -1, true), dir(4, -1)])).toMatchObject([
     {

@@ -312,8 +312,13 @@ describe('samsa acl, user and cluster', () => {
     expect((await cli(port, ['acl', 'add', ...rule, '-o', 'read,describe'])).stdout).toBe('2 added\n');
     expect(JSON.parse((await cli(port, ['acl', 'list', '--principal', 'User:alice', '--json'])).stdout)).toEqual(
       ['read', 'describe'].map((operation) => ({
-        ...{ principal: 'User:alice', permission: 'allow', operation },
-        ...{ resource: 'topic', pattern: 'prefixed', name: 'orders-', host: '*' },
+        principal: 'User:alice',
+        permission: 'allow',
+        operation,
+        resource: 'topic',
+        pattern: 'prefixed',
+        name: 'orders-',
+        host: '*',
       })),
     );
     expect((await cli(port, ['acl', 'remove', ...rule, '-o', 'read'])).stdout).toBe('1 removed\n');

@@ -181,8 +181,11 @@ describe('samsa doctor', () => {
 
     test("other commands suggest TLS if Samsa's own TLS listener closes the connection", async () => {
       const { port } = await startTestBroker({
-        ...{ listeners: 'SSL://127.0.0.1:0', 'inter.broker.listener.name': 'SSL', 'ssl.keystore.type': 'PEM' },
-        ...{ 'ssl.keystore.key': certificate.private, 'ssl.keystore.certificate.chain': certificate.cert },
+        listeners: 'SSL://127.0.0.1:0',
+        'inter.broker.listener.name': 'SSL',
+        'ssl.keystore.type': 'PEM',
+        'ssl.keystore.key': certificate.private,
+        'ssl.keystore.certificate.chain': certificate.cert,
       });
       const { stderr } = await cli(port, ['topic', 'list']);
       expect(stderr).toContain('closed the connection. If it requires TLS or SASL, use -X or --command-config.');
@@ -193,8 +196,13 @@ describe('samsa doctor', () => {
       const known = { 'ssl.truststore.location': store('rsa-trust.jks'), 'ssl.truststore.password': 'changeit' };
       const own = { 'ssl.keystore.location': store('rsa.p12'), 'ssl.keystore.password': 'changeit' };
       const { port } = await startTestBroker({
-        ...{ ...known, ...own, listeners: 'SSL://localhost:0', 'ssl.client.auth': 'required' },
-        ...{ 'ssl.truststore.type': 'JKS', 'ssl.keystore.type': 'PKCS12', 'inter.broker.listener.name': 'SSL' },
+        ...known,
+        ...own,
+        listeners: 'SSL://localhost:0',
+        'ssl.client.auth': 'required',
+        'ssl.truststore.type': 'JKS',
+        'ssl.keystore.type': 'PKCS12',
+        'inter.broker.listener.name': 'SSL',
       });
       const flags = (properties: object) =>
         Object.entries(properties).flatMap(([key, value]) => ['-X', `${key}=${value}`]);

@@ -120,10 +120,18 @@ test('a standalone broker refuses to start in a directory that holds cluster dat
 test('a cluster refuses to start in a directory that holds standalone broker data', async () => {
   const fs = new MemoryFileSystem();
   await formatDirectories({
-    ...{ nodeId: 1, logDirs: ['/data'], metadataLogDir: '/data', fs, clock, random: systemRandom },
+    nodeId: 1,
+    logDirs: ['/data'],
+    metadataLogDir: '/data',
+    fs,
+    clock,
+    random: systemRandom,
     controllerEndpoint: { name: 'CONTROLLER', host: 'localhost', port: 9093 },
-    ...{ quorum: { kind: 'standalone' }, metadataVersion: NEW_CLUSTER_VERSION },
-    ...{ features: new Map(), scram: [], ignoreFormatted: false },
+    quorum: { kind: 'standalone' },
+    metadataVersion: NEW_CLUSTER_VERSION,
+    features: new Map(),
+    scram: [],
+    ignoreFormatted: false,
   });
   await expect(formatted(3, fs)).rejects.toThrow(
     /^\S*[\\/]data has the data of a single broker.* \S*[\\/]data[\\/]node1\./,

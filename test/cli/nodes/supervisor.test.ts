@@ -30,7 +30,9 @@ function supervised(...nodeIds: readonly number[]) {
   const started: { readonly nodeId: number; readonly process: FakeProcess }[] = [];
   const ready: (readonly string[])[] = [];
   const supervisor = new Supervisor({
-    ...{ nodeIds, clock, logger },
+    nodeIds,
+    clock,
+    logger,
     onReady: (addresses) => void ready.push(addresses),
     launch(nodeId) {
       const process = new FakeProcess();

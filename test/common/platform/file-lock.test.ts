@@ -39,7 +39,10 @@ async function withoutKoffi(): Promise<string> {
   const resolveDir = fileURLToPath(new URL('../../../src/common/platform/files', import.meta.url));
   const { outputFiles } = await build({
     stdin: { contents, resolveDir },
-    ...{ bundle: true, minify: true, write: false, platform: 'node' },
+    bundle: true,
+    minify: true,
+    write: false,
+    platform: 'node',
     define: { 'import.meta.url': JSON.stringify(join(tmpdir(), 'nothing-installed', 'index.js')) },
   });
   return outputFiles![0]!.text;

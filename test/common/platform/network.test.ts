@@ -88,8 +88,11 @@ test.each(networks)('%s network refuses a connection to a port with no listener'
   const network = create();
   const onConnection = () => expect.unreachable();
   const listening = await network.listen({
-    ...{ host: '127.0.0.1', port: 0, pauseOnConnect: true },
-    ...{ onConnection, onError: onConnection },
+    host: '127.0.0.1',
+    port: 0,
+    pauseOnConnect: true,
+    onConnection,
+    onError: onConnection,
   });
   await listening.close();
   const socket = network.connect({ host: '127.0.0.1', port: listening.port }, onConnection);

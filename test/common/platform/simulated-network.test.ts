@@ -11,7 +11,9 @@ async function world() {
   const [a, b] = [network.host('a'), network.host('b')];
   const servers: Socket[] = [];
   await b.listen({
-    ...{ port: 9092, pauseOnConnect: false, onError: () => {} },
+    port: 9092,
+    pauseOnConnect: false,
+    onError: () => {},
     onConnection(socket) {
       servers.push(socket);
       socket.on('error', () => {});

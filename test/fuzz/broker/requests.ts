@@ -29,8 +29,18 @@ const WAITING = [11, 14];
 /** Corrupting a request to one of these APIs could stop the broker or create thousands of partitions. */
 const DANGEROUS = [19, 33, 37, 44, 49, 57, 64, 80, 81, 88, 94];
 const LEARNT = new Set([
-  ...['memberId', 'memberEpoch', 'generationId', 'producerId', 'producerEpoch', 'sessionId', 'baseOffset'],
-  ...['firstOffset', 'lastOffset', 'hmac', 'clientInstanceId', 'subscriptionId'],
+  'memberId',
+  'memberEpoch',
+  'generationId',
+  'producerId',
+  'producerEpoch',
+  'sessionId',
+  'baseOffset',
+  'firstOffset',
+  'lastOffset',
+  'hmac',
+  'clientInstanceId',
+  'subscriptionId',
 ]);
 /**
  * The fuzzer does not reuse values from the responses of these APIs, because they describe the groups and producers of

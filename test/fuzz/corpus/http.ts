@@ -131,8 +131,20 @@ export const CONVERSATIONS = [
 ];
 
 export const HEADERS = [
-  ...['accept', 'accept-encoding', 'authorization', 'content-encoding', 'content-length', 'content-type', 'expect'],
-  ...['host', 'idempotency-key', 'last-event-id', 'origin', 'transfer-encoding', 'upgrade', 'x-request-id'],
+  'accept',
+  'accept-encoding',
+  'authorization',
+  'content-encoding',
+  'content-length',
+  'content-type',
+  'expect',
+  'host',
+  'idempotency-key',
+  'last-event-id',
+  'origin',
+  'transfer-encoding',
+  'upgrade',
+  'x-request-id',
 ];
 
 const consumerFrames = {

@@ -38,17 +38,50 @@ export interface Scene {
 
 const MEMBER = 'AAAAAAAAAAAAAAAAAAAAAg';
 const TOPIC_CONFIGS = [
-  ...['cleanup.policy', 'compression.type', 'retention.ms', 'retention.bytes', 'segment.ms', 'segment.index.bytes'],
-  ...['max.message.bytes', 'message.timestamp.type', 'min.insync.replicas', 'index.interval.bytes', 'flush.messages'],
-  ...['compression.zstd.level', 'min.cleanable.dirty.ratio', 'leader.replication.throttled.replicas'],
+  'cleanup.policy',
+  'compression.type',
+  'retention.ms',
+  'retention.bytes',
+  'segment.ms',
+  'segment.index.bytes',
+  'max.message.bytes',
+  'message.timestamp.type',
+  'min.insync.replicas',
+  'index.interval.bytes',
+  'flush.messages',
+  'compression.zstd.level',
+  'min.cleanable.dirty.ratio',
+  'leader.replication.throttled.replicas',
 ];
 const OTHER_CONFIGS = [
-  ...['share.auto.offset.reset', 'share.isolation.level', 'share.record.lock.duration.ms', 'metrics', 'match'],
-  ...['consumer.session.timeout.ms', 'streams.num.standby.replicas', 'interval.ms', 'log.retention.ms', 'listeners'],
+  'share.auto.offset.reset',
+  'share.isolation.level',
+  'share.record.lock.duration.ms',
+  'metrics',
+  'match',
+  'consumer.session.timeout.ms',
+  'streams.num.standby.replicas',
+  'interval.ms',
+  'log.retention.ms',
+  'listeners',
 ];
 const CONFIG_VALUES = [
-  ...['compact', 'delete', 'gzip', 'zstd', 'LogAppendTime', 'earliest', 'by_duration:PT1H', 'read_committed'],
-  ...['0', '1', '0.5', '100', '50000', '2147483647', '0:1', 'client_id=.*'],
+  'compact',
+  'delete',
+  'gzip',
+  'zstd',
+  'LogAppendTime',
+  'earliest',
+  'by_duration:PT1H',
+  'read_committed',
+  '0',
+  '1',
+  '0.5',
+  '100',
+  '50000',
+  '2147483647',
+  '0:1',
+  'client_id=.*',
 ];
 
 /** Generates a consumer protocol message of the kind that is embedded in JoinGroup and SyncGroup requests. */

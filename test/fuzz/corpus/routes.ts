@@ -51,8 +51,13 @@ const moreBodies: readonly (readonly [RegExp, object])[] = [
   [
     /^POST \/v3.*acls$/,
     {
-      ...{ resource_type: 'TOPIC', resource_name: 'NAME', pattern_type: 'LITERAL' },
-      ...{ principal: 'User:NAME', host: '*', operation: 'READ', permission: 'ALLOW' },
+      resource_type: 'TOPIC',
+      resource_name: 'NAME',
+      pattern_type: 'LITERAL',
+      principal: 'User:NAME',
+      host: '*',
+      operation: 'READ',
+      permission: 'ALLOW',
     },
   ],
   [/^POST .*positions\/end$/, { partitions: [{ topic: 'NAME', partition: 0 }] }],

@@ -37,7 +37,11 @@ describe('configs', () => {
   test('of a topic are listed with their source, unit, allowed values and description', async () => {
     const http = await withTopic({ 'segment.bytes': '100 MB' });
     expect(await configOf(http, '/topics/t', 'segment.bytes')).toMatchObject({
-      ...{ value: '104857600', source: 'topic', isSet: true, inherited: '1073741824', unit: 'bytes' },
+      value: '104857600',
+      source: 'topic',
+      isSet: true,
+      inherited: '1073741824',
+      unit: 'bytes',
       explanation: expect.stringContaining('log segment file'),
     });
     const policy = {

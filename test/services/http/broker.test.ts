@@ -67,9 +67,13 @@ describe('the metrics history', () => {
     traffic.messagesIn += 10;
     await clock.advance(10_000);
     expect(history.columns()).toMatchObject({
-      ...{ seconds: [10, 20], messagesIn: [5, 1], bytesIn: [100, 0], bytesOut: [2, 0] },
+      seconds: [10, 20],
+      messagesIn: [5, 1],
+      bytesIn: [100, 0],
+      bytesOut: [2, 0],
       // The latency of the second-slowest request is estimated by interpolation, as the middle of the 50–100 ms bucket.
-      ...{ produceMs: [75, null], fetchMs: [null, null] },
+      produceMs: [75, null],
+      fetchMs: [null, null],
     });
     await clock.advance(3_600_000);
     const columns = Object.values(history.columns()).filter((column) => Array.isArray(column));

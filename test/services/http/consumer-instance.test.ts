@@ -17,8 +17,12 @@ test('a reassigned partition is consumed from its committed offset, even if the 
   const instance = new ConsumerInstance(
     watched.cluster.apart(),
     {
-      ...{ groupId: 'g', instanceId: 'i', format: 'binary', offsetReset: 'earliest' },
-      ...{ autoCommit: false, requestTimeoutMs: 1000 },
+      groupId: 'g',
+      instanceId: 'i',
+      format: 'binary',
+      offsetReset: 'earliest',
+      autoCommit: false,
+      requestTimeoutMs: 1000,
     },
     new MessageMemory(messagePool(0), 't', new SystemClock()),
   );

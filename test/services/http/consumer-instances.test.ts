@@ -15,7 +15,11 @@ function make({ httpPort }: TestHttp, options: { readonly localAddress?: string;
   return new Promise<readonly [number | undefined, unknown]>((resolve, reject) => {
     const asked = request(
       {
-        ...{ host: '127.0.0.1', port: httpPort, method: 'POST', path: '/consumers/g', agent: false },
+        host: '127.0.0.1',
+        port: httpPort,
+        method: 'POST',
+        path: '/consumers/g',
+        agent: false,
         ...(localAddress === undefined ? {} : { localAddress }),
         headers: {
           'content-type': 'application/vnd.kafka.v2+json',

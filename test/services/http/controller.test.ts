@@ -14,10 +14,17 @@ test('a controller-only node serves health and metrics', async () => {
   const signals = Object.assign(new EventEmitter(), { exit: () => {} });
   await new Promise<void>((resolve, reject) => {
     const ended = start({
-      ...{ env: {}, startedMs: 0, stdout: {}, stderr: { write: (text) => lines.push(text) }, signals },
+      env: {},
+      startedMs: 0,
+      stdout: {},
+      stderr: { write: (text) => lines.push(text) },
+      signals,
       set: [
-        ...['process.roles=controller', 'listeners=CONTROLLER://127.0.0.1:0', 'controller.listener.names=CONTROLLER'],
-        ...['http.listeners=http://127.0.0.1:0', `log.dirs=${directory}`],
+        'process.roles=controller',
+        'listeners=CONTROLLER://127.0.0.1:0',
+        'controller.listener.names=CONTROLLER',
+        'http.listeners=http://127.0.0.1:0',
+        `log.dirs=${directory}`,
       ],
       createLogger: async () => linesLogger(lines),
       onReady: async () => resolve(),

@@ -100,11 +100,24 @@ describe('GET /groups/{group}', () => {
     const partitions = [0, 1].map((partition) => ({ topic: 't', partition }));
     const unread = { topic: 't', offset: null, member };
     expect(body).toEqual({
-      ...{ group: 'a/b', type: 'consumer', state: 'Stable', epoch: 2, assignor: 'uniform', coordinator: 1 },
+      group: 'a/b',
+      type: 'consumer',
+      state: 'Stable',
+      epoch: 2,
+      assignor: 'uniform',
+      coordinator: 1,
       members: [
         {
-          ...{ member, instanceId: null, clientId, host: '/127.0.0.1', topics: ['t'], pattern: null },
-          ...{ epoch: 2, partitions, target: partitions, tasks: null },
+          member,
+          instanceId: null,
+          clientId,
+          host: '/127.0.0.1',
+          topics: ['t'],
+          pattern: null,
+          epoch: 2,
+          partitions,
+          target: partitions,
+          tasks: null,
         },
       ],
       offsets: [

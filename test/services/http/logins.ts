@@ -71,7 +71,10 @@ export async function alterScramUser(http: TestHttp, name: string, password: str
         ? []
         : [
             {
-              ...{ name, mechanism: mechanism.type, iterations, salt },
+              name,
+              mechanism: mechanism.type,
+              iterations,
+              salt,
               saltedPassword: saltPassword(mechanism, password, salt, iterations),
             },
           ],
@@ -94,9 +97,13 @@ export async function allowAlice(
   const admin = await http.connect('PLAINTEXT');
   const { results } = await admin.request(api.createAcls, 3, {
     creations: rules.map(([resourceType, resourceName, operation]) => ({
-      ...{ resourceType, resourceName, operation },
-      ...{ resourcePatternType: PatternType.LITERAL, permissionType: AclPermission.ALLOW },
-      ...{ principal: 'User:alice', host: '*' },
+      resourceType,
+      resourceName,
+      operation,
+      resourcePatternType: PatternType.LITERAL,
+      permissionType: AclPermission.ALLOW,
+      principal: 'User:alice',
+      host: '*',
     })),
   });
   expect(results.map(({ errorCode }) => errorCode)).toEqual(rules.map(() => ErrorCode.NONE));

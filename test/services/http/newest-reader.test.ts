@@ -28,8 +28,13 @@ class Partition {
       offset += gap;
       this.batches.push(
         times.map((timestamp) => ({
-          ...{ topic: 't', partition, offset: offset++, timestamp },
-          ...{ key: null, value: BYTES.subarray(0, bytes), headers: [] },
+          topic: 't',
+          partition,
+          offset: offset++,
+          timestamp,
+          key: null,
+          value: BYTES.subarray(0, bytes),
+          headers: [],
         })),
       );
     }
@@ -101,8 +106,12 @@ class Broker {
     const clock = new SimulatedClock();
     for (;;) {
       const reader = new NewestReader({
-        ...{ client: this, clock, slices: new TimeBudget(clock).slices().begin() },
-        ...{ topic: 't', isolation: 'read_committed', memory },
+        client: this,
+        clock,
+        slices: new TimeBudget(clock).slices().begin(),
+        topic: 't',
+        isolation: 'read_committed',
+        memory,
         ranges: new Map([...offsets].map(([partition, end]) => [partition, { start: 0, end }])),
       });
       found.push(await reader.read({ maxMessages: max, maxBytes, maxWaitMs: 0, turn: 0 }));
@@ -165,8 +174,12 @@ describe('the newest messages', () => {
     const clock = new SimulatedClock();
     const fetch = (options: FetchOptions) => clock.advance(6000).then(() => broker.fetch(options));
     const reader = new NewestReader({
-      ...{ client: { fetch, listOffset: broker.listOffset }, clock, slices: new TimeBudget(clock).slices().begin() },
-      ...{ topic: 't', isolation: 'read_committed', memory: { grow: () => true, shrink: () => {} } },
+      client: { fetch, listOffset: broker.listOffset },
+      clock,
+      slices: new TimeBudget(clock).slices().begin(),
+      topic: 't',
+      isolation: 'read_committed',
+      memory: { grow: () => true, shrink: () => {} },
       ranges: new Map([[0, { start: 0, end: 20 }]]),
     });
     const found = await reader.read({ maxMessages: 10, maxBytes: 100_000, maxWaitMs: 0, turn: 0 });
@@ -179,8 +192,12 @@ describe('the newest messages', () => {
     const broker = new Broker([new Partition(0, batches, 1_000_000)]);
     const reading = new SimulatedClock();
     const reader = new NewestReader({
-      ...{ client: broker, clock: reading, slices: new TimeBudget(reading).slices().begin() },
-      ...{ topic: 't', isolation: 'read_committed', memory: { grow: () => true, shrink: () => {} } },
+      client: broker,
+      clock: reading,
+      slices: new TimeBudget(reading).slices().begin(),
+      topic: 't',
+      isolation: 'read_committed',
+      memory: { grow: () => true, shrink: () => {} },
       ranges: new Map([[0, { start: 0, end: broker.partitions[0]!.end }]]),
     });
     const found = await reader.read({ maxMessages: 100, maxBytes: 4_000_000, maxWaitMs: 0, turn: 0 });

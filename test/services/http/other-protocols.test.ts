@@ -7,7 +7,9 @@ import { startHttp } from './support.ts';
 function warningsLogger(lines: string[]): Logger {
   const none = (): void => {};
   const logger: Logger = {
-    ...{ debug: none, info: none, error: none },
+    debug: none,
+    info: none,
+    error: none,
     warn: (_fields, message) => void lines.push(message),
     child: () => logger,
   };

@@ -172,7 +172,12 @@ describe('queue state', () => {
     broker.faults.inject({ api: 'CreateTopics', error: 'TOPIC_AUTHORIZATION_FAILED', optional: true });
     await Promise.all([settle(done), settle(failing, 'release')]);
     expect((await get('/queues/jobs')).body).toMatchObject({
-      ...{ waiting: 3, inFlight: 1, retrying: 1, attempts: 4, lockMs: 30_000, deadLetterTopic: null },
+      waiting: 3,
+      inFlight: 1,
+      retrying: 1,
+      attempts: 4,
+      lockMs: 30_000,
+      deadLetterTopic: null,
       workers: [{ clientId: 'http', inFlight: 1 }],
       partitions: [{ topic: 'jobs', partition: 0, waiting: 3, inFlight: 1 }],
       deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'delayed' }],
@@ -187,7 +192,9 @@ describe('queue state', () => {
     await expect
       .poll(async () => (await get('/queues/jobs')).body)
       .toMatchObject({
-        ...{ waiting: 3, inFlight: 0, workers: [] },
+        waiting: 3,
+        inFlight: 0,
+        workers: [],
         deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'waiting', dueMs: null }],
       });
   });

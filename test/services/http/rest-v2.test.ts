@@ -383,7 +383,10 @@ describe('REST Proxy v2: message delivery', () => {
     // A member that joins once and never rejoins stalls the next rebalance, which blocks every member that joins later.
     const raw = await http.connect();
     const join = {
-      ...{ groupId: 'g', sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, protocolType: 'consumer' },
+      groupId: 'g',
+      sessionTimeoutMs: 300_000,
+      rebalanceTimeoutMs: 300_000,
+      protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
     };
     const api = [joinGroupRequest, joinGroupResponse] as const;

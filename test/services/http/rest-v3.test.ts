@@ -80,8 +80,14 @@ describe('REST Proxy v3', () => {
     const configs = `${cluster}/topics/t/configs`;
     expect((await http.call('PUT', `${configs}/retention.ms`, { value: '1000' })).status).toBe(204);
     expect((await http.call('GET', `${configs}/retention.ms`)).body).toMatchObject({
-      ...{ kind: 'KafkaTopicConfig', topic_name: 't', name: 'retention.ms', value: '1000' },
-      ...{ is_default: false, is_read_only: false, is_sensitive: false, source: 'DYNAMIC_TOPIC_CONFIG' },
+      kind: 'KafkaTopicConfig',
+      topic_name: 't',
+      name: 'retention.ms',
+      value: '1000',
+      is_default: false,
+      is_read_only: false,
+      is_sensitive: false,
+      source: 'DYNAMIC_TOPIC_CONFIG',
     });
     const data = [
       { name: 'retention.ms', operation: 'DELETE' },
@@ -161,8 +167,13 @@ describe('REST Proxy v3', () => {
     });
     const acls = `${await clusterOf(http)}/acls`;
     const acl = {
-      ...{ resource_type: 'TOPIC', resource_name: 'topic-', pattern_type: 'PREFIXED', principal: 'User:alice' },
-      ...{ host: '*', operation: 'DESCRIBE', permission: 'ALLOW' },
+      resource_type: 'TOPIC',
+      resource_name: 'topic-',
+      pattern_type: 'PREFIXED',
+      principal: 'User:alice',
+      host: '*',
+      operation: 'DESCRIBE',
+      permission: 'ALLOW',
     };
     expect((await http.call('POST', acls, acl)).status).toBe(201);
     expect((await http.call('GET', `${acls}?principal=User:alice`)).body.data).toMatchObject([
@@ -209,7 +220,11 @@ describe('REST Proxy v3: producing', () => {
     expect(status).toBe(200);
     expect(reports).toMatchObject([
       {
-        ...{ error_code: 200, topic_name: 't', partition_id: 1, offset: 0, timestamp: '2021-02-05T19:14:42.000Z' },
+        error_code: 200,
+        topic_name: 't',
+        partition_id: 1,
+        offset: 0,
+        timestamp: '2021-02-05T19:14:42.000Z',
         key: { type: 'BINARY', size: 1 },
         value: { type: 'JSON', size: 14 },
       },

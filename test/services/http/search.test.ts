@@ -25,8 +25,13 @@ class EndlessReader implements MessageReader {
     const offset = this.offsets.get(0)!;
     this.offsets.set(0, offset + 10);
     return Array.from({ length: 10 }, (_, at) => ({
-      ...{ topic: 't', partition: 0, offset: offset + at, timestamp: 0 },
-      ...{ key: null, value: this.memory.subarray(0, 6), headers: [] },
+      topic: 't',
+      partition: 0,
+      offset: offset + at,
+      timestamp: 0,
+      key: null,
+      value: this.memory.subarray(0, 6),
+      headers: [],
     }));
   }
 

@@ -18,7 +18,12 @@ import { Client } from './websocket-client.ts';
 const startHttp = sharedHttp();
 
 const message = (partition: number, offset: number): ConsumedMessage => ({
-  ...{ topic: 't', partition, offset, timestamp: 0, key: null, headers: [] },
+  topic: 't',
+  partition,
+  offset,
+  timestamp: 0,
+  key: null,
+  headers: [],
   value: Buffer.from(`${offset}`),
 });
 
@@ -62,7 +67,9 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketCo
     },
   };
   const consumer = new WebSocketConsumer({
-    ...{ socket: socket as unknown as WebSocket, format: 'text', acknowledges: true },
+    socket: socket as unknown as WebSocket,
+    format: 'text',
+    acknowledges: true,
     context: {
       clock: new SystemClock(),
       timeBudget: new TimeBudget(new SystemClock()),

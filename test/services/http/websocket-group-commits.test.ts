@@ -27,7 +27,10 @@ test('a retried offset commit does not overwrite a more recent commit', async ()
   });
   const membership = new GroupMembership({
     cluster: watched.cluster.apart(),
-    ...{ groupId: 'g', topic: 't', sessionTimeoutMs: NEVER_MS, signal: left.signal },
+    groupId: 'g',
+    topic: 't',
+    sessionTimeoutMs: NEVER_MS,
+    signal: left.signal,
     onAssigned: async () => isJoined(),
     onRevoking: () => new Map(),
     onRevoked: () => {},

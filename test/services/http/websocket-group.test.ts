@@ -266,7 +266,10 @@ describe('a group consumer', { tags: 'long' }, () => {
     expect((await client.next())[0]).toEqual({ type: 'assigned', offset: '0:0,1:0', member: expect.any(String) });
     const raw = await http.connect();
     const join = {
-      ...{ groupId: 'readers', sessionTimeoutMs: 3000, rebalanceTimeoutMs: 3000, protocolType: 'consumer' },
+      groupId: 'readers',
+      sessionTimeoutMs: 3000,
+      rebalanceTimeoutMs: 3000,
+      protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: Buffer.from('no subscription') }],
     };
     const required = await raw.request([joinGroupRequest, joinGroupResponse], 5, { ...join, memberId: '' });

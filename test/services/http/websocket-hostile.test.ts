@@ -32,8 +32,10 @@ function startBeating(): Promise<TestHttp> {
 /** A client that responds to neither pings nor close frames. */
 async function silent(url: string): Promise<Socket> {
   const headers = {
-    ...{ connection: 'Upgrade', upgrade: 'websocket' },
-    ...{ 'sec-websocket-version': '13', 'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==' },
+    connection: 'Upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==',
   };
   const asked = request(url, { headers, agent: false });
   asked.end();

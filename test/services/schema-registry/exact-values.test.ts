@@ -292,9 +292,21 @@ describe('Protobuf', () => {
     const longs = (min?: bigint) => integers(64, min).map(String);
     const ints = (min?: bigint) => integers(32, min).map(Number);
     const scalars = Object.entries<fc.Arbitrary<unknown>>({
-      ...{ int32: ints(), sint32: ints(), sfixed32: ints(), uint32: ints(0n), fixed32: ints(0n) },
-      ...{ int64: longs(), sint64: longs(), sfixed64: longs(), uint64: longs(0n), fixed64: longs(0n) },
-      ...{ float: fc.float(), double: fc.double(), bool: fc.boolean(), string: texts, E: ints() },
+      int32: ints(),
+      sint32: ints(),
+      sfixed32: ints(),
+      uint32: ints(0n),
+      fixed32: ints(0n),
+      int64: longs(),
+      sint64: longs(),
+      sfixed64: longs(),
+      uint64: longs(0n),
+      fixed64: longs(0n),
+      float: fc.float(),
+      double: fc.double(),
+      bool: fc.boolean(),
+      string: texts,
+      E: ints(),
       bytes: fc.uint8Array({ maxLength: 4 }),
     });
     const fields = scalars.flatMap(([type, values]): [string, fc.Arbitrary<unknown>][] => [

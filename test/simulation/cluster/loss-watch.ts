@@ -151,7 +151,8 @@ export class LossWatch {
     return this.excused.flatMap(({ partition, batches: lost }) =>
       lost.flatMap((batch) =>
         Array.from(records(batch), ({ offset, value }) => ({
-          ...{ partition, offset },
+          partition,
+          offset,
           value: batch.isControl ? undefined : String(value),
         })),
       ),

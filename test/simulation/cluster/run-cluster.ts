@@ -186,12 +186,17 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   const recorder = new Recorder();
   const transactional = new TransactionClients({ world, recorder, written: orders, copyTopic: COPIES });
   const ordinary = new OrdinaryClients({
-    ...{ world, recorder, topic: ORDERS, partitions: orders },
+    world,
+    recorder,
+    topic: ORDERS,
+    partitions: orders,
     onAcknowledged: (partition, offset) => world.losses.checkAcknowledged(partition, offset),
   });
   const admin = new Administrator(world, {
-    ...{ client: world.newClient(CLIENT_PROPERTIES), brokerIds: ids },
-    ...{ partitions: [...orders, ...copies], replicas: REPLICAS },
+    client: world.newClient(CLIENT_PROPERTIES),
+    brokerIds: ids,
+    partitions: [...orders, ...copies],
+    replicas: REPLICAS,
   });
   let isCalm = false;
   let isOver = false;

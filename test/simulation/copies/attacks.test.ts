@@ -689,7 +689,12 @@ it("a restore gets past a group whose offsets exceed one batch, or this cluster'
 
   await world.finish(ensureTopic(old.cluster, { name: 'b', numPartitions: 40 }));
   const wide = Array.from({ length: 40 }, (_, partition) => ({
-    ...{ group: 'wide', topic: 'b', partition, offset: 0, metadata: 'm'.repeat(30_000), isShareGroup: false },
+    group: 'wide',
+    topic: 'b',
+    partition,
+    offset: 0,
+    metadata: 'm'.repeat(30_000),
+    isShareGroup: false,
   }));
   expect(await world.finish(writeGroupOffsets(old.cluster, wide))).toEqual([]);
   expect(await world.finish(readGroupOffsets(old.cluster, new Set(['b'])))).toHaveLength(40);
@@ -811,8 +816,16 @@ it('a restore from tiered storage warns if leaders have uploaded different histo
   const indexes = { offset: empty, timestamp: empty, producerSnapshot: empty, leaderEpoch: empty, transaction: null };
   const warningsAfter = async (leaderEpoch: number, startOffset: number, endOffset: number) => {
     const segment = {
-      ...{ topic: 'a', topicId: 'A'.repeat(22), partition: 0, id: `${leaderEpoch}`.repeat(22), startOffset, endOffset },
-      ...{ maxTimestampMs: 0, brokerId: 1, eventTimestampMs: 0, txnIndexEmpty: true },
+      topic: 'a',
+      topicId: 'A'.repeat(22),
+      partition: 0,
+      id: `${leaderEpoch}`.repeat(22),
+      startOffset,
+      endOffset,
+      maxTimestampMs: 0,
+      brokerId: 1,
+      eventTimestampMs: 0,
+      txnIndexEmpty: true,
       leaderEpochs: [{ leaderEpoch, offset: startOffset }],
     };
     await world.finish(world.bucket.put(keyOf(segment, 'log'), bytesSource(Buffer.alloc(1))));

@@ -67,7 +67,10 @@ it.each(['restarts', 'has stopped the mirror'])(
     else await world.finish(stopMirror(fresh.cluster, 'old'));
     const any = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
     const filters = revoked.map(({ principal }) => ({
-      ...{ ...any, resourceNameFilter: null, hostFilter: null, principalFilter: principal },
+      ...any,
+      resourceNameFilter: null,
+      hostFilter: null,
+      principalFilter: principal,
     }));
     await world.finish(deleteAcls(old.cluster, filters));
     await commit(old, 'billing', 20);

@@ -116,7 +116,11 @@ export class Sites extends BrokerCluster {
   mirror(from: Site, to: Site, changes: Partial<MirrorDefinition> = {}) {
     const definition: MirrorDefinition = {
       properties: { 'bootstrap.servers': `node${from.id}:9092`, 'request.timeout.ms': '3000' },
-      ...{ topics: [], excludedTopics: [], acls: 'mirrored', schemasTopic: '_schemas', bytesPerSecond: null },
+      topics: [],
+      excludedTopics: [],
+      acls: 'mirrored',
+      schemasTopic: '_schemas',
+      bytesPerSecond: null,
       ...changes,
     };
     return this.finish(startMirror(to.cluster, 'old', definition, { source: from.cluster }));

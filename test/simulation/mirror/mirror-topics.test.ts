@@ -156,13 +156,20 @@ describe('a mirror topic', () => {
     await world.boot([1], [1], SECURE);
     const [admin, alice] = ['node', 'alice'].map((name) =>
       world.newClient({
-        ...{ 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' },
-        ...{ 'sasl.username': name, 'sasl.password': `${name}'s` },
+        'security.protocol': 'SASL_PLAINTEXT',
+        'sasl.mechanism': 'PLAIN',
+        'sasl.username': name,
+        'sasl.password': `${name}'s`,
       }),
     ) as [Cluster, Cluster];
     const acl = {
-      ...{ resourceType: ResourceType.TOPIC, resourceName: '*', resourcePatternType: PatternType.LITERAL },
-      ...{ principal: 'User:alice', host: '*', operation: AclOperation.ALL, permissionType: AclPermission.ALLOW },
+      resourceType: ResourceType.TOPIC,
+      resourceName: '*',
+      resourcePatternType: PatternType.LITERAL,
+      principal: 'User:alice',
+      host: '*',
+      operation: AclOperation.ALL,
+      permissionType: AclPermission.ALLOW,
     };
     await world.finish(createAcls(admin, [acl]));
     const denied = { error: 'CLUSTER_AUTHORIZATION_FAILED' };

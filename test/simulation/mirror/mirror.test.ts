@@ -69,7 +69,8 @@ describe('a mirror', () => {
       expect(configs).not.toContain('top secret');
     }
     const properties = {
-      ...{ 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'OAUTHBEARER' },
+      'security.protocol': 'SASL_SSL',
+      'sasl.mechanism': 'OAUTHBEARER',
       'sasl.oauthbearer.token.endpoint.url': 'file:///etc/passwd',
     };
     expect(() => sourceConfig({ ...definition, properties })).toThrow('cannot read files');
@@ -106,7 +107,9 @@ describe('a mirror', () => {
     await world.run(30_000);
     expect(await world.metric('samsa_mirror_stalled')).toBe(0);
     expect(await status()).toMatchObject({
-      ...{ lag: 0, problems: [], notes: ['the source has deleted 1 topic that this cluster still has: orders'] },
+      lag: 0,
+      problems: [],
+      notes: ['the source has deleted 1 topic that this cluster still has: orders'],
       topics: [{ problem: null }],
     });
     expect((await world.finish(promoteMirror(destination, 'old'))).topics).toEqual(['orders']);
@@ -205,8 +208,13 @@ it.each<[MirrorDefinition['acls'], string[]]>([
   const { world, source, destination, definition } = await TwoClusters.start(1, 1, AUTHORIZER);
   const { TOPIC, GROUP, TRANSACTIONAL_ID } = ResourceType;
   const allow = (resourceType: number, resourceName: string, patternType: number = PatternType.LITERAL): Acl => ({
-    ...{ principal: 'User:alice', host: '*', operation: AclOperation.ALL, permissionType: AclPermission.ALLOW },
-    ...{ resourceType, resourceName, patternType },
+    principal: 'User:alice',
+    host: '*',
+    operation: AclOperation.ALL,
+    permissionType: AclPermission.ALLOW,
+    resourceType,
+    resourceName,
+    patternType,
   });
   for (const name of ['orders', 'orders-local']) await world.finish(ensureTopic(source, { name }));
   await world.finish(ensureTopic(destination, { name: 'orders-local' }));

@@ -35,7 +35,11 @@ export class TwoClusters extends BrokerCluster {
     const servers = source.config.bootstrapServers.map(({ host, port }) => `${host}:${port}`).join();
     const definition: MirrorDefinition = {
       properties: { ...TIMEOUTS, 'bootstrap.servers': servers, 'sasl.password': 'top secret' },
-      ...{ topics: [], excludedTopics: [], acls: 'mirrored' as const, schemasTopic: '_schemas', bytesPerSecond: null },
+      topics: [],
+      excludedTopics: [],
+      acls: 'mirrored' as const,
+      schemasTopic: '_schemas',
+      bytesPerSecond: null,
     };
     return { world, source, destination, definition };
   }

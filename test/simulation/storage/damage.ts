@@ -45,7 +45,9 @@ export function segmentFiles({ startup }: MemoryFileSystem): SegmentFile[] {
         .sort();
       return paths
         .map((path) => ({
-          ...{ partition, path, isActive: path === paths.at(-1) },
+          partition,
+          path,
+          isActive: path === paths.at(-1),
           batchCount: batchEnds(startup.readFile(path)!).length,
         }))
         .filter(({ batchCount }) => batchCount > 0);

@@ -67,7 +67,10 @@ export function copyLedger({ topics, transactions, strays, counter }: Ledger): L
     const copyOf = (record: SentRecord): SentRecord => records[place.records.lastIndexOf(record)]!;
     const { lastBatch, commits, everCommitted } = place;
     return {
-      ...{ ...place, records, commits: [...commits], everCommitted: [...everCommitted] },
+      ...place,
+      records,
+      commits: [...commits],
+      everCommitted: [...everCommitted],
       ...(lastBatch && { lastBatch: { ...lastBatch, records: lastBatch.records.map(copyOf) } }),
     };
   };
@@ -75,7 +78,9 @@ export function copyLedger({ topics, transactions, strays, counter }: Ledger): L
     topics: new Map(
       Array.from(topics, ([name, topic]) => [name, { ...topic, partitions: topic.partitions.map(copyPartition) }]),
     ),
-    ...{ transactions: [...transactions], strays: new Set(strays), counter },
+    transactions: [...transactions],
+    strays: new Set(strays),
+    counter,
   };
 }
 

@@ -116,8 +116,13 @@ async function plantForeignCheckpoint({ world, disk, directory, model }: Stopped
       checksum: other === 'last batch' ? ~last.checksum >>> 0 : last.checksum,
     },
     end: { position, offset: last.nextOffset, leaderEpoch: last.partitionLeaderEpoch },
-    ...{ baseOffset, firstTimestamp: -1, largest: { timestamp: -1, offset: baseOffset } },
-    ...{ offsets: empty, times: empty, transactions: empty, producers: [] },
+    baseOffset,
+    firstTimestamp: -1,
+    largest: { timestamp: -1, offset: baseOffset },
+    offsets: empty,
+    times: empty,
+    transactions: empty,
+    producers: [],
   });
   await disk.writeFile(`${directory}/.samsa-checkpoint`, checkpoint, { sync: true });
 }

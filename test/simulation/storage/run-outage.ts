@@ -45,7 +45,9 @@ class Outage extends BrokerCluster {
     const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2 }];
     if (!hasElr) throwIfFailed(await this.finish(link.send(api.updateFeatures, { featureUpdates })));
     const topic = {
-      ...{ name: PLACE.topic, numPartitions: -1, replicationFactor: -1 },
+      name: PLACE.topic,
+      numPartitions: -1,
+      replicationFactor: -1,
       assignments: [{ partitionIndex: 0, brokerIds: REPLICAS }],
       configs: Object.entries(CONFIGS).map(([name, value]) => ({ name, value })),
     };

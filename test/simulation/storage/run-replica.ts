@@ -75,8 +75,14 @@ class Replica extends World {
     this.#mayCompact = seed % 3 === 1;
     this.#config = {
       ...defaultLogConfig,
-      ...{ segmentBytes: 500, indexIntervalBytes: 100, fileDeleteDelayMs: 100, minCleanableDirtyRatio: 0.01 },
-      ...{ retentionMs: -1, retentionBytes: 2500, deleteRetentionMs: 0, preallocate: this.chance(0.2) },
+      segmentBytes: 500,
+      indexIntervalBytes: 100,
+      fileDeleteDelayMs: 100,
+      minCleanableDirtyRatio: 0.01,
+      retentionMs: -1,
+      retentionBytes: 2500,
+      deleteRetentionMs: 0,
+      preallocate: this.chance(0.2),
       ...(this.chance(0.2) && { flushMessages: 1 }),
       ...(seed % 3 === 2 && { tiering: { ...TIERING, localRetentionBytes: this.pick([1, 1500])! } }),
     };
@@ -168,7 +174,10 @@ class Replica extends World {
     if (this.#fault !== undefined) return;
     await this.#create();
     this.#moves = new LogDirMoves({
-      ...{ logs: this.#logs, replicas: NO_REPLICAS, clock: this.#ports.clock, logger: loggerOf(this) },
+      logs: this.#logs,
+      replicas: NO_REPLICAS,
+      clock: this.#ports.clock,
+      logger: loggerOf(this),
       maxBytesPerSecond: () => 20_000,
       assign: async ({ topicId, directoryId }) => {
         this.#checkSavedRecords();
@@ -245,8 +254,12 @@ class Replica extends World {
   #open(knownId: string | undefined): Promise<LogManager> {
     const isCurrent = (topicId: string): boolean => topicId === knownId;
     return LogManager.open({
-      ...{ ...this.#ports, dirs: LOG_DIRS, logger: loggerOf(this), cleaner: () => CLEANER },
-      ...{ offsetCheckpointIntervalMs: NEVER_MS, highWatermarkCheckpointIntervalMs: NEVER_MS },
+      ...this.#ports,
+      dirs: LOG_DIRS,
+      logger: loggerOf(this),
+      cleaner: () => CLEANER,
+      offsetCheckpointIntervalMs: NEVER_MS,
+      highWatermarkCheckpointIntervalMs: NEVER_MS,
       minCheckpointBytes: 1,
       directoryIds: new Map(LOG_DIRS.map((path) => [path, path])),
       configFor: () => this.#currentConfig,

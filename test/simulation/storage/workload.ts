@@ -221,8 +221,13 @@ export class Workload {
       wasCompacted: name === 'keyed',
       hasRetention: name === 'aged',
       partitions: Array.from({ length: numPartitions }, (_, partition) => ({
-        ...{ topic: name, partition, records: [], deletedBefore: 0, mayStartAt: 0 },
-        ...{ commits: [-1], everCommitted: [] },
+        topic: name,
+        partition,
+        records: [],
+        deletedBefore: 0,
+        mayStartAt: 0,
+        commits: [-1],
+        everCommitted: [],
       })),
     };
     this.#ledger.topics.set(name, topic);

@@ -7,7 +7,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 /** A write to p-0 that was acknowledged at `offset`. */
 function write(value: string, offset: number, sentAt: number, more: Partial<Write> = {}): Write {
-  return { ...{ value, partition: 'p-0', copyOf: undefined, offset, sentAt, acknowledgedAt: sentAt + 1 }, ...more };
+  return { value, partition: 'p-0', copyOf: undefined, offset, sentAt, acknowledgedAt: sentAt + 1, ...more };
 }
 
 function transaction(name: string, writes: readonly Write[], more: Partial<Transaction> = {}): Transaction {
@@ -17,7 +17,7 @@ function transaction(name: string, writes: readonly Write[], more: Partial<Trans
 /** A read from the start of a partition that returned `values`, keyed by offset. */
 function read(values: Readonly<Record<number, string>>, more: Partial<Read> = {}): Read {
   const messages = Object.entries(values).map(([offset, value]) => ({ offset: Number(offset), value }));
-  return { ...{ reader: 'r', partition: 'p-0', from: 0, next: 10, messages, respondedAt: 100 }, ...more };
+  return { reader: 'r', partition: 'p-0', from: 0, next: 10, messages, respondedAt: 100, ...more };
 }
 
 function check(history: Partial<History>): string[] {

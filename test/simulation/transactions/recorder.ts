@@ -14,7 +14,10 @@ export class Recorder {
 
   read(reader: string, { topic, partition, fetchOffset, nextOffset, messages }: ReadBatch): Read {
     return {
-      ...{ reader, partition: `${topic}-${partition}`, from: fetchOffset, next: nextOffset },
+      reader,
+      partition: `${topic}-${partition}`,
+      from: fetchOffset,
+      next: nextOffset,
       messages: messages.map(({ offset, value }) => ({ offset, value: String(value) })),
       respondedAt: this.#events++,
     };

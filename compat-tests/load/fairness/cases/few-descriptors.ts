@@ -67,7 +67,9 @@ async function produce(client: Raw, topic: string, indexes: number[], bytes: num
     records: buildBatch([{ key: null, value, headers: [], timestamp: Date.now() }]),
   }));
   const { responses } = await client.request('Produce', 7, {
-    ...{ transactionalId: null, acks: -1, timeoutMs: 10_000 },
+    transactionalId: null,
+    acks: -1,
+    timeoutMs: 10_000,
     topicData: [{ name: topic, partitionData }],
   });
   const errors = responses[0]!.partitionResponses.map(({ errorCode }) => errorCode);

@@ -50,7 +50,10 @@ async function createTopic({ address }: Broker, configs: Record<string, string> 
   const { topics } = await client.request('CreateTopics', 6, {
     topics: [
       {
-        ...{ name: topic, numPartitions, replicationFactor: 1, assignments: [] },
+        name: topic,
+        numPartitions,
+        replicationFactor: 1,
+        assignments: [],
         configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
       },
     ],
@@ -64,7 +67,9 @@ async function createTopic({ address }: Broker, configs: Record<string, string> 
 async function produce({ address }: Broker, partitions = 1, records = batch) {
   const client = await Raw.connect(address, { responseTimeoutMs });
   const { responses } = await client.request('Produce', 9, {
-    ...{ transactionalId: null, acks: -1, timeoutMs: 60_000 },
+    transactionalId: null,
+    acks: -1,
+    timeoutMs: 60_000,
     topicData: [{ name: topic, partitionData: Array.from({ length: partitions }, (_, index) => ({ index, records })) }],
   });
   client.close();

@@ -51,7 +51,10 @@ async function rebalance(address: string, metadataBytes: number) {
     const joined = await Promise.all(
       clients.map((client) =>
         client.request('JoinGroup', 3, {
-          ...{ groupId, sessionTimeoutMs: 30_000, rebalanceTimeoutMs: timeoutMs, memberId: '' },
+          groupId,
+          sessionTimeoutMs: 30_000,
+          rebalanceTimeoutMs: timeoutMs,
+          memberId: '',
           protocolType: 'worker',
           protocols: [{ name: 'range', metadata: randomBytes(metadataBytes) }],
         }),

@@ -16,8 +16,14 @@ const MAX_ADDRESSES = 3;
 
 /** Requests that clients send to any broker, including the bootstrap address. */
 const BOOTSTRAP_APIS: ReadonlySet<string> = new Set([
-  ...['ApiVersions', 'SaslHandshake', 'SaslAuthenticate', 'Metadata', 'FindCoordinator', 'InitProducerId'],
-  ...['GetTelemetrySubscriptions', 'PushTelemetry'],
+  'ApiVersions',
+  'SaslHandshake',
+  'SaslAuthenticate',
+  'Metadata',
+  'FindCoordinator',
+  'InitProducerId',
+  'GetTelemetrySubscriptions',
+  'PushTelemetry',
 ]);
 
 interface Attempt {

@@ -28,10 +28,31 @@ import { wrongListener } from './wrong-listener.ts';
 import { wrongTopic } from './wrong-topic.ts';
 
 const DETECTORS: readonly Detector[] = [
-  ...[wrongListener, unreachableAddress, wrongTopic, startsAtLatest, mixedSubscriptions, idleConsumers],
-  ...[openTransaction, slowHandler, poisonPill, rebalanceLoop, neverCommits, deletedBeforeRead],
-  ...[requestFailed, missingCodec, stalledConsumer, blockedQueue, wrongCommit, expiredTimestamp, alreadyConsumed],
-  ...[keySplit, producerFenced, recordRejected, schemaIds, producerPerRecord, commitPerRecord],
+  wrongListener,
+  unreachableAddress,
+  wrongTopic,
+  startsAtLatest,
+  mixedSubscriptions,
+  idleConsumers,
+  openTransaction,
+  slowHandler,
+  poisonPill,
+  rebalanceLoop,
+  neverCommits,
+  deletedBeforeRead,
+  requestFailed,
+  missingCodec,
+  stalledConsumer,
+  blockedQueue,
+  wrongCommit,
+  expiredTimestamp,
+  alreadyConsumed,
+  keySplit,
+  producerFenced,
+  recordRejected,
+  schemaIds,
+  producerPerRecord,
+  commitPerRecord,
 ];
 
 const STALL_CAUSES = ['slow-handler', 'poison-pill', 'rebalance-loop', 'never-commits', 'wrong-commit'] as const;

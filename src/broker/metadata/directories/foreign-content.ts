@@ -9,8 +9,15 @@ import { DirectoryError, META_PROPERTIES } from './meta-properties.ts';
 
 /** Non-hidden entries that file systems, file servers and file managers create on an empty volume. */
 const ON_EMPTY_VOLUMES: ReadonlySet<string> = new Set([
-  ...['lost+found', 'System Volume Information', '$RECYCLE.BIN', 'desktop.ini', 'Thumbs.db'],
-  ...['@eaDir', '#recycle', '#snapshot', '~snapshot'],
+  'lost+found',
+  'System Volume Information',
+  '$RECYCLE.BIN',
+  'desktop.ini',
+  'Thumbs.db',
+  '@eaDir',
+  '#recycle',
+  '#snapshot',
+  '~snapshot',
 ]);
 /** Entries left behind when formatting by Samsa or Apache Kafka is interrupted. */
 const FORMAT_LEFTOVERS: ReadonlySet<string> = new Set([

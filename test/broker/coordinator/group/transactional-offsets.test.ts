@@ -91,7 +91,9 @@ describe('transactional offsets', () => {
     const [marker] = records(batches[3]!);
     expect(readEndTxnMarker(marker!)).toEqual({ type: 'commit', coordinatorEpoch: 5 });
     expect(fixture.writer.appends.map(({ transactionVersion }) => transactionVersion)).toEqual([
-      ...[undefined, undefined, undefined],
+      undefined,
+      undefined,
+      undefined,
       2,
     ]);
   });

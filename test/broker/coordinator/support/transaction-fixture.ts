@@ -96,7 +96,9 @@ export class TransactionFixture {
     this.transactionVersion = transactionVersion;
     this.#nextProducerId = firstProducerId;
     this.coordinator = new TransactionCoordinator({
-      ...{ writer, clock: this.clock, markers: this.markers },
+      writer,
+      clock: this.clock,
+      markers: this.markers,
       timeBudget: new TimeBudget(this.clock),
       image: () => emptyImage('cluster'),
       logger: warningsLogger(this.lines),
@@ -123,7 +125,9 @@ export class TransactionFixture {
 
   init(current: ProducerIdentity | null = null, transactionTimeoutMs = 60_000): Promise<ProducerIdentity> {
     return this.coordinator.initProducerId({
-      ...{ transactionalId: ID, transactionTimeoutMs, current },
+      transactionalId: ID,
+      transactionTimeoutMs,
+      current,
       enableTwoPhaseCommit: false,
       keepPreparedTransaction: false,
     });

@@ -21,7 +21,11 @@ describe('completing a transaction', () => {
     expect(next).toEqual({ producerId: 1000, producerEpoch: 1 });
     expect(fixture.markers.written).toEqual([
       {
-        ...{ producerId: 1000, producerEpoch: 1, coordinatorEpoch: 5, committed: true, transactionVersion: 2 },
+        producerId: 1000,
+        producerEpoch: 1,
+        coordinatorEpoch: 5,
+        committed: true,
+        transactionVersion: 2,
         partitions: [...ORDERS, OFFSETS],
       },
     ]);

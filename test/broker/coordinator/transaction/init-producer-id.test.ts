@@ -65,8 +65,11 @@ describe('InitProducerId', () => {
   ])('rejects %s', async (_what, request, error) => {
     const { coordinator } = await TransactionFixture.elected();
     const response = coordinator.initProducerId({
-      ...{ transactionalId: ID, transactionTimeoutMs: 60_000, current: null },
-      ...{ enableTwoPhaseCommit: false, keepPreparedTransaction: false },
+      transactionalId: ID,
+      transactionTimeoutMs: 60_000,
+      current: null,
+      enableTwoPhaseCommit: false,
+      keepPreparedTransaction: false,
       ...request,
     });
     expect(await errorOf(response)).toBe(error);

@@ -29,8 +29,11 @@ describe('a transaction log written by Apache Kafka', () => {
     const fixture = await TransactionFixture.elected({ firstProducerId: 7 });
     const transactionalId = 'tx-1';
     let producer = await fixture.coordinator.initProducerId({
-      ...{ transactionalId, transactionTimeoutMs: 60_000, current: null },
-      ...{ enableTwoPhaseCommit: false, keepPreparedTransaction: false },
+      transactionalId,
+      transactionTimeoutMs: 60_000,
+      current: null,
+      enableTwoPhaseCommit: false,
+      keepPreparedTransaction: false,
     });
     for (const committed of [false, true, true, false]) {
       const request = { transactionalId, ...producer, transactionVersion: 2 };
@@ -47,12 +50,16 @@ describe('a transaction log written by Apache Kafka', () => {
     writer.fill(0, segment);
     const { coordinator } = await TransactionFixture.elected({ writer });
     expect(await coordinator.describe('tx-1')).toMatchObject({
-      ...{ producerId: 7, producerEpoch: 4, transactionState: 'CompleteAbort', transactionTimeoutMs: 60_000 },
+      producerId: 7,
+      producerEpoch: 4,
+      transactionState: 'CompleteAbort',
+      transactionTimeoutMs: 60_000,
     });
     const request = { transactionalId: 'tx-1', producerId: 7, producerEpoch: 4, transactionVersion: 2 };
     await coordinator.addPartitions({ ...request, partitions: PARTITIONS });
     expect(await coordinator.endTransaction({ ...request, committed: true })).toEqual({
-      ...{ producerId: 7, producerEpoch: 5 },
+      producerId: 7,
+      producerEpoch: 5,
     });
   });
 

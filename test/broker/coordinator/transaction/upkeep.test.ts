@@ -23,8 +23,11 @@ it('a transaction that exceeds its timeout is aborted and its producer is fenced
 it('a two-phase commit transaction never times out', async () => {
   const fixture = await TransactionFixture.elected({ config: { isTwoPhaseCommitEnabled: true } });
   const producer = await fixture.coordinator.initProducerId({
-    ...{ transactionalId: ID, transactionTimeoutMs: 0, current: null },
-    ...{ enableTwoPhaseCommit: true, keepPreparedTransaction: false },
+    transactionalId: ID,
+    transactionTimeoutMs: 0,
+    current: null,
+    enableTwoPhaseCommit: true,
+    keepPreparedTransaction: false,
   });
   await fixture.add(producer);
   await fixture.clock.advance(3_000_000);
@@ -51,8 +54,11 @@ it('transactions can be filtered by state, producer ID and duration when they ar
   const fixture = await TransactionFixture.elected();
   const init = (transactionalId: string) =>
     fixture.coordinator.initProducerId({
-      ...{ transactionalId, transactionTimeoutMs: 60_000, current: null },
-      ...{ enableTwoPhaseCommit: false, keepPreparedTransaction: false },
+      transactionalId,
+      transactionTimeoutMs: 60_000,
+      current: null,
+      enableTwoPhaseCommit: false,
+      keepPreparedTransaction: false,
     });
   const list = async (filter: object) => {
     const all = { states: [], producerIds: [], longerThanMs: -1 };
@@ -62,7 +68,10 @@ it('transactions can be filtered by state, producer ID and duration when they ar
   await init('a-1');
   const second = await init('b-2');
   await fixture.coordinator.addPartitions({
-    ...{ transactionalId: 'b-2', ...second, partitions: ORDERS, transactionVersion: 2 },
+    transactionalId: 'b-2',
+    ...second,
+    partitions: ORDERS,
+    transactionVersion: 2,
   });
   await fixture.clock.advance(5000);
   expect(await list({})).toEqual(['a-1', 'b-2']);

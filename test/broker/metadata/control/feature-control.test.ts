@@ -23,7 +23,10 @@ function refusal(controllers: Record<string, number>, broker = NEW): string | un
   const writer = new RecordWriter(cluster.state);
   const records = Object.entries(controllers).map(([id, level]) =>
     writer.write('RegisterControllerRecord', {
-      ...{ controllerId: Number(id), incarnationId: uuid('I', Number(id)), zkMigrationReady: false, endPoints: [] },
+      controllerId: Number(id),
+      incarnationId: uuid('I', Number(id)),
+      zkMigrationReady: false,
+      endPoints: [],
       features: supporting(level),
     }),
   );

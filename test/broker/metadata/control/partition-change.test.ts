@@ -13,8 +13,16 @@ const WITHOUT_DIRECTORIES = MetadataVersion.CONTROLLER_REGISTRATION;
 
 function registration(fields: Partial<PartitionRegistration> & Pick<PartitionRegistration, 'replicas'>) {
   return {
-    ...{ partition: 0, isr: fields.replicas, leader: 1, leaderEpoch: 100, partitionEpoch: 200 },
-    ...{ removingReplicas: [], addingReplicas: [], leaderRecoveryState: 0, elr: [], lastKnownElr: [] },
+    partition: 0,
+    isr: fields.replicas,
+    leader: 1,
+    leaderEpoch: 100,
+    partitionEpoch: 200,
+    removingReplicas: [],
+    addingReplicas: [],
+    leaderRecoveryState: 0,
+    elr: [],
+    lastKnownElr: [],
     directories: fields.replicas.map((id) => `directory-${id}`),
     ...fields,
   };
@@ -27,13 +35,15 @@ const four = registration({ replicas: [1, 2, 3, 4] });
 /** Returns the partition fields that change, or undefined if none do. */
 function change(partition: PartitionRegistration, more: Partial<PartitionSituation> = {}) {
   const made = partitionChange({
-    ...{ topicId: 'topic', partition, targetIsr: partition.isr, uncleanShutdownReplicas: [], election: 'online' },
-    ...{
-      isAcceptableLeader: (replica) => replica !== 3,
-      minIsr: 2,
-      elrEnabled: true,
-      metadataVersion: NEW_CLUSTER_VERSION,
-    },
+    topicId: 'topic',
+    partition,
+    targetIsr: partition.isr,
+    uncleanShutdownReplicas: [],
+    election: 'online',
+    isAcceptableLeader: (replica) => replica !== 3,
+    minIsr: 2,
+    elrEnabled: true,
+    metadataVersion: NEW_CLUSTER_VERSION,
     ...more,
   });
   if (made === undefined) return undefined;
@@ -62,11 +72,19 @@ describe('the leader', () => {
 
   it('loses leadership when its replica is removed from the partition, even if no other replica can take over', () => {
     const partition = registration({
-      ...{ replicas: [2, 3, 0, 1], isr: [0, 1], removingReplicas: [0, 1], addingReplicas: [2, 3], leader: 0 },
+      replicas: [2, 3, 0, 1],
+      isr: [0, 1],
+      removingReplicas: [0, 1],
+      addingReplicas: [2, 3],
+      leader: 0,
     });
     const situation = { targetIsr: [0, 1, 2, 3], isAcceptableLeader: () => false };
     expect(change(partition, { ...situation, elrEnabled: false, metadataVersion: WITHOUT_DIRECTORIES })).toEqual({
-      ...{ replicas: [2, 3], isr: [2, 3], removingReplicas: [], addingReplicas: [], leader: -1 },
+      replicas: [2, 3],
+      isr: [2, 3],
+      removingReplicas: [],
+      addingReplicas: [],
+      leader: -1,
     });
   });
 });
@@ -88,7 +106,8 @@ describe('the leader epoch', () => {
   it('is bumped when a replica is removed from the partition', () => {
     const assignment = { replicas: [2, 1, 4], removingReplicas: [], addingReplicas: [] };
     expect(change(foo, { assignment, metadataVersion: WITHOUT_DIRECTORIES, elrEnabled: false })).toEqual({
-      ...{ replicas: [2, 1, 4], leader: 1 },
+      replicas: [2, 1, 4],
+      leader: 1,
     });
   });
 });
@@ -96,27 +115,36 @@ describe('the leader epoch', () => {
 describe('a reassignment', () => {
   it('that only reorders the replicas completes immediately', () => {
     expect(change(foo, { assignment: reassignment(foo.replicas, [3, 2, 1]) })).toEqual({
-      ...{ replicas: [3, 2, 1], directories: ['directory-3', 'directory-2', 'directory-1'] },
+      replicas: [3, 2, 1],
+      directories: ['directory-3', 'directory-2', 'directory-1'],
     });
   });
 
   it('that only removes replicas completes immediately if the others are in sync', () => {
     expect(change(foo, { assignment: reassignment(foo.replicas, [1, 2]) })).toEqual({
-      ...{ replicas: [1, 2], isr: [2, 1], leader: 1, directories: ['directory-1', 'directory-2'] },
+      replicas: [1, 2],
+      isr: [2, 1],
+      leader: 1,
+      directories: ['directory-1', 'directory-2'],
     });
   });
 
   it('waits for the added replicas to catch up', () => {
     const defaultDirectory = () => 'new';
     expect(change(foo, { assignment: reassignment(foo.replicas, [1, 2, 3, 4]), defaultDirectory })).toEqual({
-      ...{ replicas: [1, 2, 3, 4], addingReplicas: [4] },
+      replicas: [1, 2, 3, 4],
+      addingReplicas: [4],
       directories: ['directory-1', 'directory-2', 'directory-3', 'new'],
     });
   });
 
   it('completes and moves leadership once the new replicas join the ISR', () => {
     expect(change(moving, { targetIsr: [1, 2, 3, 4] })).toEqual({
-      ...{ replicas: [2, 3, 4], isr: [2, 3, 4], leader: 2, removingReplicas: [], addingReplicas: [] },
+      replicas: [2, 3, 4],
+      isr: [2, 3, 4],
+      leader: 2,
+      removingReplicas: [],
+      addingReplicas: [],
       directories: ['directory-2', 'directory-3', 'directory-4'],
     });
   });
@@ -124,7 +152,10 @@ describe('a reassignment', () => {
   it('can be cancelled', () => {
     const { assignment, isr } = revertedReassignment(moving);
     expect(change(moving, { assignment, targetIsr: isr })).toEqual({
-      ...{ replicas: [1, 2, 3], leader: 1, removingReplicas: [], addingReplicas: [] },
+      replicas: [1, 2, 3],
+      leader: 1,
+      removingReplicas: [],
+      addingReplicas: [],
       directories: ['directory-1', 'directory-2', 'directory-3'],
     });
   });
@@ -141,7 +172,8 @@ describe('eligible leader replicas', () => {
   it('are cleared when the ISR reaches min.insync.replicas', () => {
     const partition = registration({ ...four, isr: [1, 2], elr: [3] });
     expect(change(partition, { targetIsr: [1, 2, 3], minIsr: 3 })).toEqual({
-      ...{ isr: [1, 2, 3], eligibleLeaderReplicas: [] },
+      isr: [1, 2, 3],
+      eligibleLeaderReplicas: [],
     });
   });
 
@@ -159,7 +191,11 @@ describe('eligible leader replicas', () => {
     const assignment = { removingReplicas: [3], addingReplicas: [2] };
     const partition = registration({ replicas: [2, 1, 3], isr: [3], elr: [1], leader: 3, ...assignment });
     expect(change(partition, { targetIsr: [3, 2] })).toEqual({
-      ...{ replicas: [2, 1], isr: [2], leader: 2, removingReplicas: [], addingReplicas: [] },
+      replicas: [2, 1],
+      isr: [2],
+      leader: 2,
+      removingReplicas: [],
+      addingReplicas: [],
       directories: ['directory-2', 'directory-1'],
     });
   });
@@ -199,7 +235,11 @@ describe('eligible leader replicas', () => {
     const partition = registration({ replicas: [2, 1, 3], isr: [], elr: [3], leader: -1, lastKnownElr: [2] });
     const onlyOne = { election: 'unclean', isAcceptableLeader: (replica: number) => replica === 1 } as const;
     expect(change(partition, onlyOne)).toEqual({
-      ...{ leader: 1, isr: [1], leaderRecoveryState: 1, eligibleLeaderReplicas: [], lastKnownElr: [] },
+      leader: 1,
+      isr: [1],
+      leaderRecoveryState: 1,
+      eligibleLeaderReplicas: [],
+      lastKnownElr: [],
     });
   });
 });

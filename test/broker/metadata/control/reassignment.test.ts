@@ -42,7 +42,10 @@ describe('a reassignment is complete', () => {
     ],
   ])('%s', (_, current, target, targetIsr, isr) => {
     expect(completedReassignment(reassignment(current, target), targetIsr)).toEqual({
-      ...{ replicas: target, isr, removingReplicas: [], addingReplicas: [] },
+      replicas: target,
+      isr,
+      removingReplicas: [],
+      addingReplicas: [],
     });
   });
 });
@@ -66,8 +69,14 @@ describe('a reassignment is not complete', () => {
 
 describe('cancelling a reassignment', () => {
   const partition = {
-    ...{ partition: 0, directories: [], leader: 3, leaderEpoch: 100, partitionEpoch: 200, leaderRecoveryState: 0 },
-    ...{ elr: [], lastKnownElr: [] },
+    partition: 0,
+    directories: [],
+    leader: 3,
+    leaderEpoch: 100,
+    partitionEpoch: 200,
+    leaderRecoveryState: 0,
+    elr: [],
+    lastKnownElr: [],
   };
 
   it.each([

@@ -5,8 +5,16 @@ import type { BrokerRegistration } from '../../../../src/broker/metadata/image/i
 
 function broker(id: number, more: Partial<BrokerRegistration> = {}): BrokerRegistration {
   return {
-    ...{ id, epoch: 0, incarnationId: '', endpoints: [], features: [], rack: null, fenced: false },
-    ...{ inControlledShutdown: false, directories: [`directory-${id}`], cordonedDirectories: null },
+    id,
+    epoch: 0,
+    incarnationId: '',
+    endpoints: [],
+    features: [],
+    rack: null,
+    fenced: false,
+    inControlledShutdown: false,
+    directories: [`directory-${id}`],
+    cordonedDirectories: null,
     ...more,
   };
 }
@@ -58,8 +66,12 @@ describe('replicas', () => {
     const two = { rack: '2' };
     const three = { rack: '3' };
     const brokers = [
-      ...[broker(11, one), broker(10, one), broker(30, three), broker(31, three)],
-      ...[broker(21, two), broker(20, { ...two, fenced })],
+      broker(11, one),
+      broker(10, one),
+      broker(30, three),
+      broker(31, three),
+      broker(21, two),
+      broker(20, { ...two, fenced }),
     ];
     expect(place(brokers, 3, 4, [0.5, 0, 0, 0.5, 0])).toEqual([
       [11, 21, 31, 10],
@@ -70,10 +82,14 @@ describe('replicas', () => {
 
   it('are chosen as leaders only if their rack has an unfenced broker', () => {
     const brokers = [
-      ...[broker(11, { rack: '1' }), broker(10, { rack: '1' })],
-      ...[broker(30, { rack: '3', fenced }), broker(31, { rack: '3', fenced })],
-      ...[broker(20, { rack: '2', fenced }), broker(21, { rack: '2', fenced })],
-      ...[broker(41, { rack: '4' }), broker(40, { rack: '4', fenced })],
+      broker(11, { rack: '1' }),
+      broker(10, { rack: '1' }),
+      broker(30, { rack: '3', fenced }),
+      broker(31, { rack: '3', fenced }),
+      broker(20, { rack: '2', fenced }),
+      broker(21, { rack: '2', fenced }),
+      broker(41, { rack: '4' }),
+      broker(40, { rack: '4', fenced }),
     ];
     expect(place(brokers, 3, 4, [0.5, 0.5, 0, 0, 0, 0.75])).toEqual([
       [41, 11, 21, 30],

@@ -46,8 +46,14 @@ describe('fenced brokers', () => {
         test.state,
         test.config,
         {
-          ...{ brokerId: 2, clusterId: 'cluster', incarnationId: NEXT, endpoints: [], rack: null },
-          ...{ directories: [uuid('D', 2)], features: supportedFeatures, previousBrokerEpoch: 102 },
+          brokerId: 2,
+          clusterId: 'cluster',
+          incarnationId: NEXT,
+          endpoints: [],
+          rack: null,
+          directories: [uuid('D', 2)],
+          features: supportedFeatures,
+          previousBrokerEpoch: 102,
         },
         { brokerEpoch: 200, hasSession: false },
       ),
@@ -149,7 +155,11 @@ describe('eligible leader replicas', () => {
     test.unfence(2);
     test.fence(0);
     expect(test.partition('foo')).toMatchObject({
-      ...{ elr: [0, 3], isr: [2], leader: 2, lastKnownElr: [], leaderRecoveryState: 0 },
+      elr: [0, 3],
+      isr: [2],
+      leader: 2,
+      lastKnownElr: [],
+      leaderRecoveryState: 0,
     });
   });
 
@@ -207,7 +217,9 @@ describe('an unclean election', () => {
     test.fence(2, 3, 1);
     expect(test.partition('foo', 0)).toMatchObject({ leader: -1, isr: [1] });
     expect(test.elect(UNCLEAN, 'foo', 0, 1, 2)).toEqual([
-      ...['ELIGIBLE_LEADERS_NOT_AVAILABLE', 'ELECTION_NOT_NEEDED', 'ELECTION_NOT_NEEDED'],
+      'ELIGIBLE_LEADERS_NOT_AVAILABLE',
+      'ELECTION_NOT_NEEDED',
+      'ELECTION_NOT_NEEDED',
     ]);
     test.unfence(2);
     expect(test.alterIsr('foo', 1, [2, 4])).toBe('NONE');
@@ -285,7 +297,11 @@ describe('preferred leaders', () => {
     const { id: topicId, partitions } = test.state.topicsByName.get('foo')!;
     const newIsr = [1, 0].map((brokerId) => ({ brokerId, brokerEpoch: -1 }));
     const alterations = Array.from(partitions.values(), ({ partition, leaderEpoch, partitionEpoch }) => ({
-      ...{ partitionIndex: partition, leaderEpoch, partitionEpoch, leaderRecoveryState: 0, newIsr },
+      partitionIndex: partition,
+      leaderEpoch,
+      partitionEpoch,
+      leaderRecoveryState: 0,
+      newIsr,
     }));
     const request = { brokerId: 1, brokerEpoch: 101, topics: [{ topicId, partitions: alterations }] };
     test.apply(alterPartitions(test.state, test.config, request));
@@ -318,7 +334,12 @@ describe('a reassignment', () => {
     expect(test.reassign('foo', 0, null)).toBe('NO_REASSIGNMENT_IN_PROGRESS');
     expect(test.reassign('bar', 0, null)).toBeNull();
     expect(test.partition('bar')).toMatchObject({
-      ...{ replicas: [2, 3, 4], isr: [4, 2], leader: 4, leaderEpoch: 1, addingReplicas: [], partitionEpoch: 3 },
+      replicas: [2, 3, 4],
+      isr: [4, 2],
+      leader: 4,
+      leaderEpoch: 1,
+      addingReplicas: [],
+      partitionEpoch: 3,
     });
   });
 
@@ -337,7 +358,10 @@ describe('a reassignment', () => {
     expect(test.elect(PREFERRED, 'foo', 0)).toEqual([null]);
     expect(test.reassign('foo', 0, [4, 5])).toBeNull();
     expect(test.partition('foo')).toMatchObject({
-      ...{ leader: 2, replicas: [4, 5, 0, 1, 2, 3], removingReplicas: [0, 1, 2, 3], addingReplicas: [4, 5] },
+      leader: 2,
+      replicas: [4, 5, 0, 1, 2, 3],
+      removingReplicas: [0, 1, 2, 3],
+      addingReplicas: [4, 5],
     });
     expect(test.alterIsr('foo', 0, [0, 1, 2, 3, 4, 5])).toBe('NEW_LEADER_ELECTED');
     expect(test.partition('foo')).toMatchObject({

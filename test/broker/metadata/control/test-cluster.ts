@@ -71,8 +71,14 @@ export class TestCluster {
   /** Registers a broker. Its broker epoch is its ID plus 100. */
   register(brokerId: number, more: Partial<BrokerRegistrationRequest> = {}): void {
     const request: BrokerRegistrationRequest = {
-      ...{ brokerId, clusterId: 'cluster', incarnationId: uuid('I', brokerId), endpoints: [], rack: null },
-      ...{ directories: [uuid('D', brokerId)], features: supportedFeatures, previousBrokerEpoch: -1 },
+      brokerId,
+      clusterId: 'cluster',
+      incarnationId: uuid('I', brokerId),
+      endpoints: [],
+      rack: null,
+      directories: [uuid('D', brokerId)],
+      features: supportedFeatures,
+      previousBrokerEpoch: -1,
       ...more,
     };
     this.apply(registerBroker(this.state, this.config, request, { brokerEpoch: 100 + brokerId, hasSession: false }));
@@ -87,8 +93,13 @@ export class TestCluster {
       this.state,
       this.config,
       {
-        ...{ brokerId, brokerEpoch: 100 + brokerId, currentMetadataOffset: 0, wantFence: false, wantShutDown: false },
-        ...{ offlineLogDirs: [], cordonedDirectories: null },
+        brokerId,
+        brokerEpoch: 100 + brokerId,
+        currentMetadataOffset: 0,
+        wantFence: false,
+        wantShutDown: false,
+        offlineLogDirs: [],
+        cordonedDirectories: null,
         ...request,
       },
       { registrationOffset: 0, shutdownOffset: undefined, lowestActiveOffset: Number.POSITIVE_INFINITY, ...situation },
@@ -119,7 +130,10 @@ export class TestCluster {
         {
           topics: [
             {
-              ...{ name, numPartitions: -1, replicationFactor: -1, configs: [] },
+              name,
+              numPartitions: -1,
+              replicationFactor: -1,
+              configs: [],
               assignments: assignments.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
             },
           ],

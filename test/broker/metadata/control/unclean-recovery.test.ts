@@ -40,8 +40,14 @@ class Crashed extends TestCluster {
         { topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1], epochs, isDamaged: false },
       ]);
     const records = this.#recovery.heartbeat(this.state, this.config, {
-      ...{ brokerId, brokerEpoch, currentMetadataOffset: 0, wantFence: false, wantShutDown: false },
-      ...{ offlineLogDirs: [], cordonedDirectories: null, logEnds: decodeLogEnds(fields) },
+      brokerId,
+      brokerEpoch,
+      currentMetadataOffset: 0,
+      wantFence: false,
+      wantShutDown: false,
+      offlineLogDirs: [],
+      cordonedDirectories: null,
+      logEnds: decodeLogEnds(fields),
     });
     this.apply({ records, response: null });
     return this.partition('foo').leader;

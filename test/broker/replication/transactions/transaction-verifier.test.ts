@@ -9,7 +9,10 @@ import { SimulatedClock } from '../../../support/simulated-clock.ts';
 const COORDINATOR = 5;
 
 const REQUEST = {
-  ...{ transactionalId: 'tx', producerId: 7, producerEpoch: 2, mayAdd: true },
+  transactionalId: 'tx',
+  producerId: 7,
+  producerEpoch: 2,
+  mayAdd: true,
   partitions: [
     { topic: 'orders', partition: 3 },
     { topic: 'sales', partition: 0 },

@@ -70,7 +70,10 @@ describe('transactional batches', () => {
     expect(results).toEqual([]);
     expect(asked).toHaveLength(1);
     expect(asked[0]).toMatchObject({
-      ...{ transactionalId: 'tx', producerId: 7, producerEpoch: 0, mayAdd: true },
+      transactionalId: 'tx',
+      producerId: 7,
+      producerEpoch: 0,
+      mayAdd: true,
       partitions: [
         { topic: 'orders', partition: 0 },
         { topic: 'orders', partition: 1 },

@@ -11,11 +11,29 @@ export type Subschema = JsonMap | boolean;
 
 /** Keywords whose value is a subschema or a list of subschemas. Keywords in `BY_NAME` take a map of subschemas. */
 export const APPLICATORS: ReadonlySet<string> = new Set([
-  ...['additionalProperties', 'unevaluatedProperties', 'propertyNames', 'not', 'if', 'then', 'else'],
-  ...['items', 'prefixItems', 'additionalItems', 'unevaluatedItems', 'contains', 'allOf', 'anyOf', 'oneOf'],
+  'additionalProperties',
+  'unevaluatedProperties',
+  'propertyNames',
+  'not',
+  'if',
+  'then',
+  'else',
+  'items',
+  'prefixItems',
+  'additionalItems',
+  'unevaluatedItems',
+  'contains',
+  'allOf',
+  'anyOf',
+  'oneOf',
 ]);
 export const BY_NAME: ReadonlySet<string> = new Set([
-  ...['properties', 'patternProperties', 'dependencies', 'dependentSchemas', 'definitions', '$defs'],
+  'properties',
+  'patternProperties',
+  'dependencies',
+  'dependentSchemas',
+  'definitions',
+  '$defs',
 ]);
 
 const TYPES = ['null', 'boolean', 'object', 'array', 'number', 'integer', 'string'];
