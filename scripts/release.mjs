@@ -80,7 +80,8 @@ function buildChart() {
 /** @param {string} target */
 async function singleFile(target) {
   if (singleFiles.has(target)) return singleFiles.get(target);
-  const [program, path] = [await programOf(target), join(out, fileNameOf(target))];
+  const program = await programOf(target);
+  const path = join(out, fileNameOf(target));
   await buildSingleFile(target, program, path);
   const components = componentsOfSingleFile(program, await nodeOf(target));
   writeSbom(fileNameOf(target), components);

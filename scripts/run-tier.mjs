@@ -94,7 +94,8 @@ async function runAll() {
 async function resultOf({ name, command, needs }, code) {
   if (needs !== undefined && process.env[needs] === undefined) return ['skipped', `because ${needs} is not set`];
   const base = join(directory, name.replace(':', '-'));
-  const [log, stamp] = [`${base}.log`, `${base}.passed`];
+  const log = `${base}.log`;
+  const stamp = `${base}.passed`;
   if (!options.again && existsSync(stamp) && readFileSync(stamp, 'utf8') === code) return ['passed', 'earlier'];
   rmSync(stamp, { force: true });
   console.log(`=== ${name}`);

@@ -153,7 +153,10 @@ async function rateOf(label: string, pid: number, count: () => number, available
   await runFor(measuredMs, available * 0.9);
   const after = sample();
   const growth = (key: keyof typeof before) => after[key] - before[key];
-  const [jobs, ms, server, client] = [growth('jobs'), growth('ms'), growth('server'), growth('client')];
+  const jobs = growth('jobs');
+  const ms = growth('ms');
+  const server = growth('server');
+  const client = growth('client');
   const micros = (seconds: number) => Math.round((1e6 * seconds) / jobs);
   return {
     [`${label}: jobs/s`]: Math.round((1000 * jobs) / ms),
@@ -163,7 +166,8 @@ async function rateOf(label: string, pid: number, count: () => number, available
 
 async function adding({ pid, open }: Server, concurrency: number) {
   const jobs = open(`adding-${concurrency}`);
-  let [added, isOver] = [0, false];
+  let added = 0;
+  let isOver = false;
   const callers = Array.from({ length: concurrency }, async () => {
     for (; !isOver; added++) await jobs.add(job());
   });

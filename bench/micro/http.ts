@@ -41,7 +41,8 @@ try {
     rounds.push({ alone, beside });
   }
   const shown = (side: 'alone' | 'beside', at: 'p50' | 'p99') => median(rounds.map((round) => round[side][at]));
-  const [p50Alone, p50Beside] = [shown('alone', 'p50'), shown('beside', 'p50')];
+  const p50Alone = shown('alone', 'p50');
+  const p50Beside = shown('beside', 'p50');
   const [p99Alone, p99Beside] = [shown('alone', 'p99'), shown('beside', 'p99')].map((ms) => ms.toFixed(2));
   console.log(
     `binary Produce, 500 per second, alone and beside HTTP: p50 ${p50Alone.toFixed(2)} and ${p50Beside.toFixed(2)} ms, ` +

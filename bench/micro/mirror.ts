@@ -82,7 +82,8 @@ async function measure(name: string, start: Copier, topic: string) {
     // Pause the process while the second backlog builds up. Unlike a restart, pausing preserves its JIT-compiled code.
     process.kill(pids.at(-1)!, 'SIGSTOP');
     await fill(topic);
-    const [startMs, startCpu] = [performance.now(), cpuSeconds(pids)];
+    const startMs = performance.now();
+    const startCpu = cpuSeconds(pids);
     process.kill(pids.at(-1)!, 'SIGCONT');
     await until('the second backlog', hasCopied(2), 300_000);
     const rate = (1000 * megabytes) / (performance.now() - startMs);

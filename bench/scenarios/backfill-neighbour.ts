@@ -21,7 +21,8 @@ export default {
     const figures: Figures = {};
     holdMemory(folder);
     for (const codec of ['none', 'lz4', 'zstd', 'gzip'] as const) {
-      const [live, bulk] = [await topics.create(partitions), await topics.create(BACKFILL_PARTITIONS)];
+      const live = await topics.create(partitions);
+      const bulk = await topics.create(BACKFILL_PARTITIONS);
       await backfill.run([address, bulk.name, codec]);
       const workload = [address, live.name, partitions, rate, recordBytes, lingerMs, warmupSeconds, seconds];
       figures[`${codec}P99Ms`] = (await service.run<{ p99Ms: number }>(workload)).p99Ms;

@@ -112,7 +112,8 @@ async function measure(topic: string, { run, times = Number(options.times) }: Fa
     console.log(`while it came back: ${(await longestPause()).what}`);
   }
   const sorted = pauses.toSorted((a, b) => a - b);
-  const [middle, most] = [sorted[Math.floor(sorted.length / 2)], sorted.at(-1)!];
+  const middle = sorted[Math.floor(sorted.length / 2)];
+  const most = sorted.at(-1)!;
   console.log(`in ${times} failures, the longest partition outage is ${middle} ms (median), ${most} ms (worst)`);
   return most;
 }

@@ -181,7 +181,8 @@ describe('on loopback addresses', () => {
     const altNames = [1, 2, 3].map((number) => ({ type: 7 as const, ip: place.host(number) }));
     const extensions = [{ name: 'subjectAltName' as const, altNames }];
     const { private: key, cert } = await generate([{ name: 'commonName', value: 'node' }], { extensions });
-    const [keystore, truststore] = [join(data, 'keystore.pem'), join(data, 'truststore.pem')];
+    const keystore = join(data, 'keystore.pem');
+    const truststore = join(data, 'truststore.pem');
     writeFileSync(keystore, key + cert);
     writeFileSync(truststore, cert);
     const start = (number: number, ...more: string[]) => {

@@ -163,7 +163,8 @@ function moveBothWays() {
     );
   }
   step('each broker takes over leadership when the other is stopped', async () => {
-    const [first, second] = [cluster.node(1), cluster.node(2)];
+    const first = cluster.node(1);
+    const second = cluster.node(2);
     await second.stop();
     if (second.kind === 'kafka') assert.match(second.log, /The controller has asked us to exit controlled shutdown/);
     await ask('resume 1');

@@ -17,7 +17,8 @@ import { Raw } from '../harness/raw/connection.ts';
 import { step } from '../harness/suite.ts';
 import { until } from '../harness/wait.ts';
 
-const [unknownTopic, notLeader] = [3, 6];
+const unknownTopic = 3;
+const notLeader = 6;
 const host = `127.${randomInt(1, 255)}.${randomInt(0, 256)}.${randomInt(1, 255)}`;
 const addressOf = (id: number) => `${host}:${9092 + 10 * (id - 1)}`;
 const data = temporaryDirectory('one-machine');

@@ -35,7 +35,8 @@ export function compareReplicas(nodes: ClusterNode[], prefix = '') {
 function compare(name: string, one: Replica, other: Replica) {
   const start = Math.max(one.found[0]?.offset ?? 0, other.found[0]?.offset ?? 0);
   const fromStart = ({ found }: Replica) => found.filter(({ offset }) => offset >= start);
-  const [left, right] = [fromStart(one), fromStart(other)];
+  const left = fromStart(one);
+  const right = fromStart(other);
   if (!name.startsWith('__cluster_metadata')) {
     assert.equal(left.length, right.length, `${name}: batches from ${start} on, on nodes ${one.id} and ${other.id}`);
   }

@@ -29,10 +29,8 @@ const WINDOWS = 12;
  * The windows that are compared, as slices: minutes 50 to 80 and 90 to 120 of a full run. Until about minute 45, V8
  * keeps compiling rarely used code and reserving more heap, which adds about 25 MB of RSS after minute 20.
  */
-const [EARLY, LATE] = [
-  [5, 8],
-  [9, 12],
-];
+const EARLY = [5, 8];
+const LATE = [9, 12];
 /**
  * The highest acceptable value of each figure in the late windows, given its value in the early ones. Compiled code
  * alone makes heap usage vary by megabytes, but a leak of 2 KB per round exceeds the limit.
@@ -62,7 +60,8 @@ test(`${claim} during ${minutes} minutes of churn`, async () => {
   if (isShort) return;
   for (const [figure, limit] of LIMITS) {
     const minimumIn = (part: number[]) => Math.min(...windows.slice(...part).map((each) => each[figure]));
-    const [early, late] = [minimumIn(EARLY), minimumIn(LATE)];
+    const early = minimumIn(EARLY);
+    const late = minimumIn(LATE);
     assert.ok(late <= limit(early), `${figure} grew from ${early.toFixed(1)} to ${late.toFixed(1)}`);
   }
 });
@@ -75,7 +74,9 @@ async function sample(latencies: Histogram) {
   const windows = [];
   while (windows.length < WINDOWS) {
     const windowEndMs = endMs - ((WINDOWS - windows.length - 1) * DURATION_MS) / WINDOWS;
-    let [heapMb, rssMb, descriptors] = [Infinity, Infinity, Infinity];
+    let heapMb = Infinity;
+    let rssMb = Infinity;
+    let descriptors = Infinity;
     latencies.reset();
     do {
       const metrics = await http('GET', '/metrics');

@@ -16,7 +16,8 @@ const ROUNDS = 2000;
 assert.ok(gc, 'this program needs --expose-gc');
 
 const broker = await startBroker({ topics: { steady: PARTITIONS }, storage: 'temporary' });
-const [producer, consumer] = [await Raw.connect(broker.bootstrapServers), await Raw.connect(broker.bootstrapServers)];
+const producer = await Raw.connect(broker.bootstrapServers);
+const consumer = await Raw.connect(broker.bootstrapServers);
 const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.alloc(10_000) }]);
 const offsets = Array<number>(PARTITIONS).fill(0);
 const session = { sessionId: 0, sessionEpoch: 0 };

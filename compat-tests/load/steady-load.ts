@@ -55,7 +55,8 @@ export async function runSteadyLoad(address: string, endMs: number, onLatency: (
 
 async function runLoad(address: string, endMs: number, { topic, partitions, configs, everyMs, open, onLatency }: Load) {
   const options = { responseTimeoutMs: TIMEOUT_MS, clientId: topic };
-  const [writer, reader] = [await Raw.connect(address, options), await Raw.connect(address, options)];
+  const writer = await Raw.connect(address, options);
+  const reader = await Raw.connect(address, options);
   const { request } = writer;
   const values = Object.entries(configs).map(([name, value]) => ({ name, value: `${value}` }));
   const created = { name: topic, numPartitions: partitions, replicationFactor: 1, configs: values };

@@ -84,7 +84,9 @@ async function checkChaos(project: Project, heading: string, quickStart: string)
 /** Points the POM at a jar of this commit's JUnit extension, without installing it in the local Maven repository. */
 async function addExtension(directory: string): Promise<void> {
   const cwd = folder('../integrations/jvm/src/main');
-  const [classes, jar, pom] = [join(directory, 'junit'), join(directory, 'junit.jar'), join(directory, 'pom.xml')];
+  const classes = join(directory, 'junit');
+  const jar = join(directory, 'junit.jar');
+  const pom = join(directory, 'pom.xml');
   const sources = readdirSync(cwd, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.java'));
   await outputOf(['javac', '-cp', jarsOf('../integrations/jvm/pom.xml'), '-d', classes, ...sources], { cwd, env: ENV });
   await outputOf(['jar', 'cf', jar, '-C', classes, '.', '-C', 'resources', '.'], { cwd });

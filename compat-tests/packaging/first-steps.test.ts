@@ -100,7 +100,8 @@ function demoUnder(heading: string): string {
 
 async function follow(page: string, printed: string[]): Promise<void> {
   removeDirectory(join(clone, 'samsa-data'));
-  const [port, httpPort] = [await freePort(), await freePort()];
+  const port = await freePort();
+  const httpPort = await freePort();
   const env = {
     ...process.env,
     ...quickNpm,

@@ -13,9 +13,11 @@ export interface DiffLine {
 const MAX_CELLS = 4_000_000;
 
 export function diffLines(before: string, after: string): DiffLine[] {
-  const [a, b] = [before.split('\n'), after.split('\n')];
+  const a = before.split('\n');
+  const b = after.split('\n');
   const shorter = Math.min(a.length, b.length);
-  let [head, tail] = [0, 0];
+  let head = 0;
+  let tail = 0;
   while (head < shorter && a[head] === b[head]) head++;
   while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
   const changed = diffChanged(a.slice(head, a.length - tail), b.slice(head, b.length - tail));
@@ -24,7 +26,8 @@ export function diffLines(before: string, after: string): DiffLine[] {
 
 function diffChanged(a: readonly string[], b: readonly string[]): DiffLine[] {
   const lines: DiffLine[] = [];
-  let [i, j] = [0, 0];
+  let i = 0;
+  let j = 0;
   if (a.length * b.length <= MAX_CELLS) {
     const common = commonLengths(a, b);
     while (i < a.length && j < b.length) {

@@ -92,7 +92,7 @@ export function fieldsOf(text: string): Map<string, string> {
 }
 
 function endOfValue(parts: readonly string[], start: number): number {
-  for (let [at, depth] = [start, 0]; ; at++) {
+  for (let at = start, depth = 0; ; at++) {
     if (parts[at] === '{' || parts[at] === '[') depth++;
     else if (parts[at] === '}' || parts[at] === ']') depth--;
     if (depth === 0) return at;

@@ -32,7 +32,8 @@ export function dayOf(ms: number): string {
 export type DayKind = 'today' | 'this-year' | 'other-year';
 
 export function kindOfDay(ms: number, nowMs: number): DayKind {
-  const [time, now] = [new Date(ms), new Date(nowMs)];
+  const time = new Date(ms);
+  const now = new Date(nowMs);
   if (time.toDateString() === now.toDateString()) return 'today';
   return time.getFullYear() === now.getFullYear() ? 'this-year' : 'other-year';
 }

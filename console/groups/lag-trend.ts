@@ -28,7 +28,8 @@ export function trendOf(samples: readonly LagSample[]): Trend | undefined {
   const recent = samples.filter(({ atMs }) => atMs >= endMs - TREND_MS);
   if (recent.length < MIN_SAMPLES || endMs - recent[0]!.atMs < MIN_TREND_MS) return undefined;
   const lags = recent.map(({ lag }) => lag);
-  const [first, second] = [lags.slice(0, lags.length >> 1), lags.slice(lags.length >> 1)];
+  const first = lags.slice(0, lags.length >> 1);
+  const second = lags.slice(lags.length >> 1);
   const rises = (from: number[], to: number[]): boolean =>
     Math.min(...to) - Math.min(...from) > (Math.max(...from) - Math.min(...from)) / 2;
   return rises(first, second) ? 'growing' : rises(second, first) ? 'shrinking' : 'steady';
@@ -46,7 +47,8 @@ export interface TimeLag {
  */
 export function timeLagOf(offsets: readonly { readonly timeLagMs?: number | null | undefined }[]): TimeLag | undefined {
   const known = offsets.flatMap(({ timeLagMs }) => timeLagMs ?? []);
-  const [ms, isExact] = [known.reduce((max, each) => Math.max(max, each), 0), known.length === offsets.length];
+  const ms = known.reduce((max, each) => Math.max(max, each), 0);
+  const isExact = known.length === offsets.length;
   return ms === 0 && !isExact ? undefined : { ms, isExact };
 }
 

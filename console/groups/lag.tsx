@@ -79,7 +79,8 @@ export function LagTrend({
  * exaggerated.
  */
 function Sparkline({ samples: recent }: { readonly samples: readonly LagSample[] }) {
-  const [startMs, endMs] = [recent[0]?.atMs ?? 0, recent.at(-1)?.atMs ?? 0];
+  const startMs = recent[0]?.atMs ?? 0;
+  const endMs = recent.at(-1)?.atMs ?? 0;
   const highest = Math.max(1, ...recent.map(({ lag }) => lag));
   const points = recent.map(
     ({ atMs, lag }) => `${(100 * (atMs - startMs)) / (endMs - startMs || 1)},${100 - (100 * lag) / highest}`,

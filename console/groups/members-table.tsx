@@ -52,7 +52,8 @@ const partitions: Column<Member> = {
   isWide: true,
   by: (member) => member.partitions.length,
   cell: (member) => {
-    const [now, later] = [formatPartitions(member.partitions), formatPartitions(member.target ?? member.partitions)];
+    const now = formatPartitions(member.partitions);
+    const later = formatPartitions(member.target ?? member.partitions);
     return (
       <>
         {now || <span className="muted">none</span>}

@@ -104,7 +104,8 @@ function classOf<Row>({ isNumber, isMinor, isWide }: Column<Row>): string | unde
 function comparing<Row>(by: (row: Row) => string | number | null, isDescending: boolean) {
   const sign = isDescending ? -1 : 1;
   return (a: Row, b: Row): number => {
-    const [left, right] = [by(a), by(b)];
+    const left = by(a);
+    const right = by(b);
     // Null values sort last in both directions.
     if (left === null || right === null) return Number(left === null) - Number(right === null);
     return sign * (typeof left === 'string' ? left.localeCompare(String(right)) : left - Number(right));

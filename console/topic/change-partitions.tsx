@@ -87,7 +87,8 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
   const [chosen, setChosen] = useState<number>();
   const first = [chosen, leader, ...checked].find((id) => id !== undefined && checked.includes(id));
   const replicas = first === undefined ? [] : [first, ...checked.filter((id) => id !== first)];
-  const [added, removed] = [checked.filter((id) => !old.includes(id)), old.filter((id) => !checked.includes(id))];
+  const added = checked.filter((id) => !old.includes(id));
+  const removed = old.filter((id) => !checked.includes(id));
   const when =
     first !== undefined && inSyncReplicas.includes(first) ? 'immediately' : 'at the next election after it catches up';
   const steps = [

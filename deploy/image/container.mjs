@@ -104,7 +104,8 @@ export function takeBitnamiSecurity(env) {
     settings.push(`ssl.client.auth=${env.KAFKA_TLS_CLIENT_AUTH || 'required'}`);
     for (const name of ['KAFKA_TLS_TYPE', 'KAFKA_TLS_CLIENT_AUTH']) delete env[name];
   }
-  const [users, passwords] = [list('KAFKA_CLIENT_USERS'), list('KAFKA_CLIENT_PASSWORDS')];
+  const users = list('KAFKA_CLIENT_USERS');
+  const passwords = list('KAFKA_CLIENT_PASSWORDS');
   if (env.KAFKA_CFG_SASL_ENABLED_MECHANISMS === 'PLAIN' && users.length > 0 && users.length === passwords.length) {
     const options = users.map((user, at) => `${JSON.stringify(`user_${user}`)}=${JSON.stringify(passwords[at])}`);
     const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required ${options.join(' ')};`;

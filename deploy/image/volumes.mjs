@@ -33,7 +33,8 @@ export function dataVolume(root = '') {
  * @param {string[]} logDirs
  */
 export function persistenceWarning(logDirs, root = '') {
-  const [mounts, { place, directory }] = [mountsOf(root), dataVolume(root)];
+  const mounts = mountsOf(root);
+  const { place, directory } = dataVolume(root);
   const outside = logDirs.find((path) => ![...mounts.keys()].some((mount) => `${path}/`.startsWith(`${mount}/`)));
   if (outside === undefined || !mounts.has(place) || ANONYMOUS.test(mounts.get(place) ?? '')) return undefined;
   return `the data will not persist when this container is removed: a volume is mounted at ${place}, but the log directory is ${outside}. Set KAFKA_LOG_DIRS=${directory}`;
@@ -47,7 +48,8 @@ export function persistenceWarning(logDirs, root = '') {
 export function ownershipError(directory) {
   const denied = firstDenied(directory, /^\.lock$|-\d+$/);
   if (denied === undefined) return undefined;
-  const [userId, ownerId] = [process.getuid?.(), statSync(denied).uid];
+  const userId = process.getuid?.();
+  const ownerId = statSync(denied).uid;
   const chown = `run docker run --rm --user 0 --volumes-from CONTAINER busybox chown -R ${userId} ${directory}`;
   const inDocker =
     ownerId === 0 ? chown : `set user: "${ownerId}" in Compose (docker run --user ${ownerId}), or ${chown}`;

@@ -109,7 +109,8 @@ export function buildFiltered(
     1 + varlongSize(delta) + cursor.end - cursor.offsetDeltaAt;
   let base: number | bigint | null = options.deleteHorizonMs ?? null;
   let maxTimestamp: number | bigint = NO_TIMESTAMP;
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   forEachKept((cursor, timestamp) => {
     base ??= timestamp;
     if (timestamp > maxTimestamp) maxTimestamp = timestamp;

@@ -160,8 +160,10 @@ export interface MirrorAppend {
  */
 export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, skipTo = 0): Generator<MirrorAppend> {
   let parts: Buffer[] = [];
-  let [bytes, workBytes] = [0, 0];
-  let [baseOffset, nextOffset] = [endOffset, endOffset];
+  let bytes = 0;
+  let workBytes = 0;
+  let baseOffset = endOffset;
+  let nextOffset = endOffset;
   for (const part of withoutGaps(batches, endOffset, skipTo)) {
     const isFull = workBytes + part.workBytes > MAX_APPEND_BYTES || part.nextOffset - baseOffset > MAX_APPEND_OFFSETS;
     if (isFull && parts.length > 0) {

@@ -27,7 +27,8 @@ export function reportCoverage(bundle, directory) {
     for (let at = 0; at < ran.length; at++) if (ran[at] === 1) reached[at] = 1;
   }
   const map = new SourceMap(JSON.parse(Buffer.from(code.slice(code.lastIndexOf('base64,') + 7), 'base64').toString()));
-  let [start, blocks] = [0, 0];
+  let start = 0;
+  let blocks = 0;
   for (const [index, line] of code.split('\n').entries()) {
     const column = reached.subarray(start, start + line.length).indexOf(0);
     const isNewBlock = column > 0 || (column === 0 && reached[start - 1] === 1);

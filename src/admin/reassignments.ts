@@ -81,7 +81,8 @@ export async function executeReassignments(
     cluster.retrying(() =>
       removeReassignmentThrottles(cluster, sparesOthers === true ? { moves, bytesPerSecond } : undefined),
     );
-  const [done, dropped]: [Transfer[], Dropped[]] = [[], []];
+  const done: Transfer[] = [];
+  const dropped: Dropped[] = [];
   let batch: readonly Transfer[] = [];
   try {
     const { clock } = cluster.ports;
@@ -200,7 +201,8 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
   const { partitionOf, isLive } = await stateOf(cluster, moves);
   const lossBy = await lastCopyCheck(cluster, moves, isLive);
   const objection = (move: Transfer): string | undefined => {
-    const [now, target] = [partitionOf(move), targets.get(partitionName(move))];
+    const now = partitionOf(move);
+    const target = targets.get(partitionName(move));
     // A move of a deleted partition needs no special handling, because the controller skips it.
     if (now === undefined) return undefined;
     if (target !== undefined) return target === move.to.join() ? undefined : 'another reassignment is in progress';
@@ -274,7 +276,9 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
   const full = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs.filter(isNearlyFull))]));
   let copiedBytes = 0;
   const hindered = moves.flatMap((move) => {
-    const [name, now, added] = [partitionName(move), partitionOf(move), addedBy(move)];
+    const name = partitionName(move);
+    const now = partitionOf(move);
+    const added = addedBy(move);
     copiedBytes += Math.min(
       move.bytes,
       added.reduce((sum, id) => sum + (sizes.get(id)?.get(name) ?? 0), 0),

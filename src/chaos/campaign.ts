@@ -86,7 +86,9 @@ export class Campaign {
   }
 
   get results(): Results {
-    const [setup, reference, runs] = [this.#setup, this.#references.ordinary, this.#runs];
+    const setup = this.#setup;
+    const reference = this.#references.ordinary;
+    const runs = this.#runs;
     if (reference === undefined) return NO_RESULTS;
     const { replay, keepGoing, shard, skip = [] } = setup.flags;
     const untried = plan(reference.profile, { skip }).filter(

@@ -239,7 +239,8 @@ class Recovery {
 /** Returns a function that resolves to whether `--liveness` keeps failing. It probes only while there is no progress. */
 function livenessProbe(run: Run, { startupMs }: Reference): () => Promise<boolean> {
   const { clock, flags } = run.setup;
-  let [failures, probedMs] = [0, 0];
+  let failures = 0;
+  let probedMs = 0;
   return async () => {
     const nowMs = clock.monotonic();
     const isStarting = !run.history.hasStarted && nowMs - run.app.startedMs < 2 * startupMs + run.timing.idleMs;

@@ -111,7 +111,8 @@ export async function start(options: StartOptions): Promise<number> {
       const isRequested =
         httpPort !== undefined || !defaults.includes(`http.listeners=${config.original('http.listeners')}`);
       const http = await startHttp(broker, isRequested || config.schemaRegistryListeners.length > 0, config, logger);
-      const [address, httpUrl] = [clientAddress(broker, config), http?.listeners.map(urlOf)[0]];
+      const address = clientAddress(broker, config);
+      const httpUrl = http?.listeners.map(urlOf)[0];
       if (!end.signal.aborted) printBanner(stdout, { config, readyMs, addresses: [address], httpUrl, env });
       await options.onReady?.(address, httpUrl);
       if (env.NOTIFY_SOCKET) void (await import('./systemd.ts')).notifySystemd(broker.whyNotReady, logger, end.signal);

@@ -155,7 +155,8 @@ interface StorageSetup {
  * threads only for very large jobs, which would block the event loop.
  */
 function memoryExecutor(clock: AdjustableClock): Executor {
-  const [inline, threads] = [new InlineExecutor({ clock }), new DefaultExecutor(clock, silentLogger)];
+  const inline = new InlineExecutor({ clock });
+  const threads = new DefaultExecutor(clock, silentLogger);
   return {
     run: (job, input, options) => (options?.isLarge ? threads : inline).run(job, input, options),
     close: async () => void (await Promise.all([inline.close(), threads.close()])),

@@ -42,6 +42,7 @@ async function start({ config, broker, ...ports }: ServeHttpOptions): Promise<Ht
   const { loadHttpServer } = await import('../services/http/server/load.ts');
   const HttpServer = await loadHttpServer();
   const { createFacade } = await import('../broker/node/create-facade.ts');
-  const [logger, tracing] = [broker.loggerNamed('samsa.http'), await openTelemetry()];
+  const logger = broker.loggerNamed('samsa.http');
+  const tracing = await openTelemetry();
   return HttpServer.start({ config, broker: createFacade(broker, config), logger, tracing, ...ports });
 }

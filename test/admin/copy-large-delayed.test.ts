@@ -12,6 +12,7 @@ async function backupWith(...sizes: number[]): Promise<string> {
 }
 
 test('a restore takes delayed messages that are larger than the default batch limit', async () => {
-  const [directory, fresh] = [await backupWith(400_000, 8_500_000), await startNode()];
+  const directory = await backupWith(400_000, 8_500_000);
+  const fresh = await startNode();
   expect(await fresh.json('restore', '--from', directory)).toMatchObject({ delayedMessages: 2, warnings: [] });
 });

@@ -24,7 +24,8 @@ function replay(count: number, offsetOf: (index: number) => number, has: (index:
   deliveryKey[1] = 2;
   function* batches() {
     for (let index = 0; index < count; index++) {
-      const [key, delivery] = [Buffer.alloc(11), Buffer.alloc(24)];
+      const key = Buffer.alloc(11);
+      const delivery = Buffer.alloc(24);
       const id = 2n ** 51n + BigInt(index);
       key.writeBigInt64BE(id, 2);
       delivery.writeBigInt64BE(id, 2);
@@ -74,7 +75,8 @@ test.each([
 });
 
 test('a pending message with a delivery takes at most 150 bytes', { tags: ['long'] }, async () => {
-  const [count, before] = [2 ** 17 - 1, heapBytes()];
+  const count = 2 ** 17 - 1;
+  const before = heapBytes();
   let used: number | undefined;
   const measure = () => {
     used ??= heapBytes() - before;

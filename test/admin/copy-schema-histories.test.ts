@@ -58,7 +58,8 @@ class Registry {
 
   /** Returns the ID if it is a new one. */
   register(subject: string, schema: string, references: Reference[], idStep: number): number | undefined {
-    const [context, content] = [contextOf(subject), { schemaType: 'AVRO', schema, references }];
+    const context = contextOf(subject);
+    const content = { schemaType: 'AVRO', schema, references };
     const guid = guidOf(content);
     const same = this.state.withGuid(guid).find((each) => contextOf(each.subject) === context);
     const id = same?.id ?? (this.state.highestIds.get(context) ?? 0) + idStep;
@@ -82,9 +83,12 @@ function run(seed: number): number {
   const random = seededRandom(seed);
   const chance = (probability: number) => random.float() < probability;
   const pick = <T>(items: readonly T[]) => items[Math.floor(random.float() * items.length)]!;
-  const [source, destination] = [new Registry(), new Registry()];
+  const source = new Registry();
+  const destination = new Registry();
   const selectsTopic = chance(0.5) ? undefined : (topic: string) => topic === 'orders';
-  const [isShared, losesTombstones, idStep] = [chance(0.4), chance(0.3), pick([1, 10, 10])];
+  const isShared = chance(0.4);
+  const losesTombstones = chance(0.3);
+  const idStep = pick([1, 10, 10]);
   /** The subjects and version numbers that were registered in the destination. */
   const own: [subject: string, version: number][] = [];
   const ownSettings = new Map<string, ['CONFIG' | 'MODE', string, unknown]>();
@@ -162,7 +166,9 @@ function run(seed: number): number {
 
   const restoreAt = chance(0.5) ? 6 : -1;
   for (let step = 0; step < 60; step++) {
-    const [subject, type, roll] = [pick(SUBJECTS), pick(['CONFIG', 'MODE'] as const), random.float()];
+    const subject = pick(SUBJECTS);
+    const type = pick(['CONFIG', 'MODE'] as const);
+    const roll = random.float();
     const scope = chance(0.3) ? '' : subject;
     if (step === restoreAt) {
       syncAndCheck('restore');

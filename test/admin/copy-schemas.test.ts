@@ -51,7 +51,8 @@ test.each([
 });
 
 test('a refused schema of another topic is an omission only if a selected schema refers to it', () => {
-  const [lost, scope] = [schema('b-key', 3, 2 ** 31), { selectsTopic: () => false }];
+  const lost = schema('b-key', 3, 2 ** 31);
+  const scope = { selectsTopic: () => false };
   expect(select([lost], [], scope).omission).toBeUndefined();
   expect(select([lost, refersTo('a', 1)], [], scope).omission).toContain('of b-key');
 });
@@ -133,7 +134,8 @@ test('nothing is reported as skipped if this cluster has all schemas of the sour
 });
 
 test('a mirror updates its copies, a restore only adds, and neither replaces a setting that was made here', () => {
-  const [source, copy] = [[level('NONE')], copied(level('FULL'), 'source')];
+  const source = [level('NONE')];
+  const copy = copied(level('FULL'), 'source');
   const kept = { records: [], notCopied: [expect.stringMatching(/keeps its own settings or versions of a$/)] };
   expect(select(source, [copy], MIRROR)).toMatchObject({ records: source, notCopied: [] });
   expect(select(source, [copy])).toMatchObject(kept);
@@ -163,7 +165,8 @@ test('a restore creates the topic with a batch limit that fits the largest schem
 
 test('a restore leaves out a schema that the registry could not read, and a dry run says so', async () => {
   const directory = temporaryDirectory();
-  const [old, fresh] = [await startNode({ topics: { orders: 1 } }), await startNode()];
+  const old = await startNode({ topics: { orders: 1 } });
+  const fresh = await startNode();
   await createSchemasTopic(old.cluster, '_schemas', { 'max.message.bytes': '6000000' });
   const large = record(JSON.parse(schema('big', 7).key), { id: 7, schema: 'a'.repeat(4 * 1024 ** 2) });
   await old.broker.produce('_schemas', [OWN, large]);

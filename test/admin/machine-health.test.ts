@@ -14,10 +14,8 @@ function findings(brokers: number[], voters: number[], replicas: number[], minIs
   );
 }
 
-const [TWO, THREE] = [
-  [11, 12, 21, 22],
-  [11, 12, 21, 22, 31],
-];
+const TWO = [11, 12, 21, 22];
+const THREE = [11, 12, 21, 22, 31];
 
 test.each([
   ['reports nothing for a single machine', [11, 12, 13], [11, 12, 13], [11, 12, 13], 2, []],

@@ -9,7 +9,9 @@ const difference = (expected: Item[], actual: Item[], options: Partial<Expected>
   compare(expecting(expected, options), actual);
 
 const NONE = { missing: [], unexpected: [], duplicates: [] };
-const [a, b, c] = [record('a', '1'), record('b', '1'), record('c', '1')];
+const a = record('a', '1');
+const b = record('b', '1');
+const c = record('c', '1');
 
 test('records are compared in any order, and each copy counts', () => {
   expect(difference([a, b], [b, a])).toEqual(NONE);
@@ -17,7 +19,8 @@ test('records are compared in any order, and each copy counts', () => {
 });
 
 test('headers are compared by name, unless they are ignored', () => {
-  const [first, second] = [record('a', '1', { x: '1', id: '1' }), record('a', '1', { id: '2', x: '1' })];
+  const first = record('a', '1', { x: '1', id: '1' });
+  const second = record('a', '1', { id: '2', x: '1' });
   expect(difference([first], [record('a', '1', { id: '1', x: '1' })])).toEqual(NONE);
   expect(difference([first], [second]).unexpected).toEqual([second]);
   for (const part of ['headers', 'headers.id']) {
@@ -84,7 +87,8 @@ test('an ignored column of one table is still compared in another', () => {
 });
 
 test('large numbers are not rounded', () => {
-  const [first, second] = [record('a', '{"n":9007199254740992}'), record('a', '{"n":9007199254740993}')];
+  const first = record('a', '{"n":9007199254740992}');
+  const second = record('a', '{"n":9007199254740993}');
   expect(difference([first], [second]).missing).toEqual([first]);
 });
 
@@ -98,7 +102,8 @@ test.each([
 });
 
 test('records without keys are never compared as a table', () => {
-  const [first, second] = [record(null, '1'), record(null, '2')];
+  const first = record(null, '1');
+  const second = record(null, '2');
   expect(difference([first, second], [second], { isTable: true }).missing).toEqual([first]);
 });
 
@@ -108,7 +113,8 @@ test('the parts that vary between two runs are named as --ignore takes them', ()
 });
 
 test('headers are shown if nothing else differs', () => {
-  const [first, second] = [record('a', '1', { id: '1' }), record('a', '1', { id: '2' })];
+  const first = record('a', '1', { id: '1' });
+  const second = record('a', '1', { id: '2' });
   expect(describeItem(first, [second])).toBe('t: a = 1 with headers {"id":"1"}');
   expect(describeItem(first, [b])).toBe('t: a = 1');
 });

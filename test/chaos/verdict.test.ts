@@ -305,7 +305,8 @@ describe('a row with an earlier value', () => {
 });
 
 test('input that arrives twice causes at most a warning, unless something is lost', () => {
-  const [twice, exactlyOnce] = [having('duplicate-input'), true];
+  const twice = having('duplicate-input');
+  const exactlyOnce = true;
   expect(verdict([expecting(rows)], [...rows, rows[0]!], twice, { exactlyOnce })).toMatchObject(
     warned('duplicate-input'),
   );

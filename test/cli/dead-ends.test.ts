@@ -19,7 +19,8 @@ const HOUR_MS = 3_600_000;
 const failure = (text: RegExp) => ({ code: 1, stderr: expect.stringMatching(text) });
 
 async function backupOfOrders(): Promise<string> {
-  const [{ broker, json }, directory] = [await startNode(), temporaryDirectory()];
+  const { broker, json } = await startNode();
+  const directory = temporaryDirectory();
   await broker.produce('orders', [{ value: 'a' }, { value: 'b' }]);
   await json('backup', '--to', directory);
   return directory;
@@ -48,7 +49,8 @@ test('commands do not reach another cluster that has the advertised address', as
 });
 
 test('a mirror topic refuses the changes that belong in its source', async () => {
-  const [source, { run, json }] = [await startNode({ topics: { orders: 1 } }), await startNode()];
+  const source = await startNode({ topics: { orders: 1 } });
+  const { run, json } = await startNode();
   await json('mirror', 'start', 'old', '--from', source.broker.bootstrapServers);
   await expect.poll(() => json('topic', 'list')).toMatchObject([{ topic: 'orders' }]);
   for (const line of [
@@ -66,7 +68,8 @@ test('a mirror topic refuses the changes that belong in its source', async () =>
 });
 
 test('consume -e names an interrupted restore', async () => {
-  const [directory, { run, json }] = [await backupOfOrders(), await startNode()];
+  const directory = await backupOfOrders();
+  const { run, json } = await startNode();
   using _interruption = vi.spyOn(MirrorPartitionWriter.prototype, 'skipTo').mockRejectedValueOnce(new Error('killed'));
   expect(await run('restore', '--from', directory)).toMatchObject({ code: 1 });
   for (const more of [[], ['-G', 'billing']]) {
@@ -103,7 +106,8 @@ test('a restore replaces the empty topics of an init file, and keeps their repli
 });
 
 test('a restore keeps an empty topic that has a delayed message', async () => {
-  const [directory, { broker, run }] = [await backupOfOrders(), await startNode({ topics: { orders: 1 } })];
+  const directory = await backupOfOrders();
+  const { broker, run } = await startNode({ topics: { orders: 1 } });
   await broker.produce('orders', [{ value: 'later', delayMs: HOUR_MS }]);
   expect(await run('restore', '--from', directory)).toMatchObject(failure(/never overwrites/));
 });
@@ -120,7 +124,8 @@ test('a restore keeps a topic whose only record is acknowledged, but not yet rep
 });
 
 test('a restore keeps a topic that gets its first record while the backup is being verified', async () => {
-  const [directory, { broker, cluster, read }] = [await backupOfOrders(), await startNode({ topics: { orders: 1 } })];
+  const directory = await backupOfOrders();
+  const { broker, cluster, read } = await startNode({ topics: { orders: 1 } });
   const store = new DirectoryStore(new NodeFileSystem(), directory, directory);
   let produced: Promise<unknown> | undefined;
   const onProgress = () => {
@@ -175,7 +180,8 @@ test.each<[string, string[], (broker: EmbeddedBroker) => Promise<unknown>]>([
   ]);
   await old.close();
   await remove(broker);
-  const [jobs, ran] = [broker.queue<string>('jobs'), new Set<string>()];
+  const jobs = broker.queue<string>('jobs');
+  const ran = new Set<string>();
   await Promise.all([
     once(
       jobs.process((job) => void ran.add(job.json())),

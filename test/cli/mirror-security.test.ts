@@ -54,7 +54,8 @@ const problemsOf = async (port: number, mirror: string): Promise<string[]> =>
   JSON.parse(await samsa(port, `samsa mirror status ${mirror} --json`)).problems;
 
 it('mirroring works with mutual TLS, PLAIN, SCRAM and OAuth, and requires only the ACLs that a consumer would need', async () => {
-  const [{ directory, write }, provider] = [await files(), await startIdentityProvider()];
+  const { directory, write } = await files();
+  const provider = await startIdentityProvider();
   onTestFinished(provider.close);
   const ca = authority();
   const keystoreOf = (CN: string) => write(`${CN}.pem`, Object.values(ca.issue({ CN })).reverse().join(''));

@@ -5,7 +5,8 @@ import { addClientCommands } from '../../src/cli/commands/commands.ts';
 
 /** Runs a command line that must succeed, and returns what it has written to standard output and standard error. */
 export async function samsa(port: number, line: string, input = '') {
-  let [output, exitCode] = ['', -1];
+  let output = '';
+  let exitCode = -1;
   const write = (text: string | Uint8Array, done?: () => void) => {
     output += text;
     done?.();

@@ -45,7 +45,9 @@ test.each([
   [['--test'], undefined],
 ])('samsa %j uses the given ports and directory', async (args, created) => {
   const home = mkdtempSync(join(tmpdir(), 'samsa-flags-'));
-  const [port, httpPort, controllerPort] = [await freePort(), await freePort(), await freePort()];
+  const port = await freePort();
+  const httpPort = await freePort();
+  const controllerPort = await freePort();
   const flags = [
     ...args.map((arg) => arg.replace('CONTROLLER_PORT', `${controllerPort}`)),
     '--port',

@@ -48,7 +48,8 @@ function inTestMode(options: Partial<TestModeOptions>) {
   const running = { ready: JSON.parse('{}'), call: clientOf(''), http: clientOf('') };
   let exitCode: Promise<number>;
   beforeAll(async () => {
-    const [stdout, stderr] = [new PassThrough(), new PassThrough().resume()];
+    const stdout = new PassThrough();
+    const stderr = new PassThrough().resume();
     exitCode = runTestMode({ env: {}, parentPid: 0, stdout, stderr, signals, ...options });
     running.ready = await readyLine(stdout);
     running.call = clientOf(running.ready.controlUrl);
@@ -321,7 +322,8 @@ describe('the test mode process', () => {
   test('prints only the ready line, and exits with code 0 after POST /shutdown', async () => {
     const child = spawn(process.execPath, [MAIN, 'start', '--test', '--set', 'samsa.log.level=info']);
     onTestFinished(() => void child.kill('SIGKILL'));
-    const [closed, logs] = [once(child, 'close'), text(child.stderr)];
+    const closed = once(child, 'close');
+    const logs = text(child.stderr);
     const chunks: Buffer[] = [];
     child.stdout.on('data', (chunk) => chunks.push(chunk));
     const ready = await readyLine(child.stdout);
@@ -332,7 +334,8 @@ describe('the test mode process', () => {
   });
 
   test('exits with code 1 after a signal if a fault never fired', async () => {
-    const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+    const stdout = new PassThrough();
+    const stderr = new PassThrough();
     const signals = Object.assign(new EventEmitter(), { exit: () => {} });
     const exitCode = runTestMode({ env: {}, parentPid: 0, stdout, stderr, signals });
     await clientOf((await readyLine(stdout)).controlUrl)('POST /faults', { api: 'EndTxn', disconnect: true });
@@ -342,7 +345,8 @@ describe('the test mode process', () => {
   });
 
   test('reports a misspelled config on stderr, with exit code 2', async () => {
-    const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+    const stdout = new PassThrough();
+    const stderr = new PassThrough();
     const signals = Object.assign(new EventEmitter(), { exit: () => {} });
     expect(await runTestMode({ env: {}, parentPid: 0, stdout, stderr, signals, set: ['num.partition=3'] })).toBe(2);
     expect(stdout.read()).toBeNull();

@@ -50,10 +50,8 @@ async function rebalance(each: GroupMember): Promise<number[]> {
 test('a partition is assigned to another member only after its current owner has stopped consuming it', async () => {
   const { newMember, watched } = await twoPartitions();
   let beats = 0;
-  const [first, second] = [
-    newMember(watched()),
-    newMember(watched((request) => void (request === HEARTBEAT && beats++))),
-  ];
+  const first = newMember(watched());
+  const second = newMember(watched((request) => void (request === HEARTBEAT && beats++)));
   expect(await rebalance(first)).toEqual([0, 1]);
   expect(await rebalance(second)).toEqual([]);
   await expect.poll(() => first.isJoinDue(), { interval: 5 }).toBe(true);
@@ -177,7 +175,8 @@ test('close() leaves no group member or timer behind, even if it is called while
 
 test('a member does not change the protocol of a group with active classic members', async () => {
   const { client, newMember, watched, withProtocol } = await twoPartitions();
-  const [classic, ours] = [newMember(withProtocol('classic')), newMember(watched())];
+  const classic = newMember(withProtocol('classic'));
+  const ours = newMember(watched());
   await rebalance(classic);
   expect((await Promise.all([rebalance(ours), rebalance(classic)])).flat().sort()).toEqual([0, 1]);
   expect(await findGroup(client.cluster, 'g')).toMatchObject({ type: 'classic', assignor: 'range' });

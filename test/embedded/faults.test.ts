@@ -58,7 +58,8 @@ describe('faults', () => {
 
   test('a disconnect fault closes only the affected connection', async () => {
     const broker = await started();
-    const [client, other] = [await connected(broker), await connected(broker)];
+    const client = await connected(broker);
+    const other = await connected(broker);
     const fault = broker.faults.inject({ api: 'Produce', disconnect: true, count: 1 });
     await expect(produceTo(client, 't')).rejects.toThrow('connection closed');
     await fault.whenFired();
@@ -97,7 +98,8 @@ describe('faults', () => {
 
   test('clear() releases delayed requests and closes the connections affected by a blackHole fault', async () => {
     const broker = await started();
-    const [delayed, swallowed] = [await connected(broker), await connected(broker)];
+    const delayed = await connected(broker);
+    const swallowed = await connected(broker);
     const delay = broker.faults.inject({ api: 'Produce', topic: 't', delayMs: 3_600_000, count: 1 });
     const late = produceTo(delayed, 't');
     await delay.whenFired();
@@ -112,7 +114,8 @@ describe('faults', () => {
 
   test('remove() acts like clear() for a single fault', async () => {
     const broker = await started();
-    const [one, other] = [await connected(broker), await connected(broker)];
+    const one = await connected(broker);
+    const other = await connected(broker);
     const first = broker.faults.inject({ topic: 't', delayMs: 3_600_000, count: 1 });
     const late = produceTo(one, 't');
     await first.whenFired();
@@ -133,7 +136,8 @@ describe('faults', () => {
     'a reset discards requests held by %j and closes their connections',
     async (effect) => {
       const broker = await started();
-      const [client, other] = [await connected(broker), await connected(broker)];
+      const client = await connected(broker);
+      const other = await connected(broker);
       const fault = broker.faults.inject({ api: 'Produce', ...effect, count: 1 });
       const held = produceTo(client, 't').catch(String);
       const after = produceTo(client, 'u').catch(String);

@@ -122,7 +122,8 @@ describe('reset', () => {
     const broker = await started();
     const { port } = broker;
     await failDisk(broker);
-    const [first, second] = [broker.reset(), broker.reset()];
+    const first = broker.reset();
+    const second = broker.reset();
     const closed = broker.close();
     await Promise.all([first, second, closed]);
     await expect(RawClient.connect(port)).rejects.toThrow('ECONNREFUSED');
@@ -244,7 +245,8 @@ describe('reset with connected consumers', () => {
     const broker = await started();
     await broker.produce('orders', { value: 'tea' });
     await broker.committedOffsets(groupId);
-    const [coordinator, leader] = [await connected(broker), await connected(broker)];
+    const coordinator = await connected(broker);
+    const leader = await connected(broker);
     const identity = { groupId, memberId: 'a-member' };
     const heartbeat = (memberEpoch: number) =>
       coordinator.request(SHARE_GROUP_HEARTBEAT, 1, { ...identity, memberEpoch, subscribedTopicNames: ['orders'] });

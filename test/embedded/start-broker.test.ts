@@ -321,7 +321,8 @@ describe('embedded broker', () => {
   });
 
   test('accepts a logger that has info() instead of log(), and rejects one that has neither', async () => {
-    const [others, info] = [{ debug() {}, warn() {}, error() {} }, vi.fn()];
+    const others = { debug() {}, warn() {}, error() {} };
+    const info = vi.fn();
     await started({ logger: { ...others, info } });
     expect(info).toHaveBeenCalledWith(expect.any(String), expect.any(Object));
     // @ts-expect-error: a method is missing

@@ -181,7 +181,8 @@ test("advancing a cluster's clock by a week expires records on all brokers, with
     const { leaderId, leaderEpoch } = (await cluster.getTopicMetadata('orders')).partitions[0]!;
     return { leaderId, leaderEpoch, controller: (await cluster.activeController()).nodeId };
   };
-  const [before, startMs] = [await leadership(), cluster.clock.now()];
+  const before = await leadership();
+  const startMs = cluster.clock.now();
   await cluster.clock.advance(7 * DAY_MS);
   await cluster.waitFor(async () => (await cluster.records('orders')).length === 0, POLL_TIMEOUT_MS);
   const { timestamp } = await cluster.produce('orders', { value: 'milk' });

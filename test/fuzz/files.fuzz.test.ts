@@ -94,7 +94,8 @@ test.skipIf(lacksTar)(
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));
     const archive = fileURLToPath(new URL('../golden/data-directory/4.4.0.tar.gz', import.meta.url));
     execFileSync('tar', ['xzf', archive, '-C', home]);
-    const [intact, copy] = [join(home, 'data'), join(home, 'copy')];
+    const intact = join(home, 'data');
+    const copy = join(home, 'copy');
     // Add Samsa's own files only in long fuzzing runs. Those files differ from run to run, so a seed would not
     // reproduce the corruption.
     if (isLong) expect(await run(intact, [], async () => {})).toBeUndefined();

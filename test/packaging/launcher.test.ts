@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
 const program = (word: string) => `module.exports = () => console.log('${word}');`;
-const [GENUINE, PLANTED] = [program('genuine'), program('planted')];
+const GENUINE = program('genuine');
+const PLANTED = program('planted');
 const isRoot = process.geteuid?.() === 0;
 
 function launch(cache: string, prelude = '') {
@@ -78,7 +79,8 @@ describe.skipIf(process.platform === 'win32')('an ancestor of the cache director
   });
 
   test('is checked for the default locations too', () => {
-    const [home, temporary] = [below(0o777).cache, join(plantedCache().cache, 'link')];
+    const home = below(0o777).cache;
+    const temporary = join(plantedCache().cache, 'link');
     symlinkSync(below(0o1777).ancestor, temporary);
     const withTemporary = (TMPDIR: string) =>
       launch('', `Object.assign(process.env, ${JSON.stringify({ HOME: home, XDG_CACHE_HOME: '', TMPDIR })});`);
@@ -89,7 +91,8 @@ describe.skipIf(process.platform === 'win32')('an ancestor of the cache director
 });
 
 test.runIf(process.platform === 'linux')('an XDG_CACHE_HOME that a group can write to is not used', () => {
-  const [shared, temporary] = [plantedCache().cache, plantedCache().cache];
+  const shared = plantedCache().cache;
+  const temporary = plantedCache().cache;
   chmodSync(shared, 0o775);
   // A group with the user's own ID counts as private.
   const prelude = `

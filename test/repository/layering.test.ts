@@ -708,7 +708,8 @@ function globalIn(node: SyntaxNode): string | undefined {
   if (node.type === 'Identifier') return nameOf(node);
   if (node.type === 'NewExpression' && [node.arguments].flat().length === 0) return `new ${nameOf(node.callee)}()`;
   if (node.type !== 'MemberExpression') return undefined;
-  const [object, property] = [nameOf(node.object), nameOf(node.property)];
+  const object = nameOf(node.object);
+  const property = nameOf(node.property);
   return object === 'globalThis' ? property : `${object}.${property}`;
 }
 

@@ -62,7 +62,7 @@ class Backups extends BrokerCluster {
     const offsetAt = async (timestamp: number) =>
       (await this.finish(listOffsets(this.client, [{ topic, partition }], timestamp))).get(`${topic}-${partition}`)!;
     const found: string[] = [];
-    for (let [offset, end] = [await offsetAt(EARLIEST_TIMESTAMP), await offsetAt(LATEST_TIMESTAMP)]; offset < end; ) {
+    for (let offset = await offsetAt(EARLIEST_TIMESTAMP), end = await offsetAt(LATEST_TIMESTAMP); offset < end; ) {
       const { messages, nextOffset } = await this.fetch(topic, partition, offset);
       expect(nextOffset).toBeGreaterThan(offset);
       found.push(...messages.map((each) => `${each.offset}:${each.value}`));
@@ -338,7 +338,9 @@ describe('a restore', () => {
     await world.finish(writeGroupOffsets(world.client, [offset]));
     await world.backUp();
     for (let step = 1; ; step++) {
-      const [name, client, kill] = [`copy${step}`, world.newClient(), killedAt(step)];
+      const name = `copy${step}`;
+      const client = world.newClient();
+      const kill = killedAt(step);
       const retrying = client.retrying.bind(client);
       vi.spyOn(client, 'retrying').mockImplementation(async (...args) => {
         kill();
@@ -426,7 +428,8 @@ describe('an archive', () => {
     const outcomes = new Set<string>();
     for (let step = 1, steps = 1; step <= steps; step++) {
       reset();
-      let [isPaused, isResumed] = [false, false];
+      let isPaused = false;
+      let isResumed = false;
       const store = world.hooked(async (key) => {
         if (!key.startsWith('backups/')) return;
         isPaused = true;

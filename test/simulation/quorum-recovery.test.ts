@@ -52,7 +52,8 @@ class Disaster extends Machines {
   /** Runs `samsa cluster recover --json` on the `given` file system, or by default on the machine's own disk. */
   async recover(name: string, flags: RecoverFlags, given?: MemoryFileSystem) {
     const fs = given ?? this.diskOf(name);
-    let [stdout, stderr] = ['', ''];
+    let stdout = '';
+    let stderr = '';
     const environment = {
       env: {},
       stdin: Readable.from([]),
@@ -260,7 +261,8 @@ test('after a power failure at any step of the recovery, the node is either unch
       return 'refused';
     }
   };
-  const [original, complete] = [world.diskOf('a'), world.diskOf('a')];
+  const original = world.diskOf('a');
+  const complete = world.diskOf('a');
   await world.recover('a', { yes: true }, complete);
   const seen = new Set<string>();
   for (let steps = 1, code = -1; code !== 0; steps++) {

@@ -10,7 +10,8 @@ it('nodes form a cluster over SASL, and forward requests on behalf of HTTP users
   const [first] = world.nodes;
   const clientAs = (name: string) =>
     first!.broker.localClient({ principal: { type: 'User', name, tokenAuthenticated: false } });
-  const [node, alice] = [clientAs('node'), clientAs('alice')];
+  const node = clientAs('node');
+  const alice = clientAs('alice');
   await world.finish(node.createTopics([{ name: 't', numPartitions: 3, replicationFactor: 1 }]));
   const { partitions } = await world.finish(node.topicMetadata('t'));
   expect(new Set(partitions.map(({ leaderId }) => leaderId)).size).toBe(3);

@@ -23,7 +23,11 @@ export const INITIALIZE_STATE = [initializeShareGroupStateRequest, initializeSha
 export const READ_SUMMARY = [readShareGroupStateSummaryRequest, readShareGroupStateSummaryResponse] as const;
 
 /** Acknowledgement types from KIP-932 and KIP-1222. */
-export const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
+export const GAP = 0;
+export const ACCEPT = 1;
+export const RELEASE = 2;
+export const REJECT = 3;
+export const RENEW = 4;
 
 /**
  * An acknowledgement for a range of offsets: the first offset, the last offset, and then either one acknowledgement

@@ -202,7 +202,8 @@ for (const [client, ...protocols] of [
     const command = transactional[client]();
     return behindProxy(async ({ address, raw }) => {
       const start = () => startService(client, [...command, address]);
-      const [one, other] = [start(), start()];
+      const one = start();
+      const other = start();
       const scenario = transactions['commit: a reader that was there before sees all, in order'];
       await scenario({ one, other, topic: () => createTopic(raw, 'orders', 2) }).finally(() => {
         for (const service of [one, other]) service.kill();

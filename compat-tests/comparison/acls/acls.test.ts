@@ -195,7 +195,8 @@ function compare(ours: Responses, theirs: Responses) {
   for (const name of new Set([...ours.keys(), ...theirs.keys()])) {
     const differences = users.flatMap((user): [string, string][] => {
       const responseIn = (responses: Responses) => responses.get(name)?.get(user.name) ?? 'not offered';
-      const [samsa, kafka] = [responseIn(ours), responseIn(theirs)];
+      const samsa = responseIn(ours);
+      const kafka = responseIn(theirs);
       if (samsa === kafka) return [];
       const known = knownDifferences.find((each) => each.cases.test(name) && each.explains(samsa, kafka));
       if (known !== undefined) unused.delete(known);

@@ -27,8 +27,10 @@ const OPERATIONS: Record<string, number> = {
   DESCRIBE_TOKENS: 14,
   TWO_PHASE_COMMIT: 15,
 };
-const [LITERAL, PREFIXED] = [3, 4];
-const [DENY, ALLOW] = [2, 3];
+const LITERAL = 3;
+const PREFIXED = 4;
+const DENY = 2;
+const ALLOW = 3;
 
 /** Mirrors Kafka's `AclEntry.supportedOperations`. */
 const SUPPORTED = {

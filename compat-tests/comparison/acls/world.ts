@@ -135,7 +135,8 @@ export async function populate(ports: Record<'broker' | 'controller', number>): 
   // Apache Kafka responds before it applies a change. ACLs are applied in order, so wait for the last one on each
   // listener.
   const nobody = users.find(({ name }) => name === 'nothing')!;
-  const [broker, controller] = [await logIn(ports.broker, nobody), await logIn(ports.controller, nobody)];
+  const broker = await logIn(ports.broker, nobody);
+  const controller = await logIn(ports.controller, nobody);
   await until('the ACLs', async () => {
     const { topics } = await broker.request('Metadata', 9, { topics: null });
     const { responses } = await controller.request('DeleteTopics', 6, {

@@ -82,7 +82,8 @@ async function runSeed(seed: number) {
     const work = { settings, nowMs, wasCleanlyClosed, appended, from, mapBytes, isInWorker };
     const before = join(home, 'log-0');
     mkdirSync(before, { recursive: true });
-    const [ours, theirs] = [copyOf(before, 'samsa'), copyOf(before, 'kafka')];
+    const ours = copyOf(before, 'samsa');
+    const theirs = copyOf(before, 'kafka');
     const response = await runOnKafka(theirs, work).catch((error) => {
       if (!String(error).includes(emptyLegacyBatch)) throw error;
     });
@@ -140,7 +141,8 @@ function compare(ours: string, theirs: string, endOffset: number, what: string) 
       .sort();
   assert.deepEqual(names(ours), names(theirs), `${what}: files`);
   for (const name of names(ours)) {
-    const [our, their] = [join(ours, name), join(theirs, name)];
+    const our = join(ours, name);
+    const their = join(theirs, name);
     const areEqual = readFileSync(our).equals(readFileSync(their));
     if (name.endsWith('.txnindex')) {
       assert.ok(areEqual, `${what}: ${name}`);
@@ -161,7 +163,8 @@ function compare(ours: string, theirs: string, endOffset: number, what: string) 
 }
 
 function compareIndexes(ourLog: string, theirLog: string, suffix: string, what: string) {
-  const [our, their] = [ourLog.replace(/log$/, suffix), theirLog.replace(/log$/, suffix)];
+  const our = ourLog.replace(/log$/, suffix);
+  const their = theirLog.replace(/log$/, suffix);
   const bytes = existsSync(our) ? readFileSync(our) : Buffer.alloc(0);
   const kafkas = existsSync(their) ? readFileSync(their) : Buffer.alloc(0);
   assert.deepEqual(bytes.toString('hex'), kafkas.toString('hex'), `${what}: ${our}`);

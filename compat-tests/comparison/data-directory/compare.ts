@@ -27,7 +27,8 @@ function leaves(value: unknown, path: string[] = [], found = new Map<string, unk
  * differences too, unless `wantedOnly` is set.
  */
 export function compare(wanted: unknown, found: unknown, { wantedOnly = false } = {}) {
-  const [left, right] = [leaves(wanted), leaves(found)];
+  const left = leaves(wanted);
+  const right = leaves(found);
   const differences: Difference[] = [];
   for (const [path, value] of left) {
     if (right.get(path) !== value) differences.push({ path, wanted: value, found: right.get(path) });

@@ -35,7 +35,8 @@ const STATES = { stable: 'Stable', moving: 'Reconciling', away: 'Reconciling', u
  * The IDs of the first streams group record type and of the assignment record type. An assignment record ends with a
  * timestamp.
  */
-const [FIRST_OF_STREAMS, ASSIGNMENT] = [17, 20];
+const FIRST_OF_STREAMS = 17;
+const ASSIGNMENT = 20;
 
 export async function streamsGroupsThereAndBack(home: string) {
   const data = join(home, 'data');

@@ -6,8 +6,15 @@ import type { Ask, Target } from './target.ts';
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
 /** A client instance ID that the broker does not know. */
 const INSTANCE = 'AAAAAAAAAAAAAAAAAAAAyA';
-const [ANY, TOPIC, GROUP, CLUSTER, TOKEN, USER] = [1, 2, 3, 4, 6, 7];
-const [MATCH, LITERAL, PREFIXED] = [2, 3, 4];
+const ANY = 1;
+const TOPIC = 2;
+const GROUP = 3;
+const CLUSTER = 4;
+const TOKEN = 6;
+const USER = 7;
+const MATCH = 2;
+const LITERAL = 3;
+const PREFIXED = 4;
 const CLIENT_METRICS = 16;
 
 export async function security(broker: Target) {

@@ -5,7 +5,11 @@ import { until } from '../../harness/wait.ts';
 import { type Acknowledgement, type GroupConfigs, prepareShareGroup, shareRequests } from './share-requests.ts';
 import type { Ask, Target } from './target.ts';
 
-const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
+const GAP = 0;
+const ACCEPT = 1;
+const RELEASE = 2;
+const REJECT = 3;
+const RENEW = 4;
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAZg';
 /** A short wait, for fetches that are expected to return no records. */
 const BRIEFLY = { maxWaitMs: 50 };

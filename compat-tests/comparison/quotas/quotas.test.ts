@@ -110,7 +110,8 @@ beforeAll(async () => {
 });
 
 test('responses and throttle times match those of Apache Kafka', async () => {
-  const [samsa, kafka] = [await throttleTimes(brokers[0]), await throttleTimes(brokers[1])];
+  const samsa = await throttleTimes(brokers[0]);
+  const kafka = await throttleTimes(brokers[1]);
   for (const [i, [what, ms]] of samsa.entries()) {
     console.log(`${what}: ${ms} ms, Apache Kafka ${kafka[i]![1]} ms`);
     assert.equal(what, kafka[i]![0]);

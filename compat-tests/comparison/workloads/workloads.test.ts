@@ -31,7 +31,8 @@ const SETTINGS = [
   'transaction.state.log.num.partitions=5',
   'share.coordinator.state.topic.num.partitions=5',
 ];
-const [TOPIC, GROUP] = [2, 32];
+const TOPIC = 2;
+const GROUP = 32;
 /** UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR. */
 const NOT_READY = [3, 14, 15, 16];
 const times = <T>(length: number, make: (at: number) => T) => Array.from({ length }, (_, at) => make(at));

@@ -19,7 +19,8 @@ import { isShort, step, useBroker } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
 import { applications, ORDERS } from './applications.ts';
 
-const [PRODUCE, OFFSET_COMMIT] = [0, 8];
+const PRODUCE = 0;
+const OFFSET_COMMIT = 8;
 const LIMIT_MS = 180_000;
 /** How long output is held for a corrected application, which never commits in the meantime. */
 const HOLD_MS = 8000;
@@ -50,11 +51,13 @@ function invalidate(produce: Buffer): void {
   produce.writeInt16BE(2, 14 + produce.readInt16BE(12) + 2);
 }
 
-const [port, proxyPort] = [await freePort(), await freePort()];
+const port = await freePort();
+const proxyPort = await freePort();
 const proxy: { fault: Fault | undefined; hits: number } = { fault: undefined, hits: 0 };
 const server = createServer((client) => {
   const broker = connect(port, '127.0.0.1');
-  let [received, isHeld] = [Buffer.alloc(0), false];
+  let received = Buffer.alloc(0);
+  let isHeld = false;
   broker.pipe(client);
   client.on('data', (chunk) => {
     received = Buffer.concat([received, chunk]);
@@ -84,7 +87,8 @@ const settings = [
 ];
 const kafka = await useBroker({ kind: 'kafka', port, settings, startTimeoutMs: LIMIT_MS });
 const own = new kafkajs.Kafka({ brokers: [address], logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 10 } });
-const [admin, producer] = [own.admin(), own.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner })];
+const admin = own.admin();
+const producer = own.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
 
 const sum = (partitions: { offset: string }[]) =>
   partitions.reduce((total, { offset }) => total + Math.max(0, Number(offset)), 0);
@@ -110,7 +114,8 @@ async function resultsOf([program, ...args]: Command, design: string): Promise<n
     const endMs = Date.now() + ms;
     return until('the fault', async () => Date.now() > endMs || (await condition()), LIMIT_MS);
   };
-  const [invoicesBefore, committedBefore] = [await invoiceCount(), await committed()];
+  const invoicesBefore = await invoiceCount();
+  const committedBefore = await committed();
   const isDone = async () => (await committed()) === committedBefore + ORDERS.length;
   await producer.send({ topic: 'orders', messages: ORDERS.map((key, i) => ({ key, value: 'tea', partition: i % 2 })) });
   Object.assign(proxy, { fault, hits: 0 });

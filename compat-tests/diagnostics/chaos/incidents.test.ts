@@ -27,13 +27,15 @@ async function judge(bug: string, line: string): Promise<Result> {
     socket
       .on('error', () => {})
       .once('data', (statement) => {
-        const [[verb, id], rows] = [String(statement).split(' '), join(project.directory, 'rows')];
+        const [verb, id] = String(statement).split(' ');
+        const rows = join(project.directory, 'rows');
         if (verb === 'append' || !readFileSync(rows, 'utf8').includes(`${id}\n`)) appendFileSync(rows, `${id}\n`);
         socket.end('ok');
       });
   });
   await once(database.listen(0, '127.0.0.1'), 'listening');
-  const [API_PORT, DATABASE_PORT] = [String(await freePort()), String(await freePort())];
+  const API_PORT = String(await freePort());
+  const DATABASE_PORT = String(await freePort());
   const config = {
     command: ['python', folder(HERE, 'orders.py'), bug],
     api: API_PORT,

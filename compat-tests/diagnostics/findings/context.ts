@@ -99,10 +99,8 @@ export async function startTarget() {
     connectionTimeout: WAIT_MS,
     requestTimeout: WAIT_MS,
   });
-  const [admin, producer] = [
-    kafka.admin(),
-    kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner }),
-  ];
+  const admin = kafka.admin();
+  const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
   await Promise.all([admin.connect(), producer.connect()]);
   return {
     addresses,

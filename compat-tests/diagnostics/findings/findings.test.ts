@@ -81,7 +81,8 @@ for (const libraries of isShort ? [LIBRARY_NAMES] : LIBRARY_NAMES.map((library) 
 
 function testMistake(library: Library, protocol: Protocol, title: string): void {
   const mistake = MISTAKES[title]!;
-  const [code, says] = [forLibrary(mistake.code, library), forLibrary(mistake.says, library)];
+  const code = forLibrary(mistake.code, library);
+  const says = forLibrary(mistake.says, library);
   const what = `${library}${mistake.isGroup ? ` (${protocol})` : ''}: ${title}`;
   const started: Actor[] = [];
   let running = 0;

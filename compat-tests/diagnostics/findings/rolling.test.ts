@@ -82,7 +82,9 @@ async function runApplication(actors: Actors, library: Library, protocol: Protoc
     protocol,
   });
   const instances = Array.from({ length: INSTANCES }, (_, at) => actors.start(consuming(at)));
-  let [restarts, sent, records] = [0, 0, 0];
+  let restarts = 0;
+  let sent = 0;
+  let records = 0;
   let pause = sleep(INSTANCE_RESTART_MS);
   for (; performance.now() < endMs; restarts++) {
     await pause;

@@ -6,7 +6,8 @@ import type { Raw } from '../../harness/raw/connection.ts';
 import { type Partition, recordAt, retentionBytes, retentionMs } from './partitions.ts';
 
 const OFFSET_OUT_OF_RANGE = 1;
-const [CRC_AT, CRC_FROM] = [17, 21];
+const CRC_AT = 17;
+const CRC_FROM = 21;
 
 /**
  * Reads and verifies a whole partition, once all of its records have been acknowledged. Returns the record numbers that

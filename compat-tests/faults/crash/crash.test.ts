@@ -152,7 +152,8 @@ async function loadAndKill(broker: Broker, partitions: Partition[], commits: Com
   ];
   const failures = Promise.all(work);
   const inStop = random() < 0.15;
-  const [loadMs, stopMs] = [50 + random() * 850, random() * 60];
+  const loadMs = 50 + random() * 850;
+  const stopMs = random() * 60;
   try {
     await Promise.race([failures, sleep(loadMs)]);
     if (inStop) {

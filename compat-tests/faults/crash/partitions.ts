@@ -8,7 +8,8 @@ import type { Raw } from '../../harness/raw/connection.ts';
 
 const maxInFlight = 5;
 const DUPLICATE_SEQUENCE_NUMBER = 46;
-const [LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER] = [5, 6];
+const LEADER_NOT_AVAILABLE = 5;
+const NOT_LEADER_OR_FOLLOWER = 6;
 const keys = 40;
 const retryMs = 20;
 const resendLimitMs = 60_000;

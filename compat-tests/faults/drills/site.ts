@@ -16,7 +16,9 @@ import { until } from '../../harness/wait.ts';
 
 const limitMs = 90_000;
 const httpPort = 8080;
-const [OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, TOPIC_ALREADY_EXISTS] = [1, 2, 36];
+const OFFSET_OUT_OF_RANGE = 1;
+const CORRUPT_MESSAGE = 2;
+const TOPIC_ALREADY_EXISTS = 36;
 const BATCH_RECORDS = 250;
 const SETTINGS = ['offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1'];
 

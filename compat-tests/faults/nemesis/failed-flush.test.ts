@@ -12,7 +12,9 @@ import { prepareSandbox, scratch } from './machines.ts';
 
 test('all records survive a failed flush during a move', async () => {
   prepareSandbox();
-  const [pool, healthy, thin] = [join(scratch, 'pool'), join(scratch, 'healthy'), join(scratch, 'thin')];
+  const pool = join(scratch, 'pool');
+  const healthy = join(scratch, 'healthy');
+  const thin = join(scratch, 'thin');
   for (const path of [pool, healthy, thin]) mkdirSync(path);
   run('mount', ['-t', 'tmpfs', '-o', 'size=200m', 'none', pool]);
   const image = join(pool, 'disk.img');

@@ -199,7 +199,8 @@ function checkClock() {
 
 /** Verifies that network partitions drop packets. Otherwise the suite would pass without testing them. */
 function checkPartition() {
-  const [from, to] = [cluster.node(1), cluster.node(2)];
+  const from = cluster.node(1);
+  const to = cluster.node(2);
   const connect = (...limit: Command | []) => {
     const command: Command = [...limit, 'bash', '-c', `: < /dev/tcp/${to.address.replace(':', '/')}`];
     const [program, ...args] = network.command(from.id, command);
@@ -214,7 +215,8 @@ function checkPartition() {
 /** Runs the workload on new topics while faults are injected, and returns the anomalies in its history. */
 async function runRound(round: number) {
   const prefix = `round${round}-`;
-  const [input, output] = [`${prefix}input`, `${prefix}output`];
+  const input = `${prefix}input`;
+  const output = `${prefix}output`;
   for (const topic of [input, output]) await eventually(() => clients.createTopic(topic, size, topicConfigs));
   await eventually(expectInSync);
   const groupProtocol = round % 2 === 0 ? 'consumer' : 'classic';

@@ -78,7 +78,8 @@ export function cutPower(machines: { pid: number | string; disk: Pick<Disk, 'pat
 }
 
 export function clockLibrary() {
-  const [source, library] = [folder('faults/nemesis', 'clock.c'), join(cache, 'faults-clock.so')];
+  const source = folder('faults/nemesis', 'clock.c');
+  const library = join(cache, 'faults-clock.so');
   once('faults-clock', [source], library, () => run('cc', ['-shared', '-fPIC', '-O2', '-o', library, source, '-ldl']));
   return library;
 }

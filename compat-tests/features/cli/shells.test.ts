@@ -92,7 +92,8 @@ function redirection(kind: string, descriptor: number) {
 async function check({ line, prints, serves }: Invocation, streams: Streams, closesTerminal: boolean) {
   const cwd = mkdtempSync(join(home, 'run-'));
   const read = (name: string) => (existsSync(join(cwd, name)) ? readFileSync(join(cwd, name), 'utf8') : '');
-  const [port, otherPort] = [await freePort(), await freePort()];
+  const port = await freePort();
+  const otherPort = await freePort();
   writeFileSync(join(cwd, '0'), '');
   const env = {
     ...process.env,

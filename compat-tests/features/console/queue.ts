@@ -44,7 +44,8 @@ export async function startQueue({ address: brokers, url }: Broker) {
   const failing = [mail('ada@example.com'), mail('alan@example.com')];
   await fail(failing, ({ retrying }) => retrying === failing.length, { isOnce: true });
 
-  const [first, second] = [open('mailer-1'), open('mailer-2')];
+  const first = open('mailer-1');
+  const second = open('mailer-2');
   await first.send(Array.from({ length: 1284 }, (_, n) => ({ value: JSON.stringify(mail(`u${n}@example.com`)) })));
   first.process(() => new Promise(() => {}), { concurrency: 10 });
   second.process(() => new Promise(() => {}), { concurrency: 6 });

@@ -69,7 +69,8 @@ run('pngquant', ['--force', '--strip', '--ext', '.png', ...readdirSync(folder).m
 function ofThree({ clusterId, nodes: [node] }: BodyOf<'cluster'>) {
   const shares = [{ leads: 278 }, { leads: 277 }, { leads: 0, behind: 12, behindBytes: 96_000_000 }];
   const nodes = shares.map((share, at) => {
-    const [id, rack] = [at + 1, `eu-${'abc'[at]}`];
+    const id = at + 1;
+    const rack = `eu-${'abc'[at]}`;
     return { ...node, ...share, id, rack, address: `kafka-${id}.internal:9092` };
   });
   const behind = {

@@ -60,7 +60,8 @@ test(`${count} messages arrive once and not early, despite kills`, async () => {
   const dueMs = Float64Array.from({ length: count }, () => Math.ceil(firstMs + random() * spreadMs));
   const offsets = new Float64Array(count).fill(-1);
   const lateness: number[] = [];
-  let [early, repeated] = [0, 0];
+  let early = 0;
+  let repeated = 0;
   // This consumer is never disconnected: after a broker was killed, that can hang or leave it reconnecting.
   const consumer = new kafkajs.Kafka({ brokers, logLevel: 0, retry: { retries: 100, maxRetryTime: 500 } }).consumer({
     groupId: 'reader',

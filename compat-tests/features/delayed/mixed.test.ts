@@ -12,7 +12,8 @@ import { onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
 
-const [SAMSA, KAFKA] = [1, 2];
+const SAMSA = 1;
+const KAFKA = 2;
 const SCHEDULER = '__scheduled_messages';
 /** Long enough to reassign the partitions of `__scheduled_messages` before the message is due. */
 const DELAY_MS = 45_000;

@@ -127,9 +127,11 @@ function run(member: RawMember, subscribedTopicNames: string[]): void {
 
 /** Prints what the work costs the broker, and checks its memory. */
 async function cost<T>(what: string, measured: () => Promise<T>): Promise<T> {
-  const [startMs, before] = [performance.now(), usageOf(broker.pid)];
+  const startMs = performance.now();
+  const before = usageOf(broker.pid);
   const result = await measured();
-  const [ms, { cpuMs, peakMb }] = [Math.round(performance.now() - startMs), usageOf(broker.pid)];
+  const ms = Math.round(performance.now() - startMs);
+  const { cpuMs, peakMb } = usageOf(broker.pid);
   console.log(`${what}: ${ms} ms; broker: ${cpuMs - before.cpuMs} ms of CPU, at most ${peakMb - idleMb} MB above idle`);
   assert.deepEqual(failures, []);
   assert.ok(peakMb - idleMb <= MEMORY_MB, `${peakMb - idleMb} MB`);

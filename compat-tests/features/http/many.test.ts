@@ -49,7 +49,8 @@ step(`${consumers} concurrent consumers receive each of ${records} records once 
     mostBytes = Math.max(mostBytes, memoryBytes(broker.pid));
   }, 100);
   onTestFinished(() => clearInterval(look));
-  const [startedMs, startedS] = [performance.now(), cpuMsOf(broker.pid) / 1000];
+  const startedMs = performance.now();
+  const startedS = cpuMsOf(broker.pid) / 1000;
 
   const clients = await Promise.all(Array.from({ length: consumers }, () => consumer()));
   const openMs = performance.now() - startedMs;

@@ -138,7 +138,8 @@ describe.concurrent.each(['samsa', 'kafka'] as const)('%s', async (kind) => {
     await admin.createTopic(name, 4);
     const jobs = open({}, name);
     await jobs.send(range(8).map((index) => ({ value: `${index}`, partition: index % 4 })));
-    const [started, end] = [gate(), gate()];
+    const started = gate();
+    const end = gate();
     jobs.process(() => Promise.all([started.open(), end]));
     await started;
     const other = watch(jobs.process(() => {}));
@@ -224,7 +225,8 @@ describe.concurrent.each(['samsa', 'kafka'] as const)('%s', async (kind) => {
   test('close() waits for the running handler, and fetches no more messages', async () => {
     const jobs = open();
     await jobs.send([{ value: 'first' }, { value: 'second' }]);
-    const [started, end] = [gate(), gate()];
+    const started = gate();
+    const end = gate();
     const seen = watch(jobs.process(() => Promise.all([started.open(), end])));
     await started;
     const closed = seen.worker.close();

@@ -95,8 +95,10 @@ test('@kafkajs/confluent-schema-registry works', async () => {
   };
   for (const type of [SchemaType.AVRO, SchemaType.JSON, SchemaType.PROTOBUF] as const) {
     const schema = schemas[type];
-    const [topic, subject] = [`node-${type}`, `node-${type}-value`];
-    const [writer, reader] = [new SchemaRegistry({ host: url }), new SchemaRegistry({ host: url })];
+    const topic = `node-${type}`;
+    const subject = `node-${type}-value`;
+    const writer = new SchemaRegistry({ host: url });
+    const reader = new SchemaRegistry({ host: url });
     const { id } = await writer.register({ type, schema }, { subject, compatibility: COMPATIBILITY.FULL });
     assert.equal(await reader.getLatestSchemaId(subject), id);
     assert.equal(await reader.getRegistryIdBySchema(subject, { type, schema }), id);

@@ -109,7 +109,8 @@ export const scenarios: Record<string, Scenario> = {
   async 'a strict record limit splits a batch'({ queue, open }) {
     const q = await queue();
     await q.send(numbered(10));
-    const [first, second] = [await open(q, { limit: 4 }), await open(q, { limit: 4 })];
+    const first = await open(q, { limit: 4 });
+    const second = await open(q, { limit: 4 });
     const held = await first.next();
     assert.deepEqual(
       held.map(({ seen }) => seen),
@@ -158,7 +159,8 @@ export const scenarios: Record<string, Scenario> = {
   async 'read_committed waits for transactions and skips aborted ones; read_uncommitted does not'({ queue, open }) {
     const q = await queue({ 'share.isolation.level': 'read_committed' });
     await q.send(['before']);
-    const [endFirst, endSecond] = [await q.sendInTransaction(['aborted']), await q.sendInTransaction(['committed'])];
+    const endFirst = await q.sendInTransaction(['aborted']);
+    const endSecond = await q.sendInTransaction(['committed']);
     const worker = await open(q);
     assert.deepEqual(await worker.take(1), ['before#1']);
     await endFirst(false);

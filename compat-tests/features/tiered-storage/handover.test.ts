@@ -186,7 +186,9 @@ async function write(raw: Raw, turn: number, kind: Kind) {
     committed.push(...open.values);
   }
   const init = (name: string) => RawProducer.init(request, `${name}-${turn}`, { timeoutMs: 900_000 });
-  const [good, bad, last] = [await init('good'), await init('bad'), await init('open')];
+  const good = await init('good');
+  const bad = await init('bad');
+  const last = await init('open');
   for (let batch = 1; batch <= BATCHES; batch++) {
     await send(bad, 20_000);
     committed.push(...(await send(good, 50_000)));

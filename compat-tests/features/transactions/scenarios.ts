@@ -75,7 +75,8 @@ export const scenarios = {
   },
 
   async 'consume, transform, produce: each record is copied once despite aborted transactions'({ one, other, topic }) {
-    const [source, sink] = [await topic(), await topic()];
+    const source = await topic();
+    const sink = await topic();
     await one.ask(`init p ${source}`);
     await transaction(one, source, 'aborted', 20, 'abort');
     await transaction(one, source, 'a', 40);

@@ -68,7 +68,8 @@ export function jarsOf(pom: string, release = kafkaRelease): string {
 export function compileJava(directory: string, classes: readonly string[], pom = KAFKA_POM): string {
   const name = cacheName('classes', directory, ...classes, kafkaRelease);
   const sources = [folder('harness/java/Commands.java'), ...classes.map((each) => folder(directory, `${each}.java`))];
-  const [jars, output] = [jarsOf(pom), join(cache, name)];
+  const jars = jarsOf(pom);
+  const output = join(cache, name);
   once(name, [folder(pom), ...sources], output, () => run('javac', ['-cp', jars, '-d', output, ...sources]));
   return [jars, output].join(delimiter);
 }

@@ -130,7 +130,9 @@ export function startToolbox({
       clearTimeout(late);
       await target?.settles?.(line);
       const parts = response.split(' ');
-      const [code, out, err] = [Number(parts[0]), decoded(parts[1]!), decoded(parts[2]!)];
+      const code = Number(parts[0]);
+      const out = decoded(parts[1]!);
+      const err = decoded(parts[2]!);
       if (!isPrivate) {
         const output = [
           ...lines(out),

@@ -43,7 +43,10 @@ export function exchange(address: string, bytes: Buffer, responses = 1): Promise
       responseTimeoutMs,
     );
     const size = Buffer.alloc(4);
-    let [sizeBytes, missing, left, total] = [0, 0, responses, 0];
+    let sizeBytes = 0;
+    let missing = 0;
+    let left = responses;
+    let total = 0;
     socket.on('data', (chunk: Buffer) => {
       total += chunk.length;
       for (let at = 0; at < chunk.length; ) {

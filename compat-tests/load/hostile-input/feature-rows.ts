@@ -121,7 +121,8 @@ const mixedDecompression: Prepare = async (target, topic) => {
   await create('converted', { 'compression.type': 'snappy', 'max.message.bytes': '5000' });
   const batchOf = (bytes: number, key = 'k') =>
     zstd([1, bytes].map((size) => recordOf({ key: Buffer.from(key), value: Buffer.alloc(size) })));
-  const [large, shared] = [batchOf(104_800_000), batchOf(2_090_000)];
+  const large = batchOf(104_800_000);
+  const shared = batchOf(2_090_000);
   await produce(target, users[1], topic, [[large]]);
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: 1n }] }];
   return async (user) => {
@@ -259,7 +260,8 @@ const largeSession =
     const poll = framed('Fetch', 11, { maxWaitMs: 60_000, minBytes: 1e6, topics: fetchOf(topic, 1) });
     return async (user) => {
       const send = (frames: Buffer[], end?: WhileUnread) => exchange(target.ports.broker, user, frames, undefined, end);
-      let [sessionId, epoch] = [0, 0];
+      let sessionId = 0;
+      let epoch = 0;
       const next = (count: number) => {
         const shared = [{ topicId, partitions: times(count, (partitionIndex) => ({ partitionIndex })) }];
         const body =

@@ -38,7 +38,8 @@ for (;;) {
 }
 
 async function timed(work: () => Promise<void>) {
-  const [startMs, startCpuMs] = [performance.now(), brokerCpuMs()];
+  const startMs = performance.now();
+  const startCpuMs = brokerCpuMs();
   await work();
   const waitMs = performance.now() - startMs;
   if (waitMs > worst.waitMs) worst = { ...worst, waitMs, cpuMs: brokerCpuMs() - startCpuMs };

@@ -176,7 +176,8 @@ export async function exchange(
 
 async function* framesOf(socket: Socket): AsyncGenerator<Buffer, undefined> {
   let chunks: Buffer[] = [];
-  let [length, needed] = [0, 4];
+  let length = 0;
+  let needed = 4;
   try {
     for await (const chunk of socket) {
       chunks.push(chunk);

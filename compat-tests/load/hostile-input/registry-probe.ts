@@ -26,7 +26,8 @@ async function fill(broker: EmbeddedBroker, shape: Shape, mib: number) {
   let batchBytes = 0;
   for (let i = -1, left = mib * 2 ** 20; ; i++) {
     for (const parts of i < 0 ? [schema('leaf', 1, { id: 2 ** 20 }), schema('s', 1)] : shape(i)) {
-      const [key, value] = [JSON.stringify(parts[0]), parts[1] && JSON.stringify(parts[1])];
+      const key = JSON.stringify(parts[0]);
+      const value = parts[1] && JSON.stringify(parts[1]);
       const tokens = `${key}${value}`.replace(/"[^"]*"|\w+/g, '0').length;
       left -= 128 + key.length + (value?.length ?? 0) + 32 * tokens;
       if (left < 0 || batchBytes > 500_000) {
@@ -70,7 +71,9 @@ await broker.createTopic('t');
 await fill(broker, shapes[name]!, Number(mib));
 
 const cpuMs = () => Number.parseInt(readFileSync('/proc/thread-self/schedstat', 'utf8'), 10) / 1e6;
-let [lastMs, longestMs, onTick] = [0, 0, () => {}];
+let lastMs = 0;
+let longestMs = 0;
+let onTick = () => {};
 const tick = () => {
   const nowMs = cpuMs();
   [lastMs, longestMs] = [nowMs, Math.max(longestMs, nowMs - lastMs)];
@@ -107,7 +110,8 @@ const send = async (method: string, path: string, body?: object, limitMs = Numbe
 
 gc();
 writeFileSync('/proc/self/clear_refs', '5');
-const [startMib, startHeap] = [memoryMib(process.pid, 'VmRSS'), process.memoryUsage().heapUsed];
+const startMib = memoryMib(process.pid, 'VmRSS');
+const startHeap = process.memoryUsage().heapUsed;
 if ((await send('GET', '/config', undefined, Number.POSITIVE_INFINITY)) !== 200 || routes.length === 0) {
   throw new Error(`${name}: the registry did not load: ${results[0]!.report}`);
 }

@@ -131,7 +131,8 @@ test("image: runs Apache Kafka's quick start, and resets a group", async () => {
     `echo $$ > /tmp/pid; exec /opt/kafka/bin/${line} --topic quickstart-events --bootstrap-server ${ADDRESS}`,
   ];
   const tool = (line: string, input?: string) => outputOf(command(line), { input });
-  const [first, second] = ['This is my first event\n', 'This is my second event\n'];
+  const first = 'This is my first event\n';
+  const second = 'This is my second event\n';
   assert.equal(await tool('kafka-topics.sh --create'), 'Created topic quickstart-events.\n');
   assert.match(await tool('kafka-topics.sh --describe'), /PartitionCount: 1\tReplicationFactor: 1/);
   await tool('kafka-console-producer.sh', first + second);

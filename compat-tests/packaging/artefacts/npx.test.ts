@@ -13,9 +13,11 @@ import { checkConsole, release, started } from '../support.ts';
 const MAX_PACKAGES = 30;
 
 test('npx: runs the tarball in an empty directory', async () => {
-  const [out, cwd] = [temporaryDirectory('release'), temporaryDirectory('empty')];
+  const out = temporaryDirectory('release');
+  const cwd = temporaryDirectory('empty');
   release(out, 'package');
-  const [port, httpPort] = [await freePort(), await freePort()];
+  const port = await freePort();
+  const httpPort = await freePort();
   const env = {
     ...process.env,
     npm_config_prefer_offline: 'true',

@@ -27,7 +27,8 @@ async function smokeTest(command: string[]) {
 
 test('a case-insensitive disk (exFAT)', async () => {
   if (!existsSync('/usr/sbin/mount.exfat-fuse')) aptInstall('exfat-fuse', 'exfatprogs');
-  const [image, mountPoint] = [join(home, 'exfat.img'), join(home, 'exfat')];
+  const image = join(home, 'exfat.img');
+  const mountPoint = join(home, 'exfat');
   mkdirSync(mountPoint);
   run('truncate', ['--size', '2G', image]);
   run('mkfs.exfat', [image]);

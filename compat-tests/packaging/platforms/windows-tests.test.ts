@@ -17,7 +17,8 @@ import { Wine } from './wine.ts';
 
 const { tests: paths = ['test/'] } = suiteOptions({ tests: { type: 'string', multiple: true } });
 const home = temporaryDirectory('windows');
-const [node, clone] = [join(home, 'node.exe'), join(home, 'samsa')];
+const node = join(home, 'node.exe');
+const clone = join(home, 'samsa');
 
 beforeAll(async () => {
   copyFileSync((await nodeOf('windows-x64')).binary, node);

@@ -103,7 +103,8 @@ fullTest('loads renewed certificates under mTLS traffic, and outlives the old on
       ca: { key: ca.private, cert: ca.cert },
     });
   const expiryMs = Date.now() + SHORT_LIFETIME_MS;
-  const [old, renewed] = [await issue(expiryMs), await issue(expiryMs + 86_400_000)];
+  const old = await issue(expiryMs);
+  const renewed = await issue(expiryMs + 86_400_000);
   chart.updateSecret('certificate', { 'tls.key': old.private, 'tls.crt': old.cert, 'ca.crt': ca.cert });
   await chart.apply({ tls: { secretName: 'certificate', clientAuth: 'required' } });
   await chart.samsa(CREATE);

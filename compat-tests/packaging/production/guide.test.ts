@@ -50,7 +50,8 @@ async function untilAlerts(count: number, selector: string): Promise<void> {
 }
 
 const { out } = useContainers();
-const [cwd, bin] = [join(out, 'workstation'), join(out, 'bin')];
+const cwd = join(out, 'workstation');
+const bin = join(out, 'bin');
 const env = { PATH: bin + delimiter + process.env.PATH, SAMSA_CACHE_DIR: join(out, 'cache') };
 // Each command gets the variables that the previous ones have exported, as in one shell.
 const shell = (code: string) =>

@@ -161,7 +161,8 @@ export class Release {
       const files = { token: 'token', 'ca.crt': this.secret({ name: 'certificate', key: 'ca.crt' }) };
       mounts.push(mount('/var/run/secrets/kubernetes.io/serviceaccount', files));
     }
-    const [name, node] = [nameOf(index), `node-${index}`];
+    const name = nameOf(index);
+    const node = `node-${index}`;
     const fields: Strings = {
       'metadata.name': name,
       'spec.nodeName': node,

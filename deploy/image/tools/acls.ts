@@ -124,12 +124,14 @@ function allAclsOf({ resourceType, resourceName, patternType }: Resource) {
 }
 
 function resourceText({ resourceType, resourceName, patternType }: Resource): string {
-  const [type, pattern] = [aclCodeName(ResourceType, resourceType), aclCodeName(PatternType, patternType)];
+  const type = aclCodeName(ResourceType, resourceType);
+  const pattern = aclCodeName(PatternType, patternType);
   return `ResourcePattern(resourceType=${type}, name=${resourceName}, patternType=${pattern})`;
 }
 
 function entryText({ principal, host, operation, permissionType }: Acl): string {
-  const [name, permission] = [aclCodeName(AclOperation, operation), aclCodeName(AclPermission, permissionType)];
+  const name = aclCodeName(AclOperation, operation);
+  const permission = aclCodeName(AclPermission, permissionType);
   return `(principal=${principal}, host=${host}, operation=${name}, permissionType=${permission})`;
 }
 

@@ -93,9 +93,11 @@ async function printMessages(
   const { cluster, output } = session;
   const { clock } = cluster.ports;
   const limit = (option: string, value = options.integer(option) ?? -1) => (value < 0 ? Infinity : value);
-  const [maxMessages, timeoutMs] = [limit('max-messages'), limit('timeout-ms')];
+  const maxMessages = limit('max-messages');
+  const timeoutMs = limit('timeout-ms');
   const signal = session.printSignal();
-  let [count, lastMessageMs] = [0, clock.monotonic()];
+  let count = 0;
+  let lastMessageMs = clock.monotonic();
   while (!signal.aborted && count < maxMessages && clock.monotonic() - lastMessageMs <= timeoutMs) {
     const batches = await consumer.poll().catch((failure: unknown) => {
       if (!isTransientFailure(failure)) throw failure;

@@ -28,11 +28,9 @@ export function formatterOf(options: Options): Formatter {
   ]);
   for (const key of properties.keys()) choice(key, PROPERTIES);
   const bytesOf = (key: string, otherwise: string) => Buffer.from(properties.get(key) ?? otherwise);
-  const [separator, lineEnd, nothing] = [
-    bytesOf('key.separator', '\t'),
-    bytesOf('line.separator', '\n'),
-    bytesOf('null.literal', 'null'),
-  ];
+  const separator = bytesOf('key.separator', '\t');
+  const lineEnd = bytesOf('line.separator', '\n');
+  const nothing = bytesOf('null.literal', 'null');
   const deserialized = (field: 'key' | 'value') => {
     const name =
       options.optional(`${field}-deserializer`) ?? properties.get(`${field}.deserializer`) ?? 'StringDeserializer';

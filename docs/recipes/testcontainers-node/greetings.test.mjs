@@ -6,7 +6,8 @@ import { Kafka } from 'kafkajs';
 test('a greeting comes back', async (t) => {
   const container = await new KafkaContainer('samsa-testcontainers:8.0.0').start();
   const kafka = new Kafka({ brokers: [`${container.getHost()}:${container.getMappedPort(9093)}`] });
-  const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'readers' })];
+  const producer = kafka.producer();
+  const consumer = kafka.consumer({ groupId: 'readers' });
   t.after(async () => {
     await Promise.all([producer.disconnect(), consumer.disconnect()]);
     await container.stop();

@@ -141,7 +141,9 @@ export function* aclsToRestore(
     return !isWhole && governed.has(name) ? [] : [{ ...acl, resourceName: name }];
   });
   yield* acls;
-  const [before, now, after] = [topicRules(archived), topicRules(existing), topicRules([...existing, ...acls])];
+  const before = topicRules(archived);
+  const now = topicRules(existing);
+  const after = topicRules([...existing, ...acls]);
   const keys = new Map<Acl, string>();
   const ruleKey = (acl: Acl) =>
     getOrInsert(keys, acl, () => aclKey({ ...acl, resourceName: '', patternType: PatternType.LITERAL }));

@@ -33,7 +33,8 @@ export async function findDelayedMessages(
   { atMs, signal }: { readonly atMs?: number | undefined; readonly signal: AbortSignal },
   account: Account,
 ): Promise<DelayedMessages> {
-  const [all, endingEarly] = [new Map<string, CopyOfTarget>(), new Map<string, CopyOfTarget>()];
+  const all = new Map<string, CopyOfTarget>();
+  const endingEarly = new Map<string, CopyOfTarget>();
   for (const [{ topicId, partitions }, topic] of names) {
     for (const [partition, source] of partitions.entries()) {
       const copy: CopyOfTarget = { place: { topic, partition }, has: (each) => scans.get(source)!.hasBatch(each) };

@@ -107,7 +107,10 @@ export async function offsetHistory(
     const positions = new Map<string, number>();
     const deleted = new Set<string>();
     const earlierEnd = partition.endsEarly ? partition.endOffset : (partition.earlierEnd ?? 0);
-    let [nextOffset, lastGap, isPast, hasNewGap] = [0, -1, false, false];
+    let nextOffset = 0;
+    let lastGap = -1;
+    let isPast = false;
+    let hasNewGap = false;
     const apply = ({ key, value, timestamp, offset: position }: Record): void => {
       if (!isOfType(key, offsetCommitKey)) return;
       const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));

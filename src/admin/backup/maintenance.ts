@@ -205,7 +205,8 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
   const firstNeeded =
     keepSinceMs === undefined ? ids.length : ids.findLastIndex((id) => backupTimeMs(id) <= keepSinceMs);
   const count = Math.max(0, Math.min(ids.length - Math.max(keep, 1), firstNeeded));
-  const [deleted, kept] = [ids.slice(0, count), ids.slice(count)];
+  const deleted = ids.slice(0, count);
+  const kept = ids.slice(count);
   const { result, segments, topicIds } = await verifyBackups(archive, kept, options);
   for (const { key, fault } of result.damaged) {
     const advice = 'Run samsa backup --full, and keep only the backups from then on';
@@ -227,7 +228,8 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     // The order of the following steps ensures that no backup is left without its segments, even if pruning is
     // interrupted or a backup runs concurrently.
     await archive.beginPruning([...unneeded.keys()]);
-    const [deletedIds, keptIds] = [new Set(deleted), new Set(kept)];
+    const deletedIds = new Set(deleted);
+    const keptIds = new Set(kept);
     const remaining = (await archive.contents()).ids.filter((id) => !deletedIds.has(id));
     for (const id of remaining.filter((each) => !keptIds.has(each))) {
       for (const key of segmentsOf(await archive.readBackup(id)).keys()) unneeded.delete(key);

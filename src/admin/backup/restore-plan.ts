@@ -225,7 +225,8 @@ function offsetsAtCut(
   isRestored: (offset: GroupOffset) => boolean,
   warn: Warn,
 ): GroupOffset[] {
-  const [earlierOffsets, hasEarlier] = [snapshot ?? [], snapshot !== undefined];
+  const earlierOffsets = snapshot ?? [];
+  const hasEarlier = snapshot !== undefined;
   const isNeeded = (each: GroupOffset): boolean => isRestored(each) && (each.isShareGroup || !history.isComplete);
   const earlier = earlierOffsets.filter(isNeeded).map((each) => [offsetKey(each), each] as const);
   const known = new Map([...earlier, ...history.offsets]);

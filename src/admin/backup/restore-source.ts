@@ -213,10 +213,13 @@ export function stateAt(
     return new Set(restored.filter(({ topicId }) => !topicIds.has(topicId)).map(({ name }) => name));
   };
   const groupsOf = ({ offsets, groupConfigs }: Backup) => [...offsets, ...groupConfigs].map(({ group }) => group);
-  const [newTopics, deletedTopics, newGroups] = [missingIn(earlier), missingIn(later), new Set(groupsOf(later))];
+  const newTopics = missingIn(earlier);
+  const deletedTopics = missingIn(later);
+  const newGroups = new Set(groupsOf(later));
   for (const group of groupsOf(earlier)) newGroups.delete(group);
 
-  const [before, after] = [new Set(earlier.acls.map(aclKey)), new Set(later.acls.map(aclKey))];
+  const before = new Set(earlier.acls.map(aclKey));
+  const after = new Set(later.acls.map(aclKey));
   const added = later.acls.filter((acl) => !before.has(aclKey(acl)));
   const removed = earlier.acls.filter((acl) => !after.has(aclKey(acl)));
   if (added.length + removed.length > 0) {

@@ -201,7 +201,8 @@ function segmentOf(store: Store, copy: Copy, nextOffset: number, partition: stri
     for await (const chunk of chunksOf(store, key, copy, signal)) {
       sizeBytes += chunk.length;
       const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-      let [end, wantedEnd] = [0, 0];
+      let end = 0;
+      let wantedEnd = 0;
       try {
         for (const batch of verifiedBatches(bytes, partition, offset)) {
           // Check the offsets separately, because the CRC does not cover the base offset.

@@ -90,7 +90,8 @@ export function confinerTo(topics: Iterable<string>, groups: Iterable<string>): 
 
 /** Returns an indexed lookup of the ACLs that match a name, in their original order. */
 export function aclFinder(acls: readonly Acl[]): (name: string) => Acl[] {
-  const [literal, prefixed] = [new Map<string, number[]>(), new Map<string, number[]>()];
+  const literal = new Map<string, number[]>();
+  const prefixed = new Map<string, number[]>();
   const prefixLengths = new Set<number>();
   for (const [at, acl] of acls.entries()) {
     const name = isPattern(acl) ? prefixOf(acl) : acl.resourceName;

@@ -48,7 +48,8 @@ export async function topicsOfLocalQueues(
   if (newTopics.length === 0) return new Set();
   const reserved = new Set([...localTopics, ...hiddenTopics].map((topic) => resolvedTopicOf({ topic }).toLowerCase()));
   const spellingsOf = (name: string) => [name.toLowerCase(), unified(name)];
-  const [added, local] = [new Set(newTopics.flatMap(spellingsOf)), new Set(localTopics)];
+  const added = new Set(newTopics.flatMap(spellingsOf));
+  const local = new Set(localTopics);
   for (const { groupId: queue } of (await listGroups(cluster)).filter(({ type }) => type === 'share')) {
     const configs = await cluster.retrying(() => configsOfGroup(cluster, queue));
     // Samsa derives these names from a group or topic name, so they can collide only by case.

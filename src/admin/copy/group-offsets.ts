@@ -200,7 +200,8 @@ async function commitInParts(
   offsets: readonly GroupOffset[],
   topicIds: ReadonlyMap<string, string>,
 ): Promise<void> {
-  let [start, bytes] = [0, 0];
+  let start = 0;
+  let bytes = 0;
   for (const [at, { topic, metadata }] of offsets.entries()) {
     bytes += OFFSET_OVERHEAD_BYTES + Buffer.byteLength(group + topic + metadata);
     if (bytes < COMMIT_BYTES && at < offsets.length - 1) continue;

@@ -239,7 +239,8 @@ export async function copyPending(
   copies: Copies,
   offsets: Float64Array,
 ): Promise<number> {
-  let [next, copied] = [0, 0];
+  let next = 0;
+  let copied = 0;
   const send = async (place: TopicPartition, records: readonly NewRecord[]): Promise<void> => {
     await cluster.retrying(() => sendMirrorOperation(cluster, place, 'schedule', buildBatch(records)));
     copied += records.length;

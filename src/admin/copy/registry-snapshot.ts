@@ -56,7 +56,8 @@ export class RegistrySnapshot {
     const keyText = record.key?.toString() ?? '';
     // Karapace writes an empty value as a tombstone.
     const value = record.value?.toString() || null;
-    const [key, fields] = [fieldsOf(keyText), fieldsOf(value ?? '{}')];
+    const key = fieldsOf(keyText);
+    const fields = fieldsOf(value ?? '{}');
     const { keytype: type, seq } = key;
     // Redpanda writes the expected offset in `seq`, and ignores a record that lost the race for it. A different offset
     // alone does not prove that, because the record may have been copied from another topic.

@@ -71,7 +71,8 @@ export function selectsTopic(
   mirrored: Iterable<string> = [],
 ): (name: string) => boolean {
   const kept = new Set(mirrored);
-  const [isIncluded, isExcluded] = [topicMatcher(topics), topicMatcher(excludedTopics)];
+  const isIncluded = topicMatcher(topics);
+  const isExcluded = topicMatcher(excludedTopics);
   return (name) => kept.has(name) || (isIncluded(name) && (excludedTopics.length === 0 || !isExcluded(name)));
 }
 

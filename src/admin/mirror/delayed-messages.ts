@@ -107,7 +107,9 @@ export async function copyDelayedMessages(
   topics: readonly MirrorTopic[],
   cutOffsets: readonly number[],
 ): Promise<{ copied: number; arrived: number; late: number }> {
-  let [copied, arrived, late] = [0, 0, 0];
+  let copied = 0;
+  let arrived = 0;
+  let late = 0;
   const copies = new Map<string, CopyOfTarget>();
   for (const { name: topic, source: topicId, partitions } of topics) {
     for (let partition = 0; partition < partitions; partition++) {

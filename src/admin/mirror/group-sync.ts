@@ -126,7 +126,8 @@ async function groupsUsedIn(cluster: Cluster, groups: ReadonlySet<string>): Prom
 /** Deletes copied offsets that the source no longer has. A share group's can be deleted only for a whole topic. */
 async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], localOffsets: readonly GroupOffset[]) {
   const { source, destination, ledger, topics } = sync;
-  const [present, presentOffsets] = [new Set<string>(), new Set<string>()];
+  const present = new Set<string>();
+  const presentOffsets = new Set<string>();
   await mapInSlices(source, offsets, (each) => {
     present.add(ledgerItem(each));
     presentOffsets.add(offsetKey(each));

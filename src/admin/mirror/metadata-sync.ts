@@ -89,7 +89,8 @@ export class MetadataSync {
         `ACLs from the source apply to names that this cluster now uses itself; review the ACLs of ${someOf(new Set(claimed))}`,
       );
     };
-    const [selects, mayCreate] = [selectsTopic(definition, this.#ownTopics()), selectsTopic(definition)];
+    const selects = selectsTopic(definition, this.#ownTopics());
+    const mayCreate = selectsTopic(definition);
     const leftOut = new Set<string>();
     const matches = (name: string): boolean => (selects(name) && name !== localSchemasTopic) || !leftOut.add(name);
     const topics = await this.#withoutForeignQueues(

@@ -122,7 +122,8 @@ export async function startMirror(
  */
 function readBrokerPolicy(cluster: Cluster): Promise<{ hasConfigDir: boolean; hasAuthorizer: boolean }> {
   return cluster.retrying(async () => {
-    const [configDir, authorizer] = ['samsa.mirror.config.dir', 'authorizer.class.name'];
+    const configDir = 'samsa.mirror.config.dir';
+    const authorizer = 'authorizer.class.name';
     const policy = { hasConfigDir: false, hasAuthorizer: true };
     for (const { nodeId } of (await cluster.metadata([])).brokers) {
       const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };

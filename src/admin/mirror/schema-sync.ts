@@ -28,7 +28,9 @@ export class SchemaSync {
    * @param mirrored the topics that the mirror has created
    */
   async run(mirrored: Iterable<string>, { dryRun = false } = {}): Promise<Outcome | undefined> {
-    const [source, destination, definition] = [this.#source, this.#destination, this.#definition];
+    const source = this.#source;
+    const destination = this.#destination;
+    const definition = this.#definition;
     const topic = definition.schemasTopic ?? SCHEMAS_TOPIC;
     const range = await offsetRangeOf(source, topic);
     if (range === undefined) return undefined;

@@ -131,7 +131,8 @@ function parse(name: string, text: string): void {
 }
 
 function checkLimits(settings: Settings, name: string, value: number): void {
-  const [minimum, maximum] = [limit(settings, name, 'min'), limit(settings, name, 'max')];
+  const minimum = limit(settings, name, 'min');
+  const maximum = limit(settings, name, 'max');
   if (value >= (minimum ?? value) && value <= (maximum ?? value)) return;
   if (minimum === undefined) throw invalid(`${name} must be less than or equal to ${maximum}`);
   if (maximum === undefined) throw invalid(`${name} must be greater than or equal to ${minimum}`);

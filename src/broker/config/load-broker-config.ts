@@ -158,8 +158,10 @@ function replaceOldListenerKeys(entries: Map<string, string>, given: ReadonlyMap
     entries.delete(key);
     return value === '' ? undefined : value;
   };
-  const [host, port] = [take('host.name'), take('port')];
-  const [advertisedHost, advertisedPort] = [take('advertised.host.name'), take('advertised.port')];
+  const host = take('host.name');
+  const port = take('port');
+  const advertisedHost = take('advertised.host.name');
+  const advertisedPort = take('advertised.port');
   const replaced: string[] = [];
   const put = (key: string, endpointHost: string, endpointPort: string): void => {
     if (entries.has(key) || given.has(key)) return;

@@ -148,7 +148,8 @@ function noEffectWarning(keys: readonly string[]): string {
  */
 function storagePluginWarning(keys: readonly string[], { originals }: Settings): string {
   const stored = (name: string) => originals.get(`rsm.config.storage.${name}`)?.trim();
-  const [bucket, root] = [stored('s3.bucket.name'), stored('root')];
+  const bucket = stored('s3.bucket.name');
+  const root = stored('root');
   const prefix = originals.get('rsm.config.key.prefix')?.trim() ?? '';
   const base = bucket ? `s3://${bucket}` : root && `file://${root}`;
   const url = base ? `${base}/${prefix}`.replace(/\/+$/, '') : 's3://BUCKET/PREFIX or file:///DIRECTORY';

@@ -265,7 +265,8 @@ export class Gatherer {
     listed.sort((a, b) => Number(a.groupState === 'Empty') - Number(b.groupState === 'Empty'));
     const described: Described[] = [];
     const slices = timeBudget.slices().begin();
-    let [entries, entriesRead] = [0, 0];
+    let entries = 0;
+    let entriesRead = 0;
     for (const each of listed.slice(0, MAX_GROUPS)) {
       if (slices.isOver) await slices.pause();
       const group = await this.#describe(each).catch(unlessMoved(null));

@@ -139,7 +139,8 @@ export class TraceLog {
     const entry = { sequence: ++this.#last, ...request };
     let text = JSON.stringify(entry);
     if (text.length > MAX_REQUEST_CHARS) {
-      const [topics, partitions] = [entry.topics.slice(0, 10), entry.partitions.slice(0, 10)];
+      const topics = entry.topics.slice(0, 10);
+      const partitions = entry.partitions.slice(0, 10);
       text = JSON.stringify({ ...entry, topics, partitions, isTruncated: true, request: null, response: null });
     }
     const bytes = Buffer.byteLength(text);
@@ -184,7 +185,8 @@ export class TraceLog {
     const next = Math.min(this.#last, from + limit);
     const requests: TracedRequest[] = [];
     for (let sequence = from; sequence < next; sequence++) {
-      const [start, end] = [this.#startOf(sequence - before), this.#startOf(sequence - before + 1)];
+      const start = this.#startOf(sequence - before);
+      const end = this.#startOf(sequence - before + 1);
       const request: TracedRequest = JSON.parse(this.#buffer.toString('utf8', start - this.#base, end - this.#base));
       if (matches(request, filter)) requests.push(request);
     }

@@ -80,7 +80,8 @@ export class AuditLog {
     if (!isRefused && !isChange) return;
     const api = apiName(handler.request.name);
     const { clientId, clientListener: listener } = context;
-    const [user, address] = [principalName(context.principal), context.clientHost.slice(1)];
+    const user = principalName(context.principal);
+    const address = context.clientHost.slice(1);
     const names = isChange ? yield* namesIn(request) : undefined;
     const allowed = decisions.findLast(({ isAllowed }) => isAllowed);
     const fields = {

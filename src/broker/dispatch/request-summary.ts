@@ -93,7 +93,8 @@ export class SummaryBuilder {
     const partition = firstNumber(struct, PARTITION_FIELDS);
     if (topic !== undefined && partition !== undefined) this.#addPartition(topic, partition, struct, error);
     for (const name in fields) {
-      const [field, value] = [fields[name]!, struct[name]];
+      const field = fields[name]!;
+      const value = struct[name];
       if (value === null || value === undefined || field.kind === 'records' || name === 'forgottenTopicsData') continue;
       if (!Array.isArray(value)) this.#visitValue(name, field, value, topic);
       else for (let i = 0; i < value.length && this.#takeEntry(); i++) this.#visitValue(name, field, value[i], topic);

@@ -171,7 +171,8 @@ async function searchAll(
     }
   };
   try {
-    const [local, tiered] = [searches.filter(({ isTiered }) => !isTiered), searches.filter(({ isTiered }) => isTiered)];
+    const local = searches.filter(({ isTiered }) => !isTiered);
+    const tiered = searches.filter(({ isTiered }) => isTiered);
     await Promise.all([inParallel(local, MAX_SEARCHES.local, run), inParallel(tiered, MAX_SEARCHES.tiered, run)]);
   } finally {
     timer?.cancel();

@@ -82,7 +82,8 @@ export class ExpiryClock {
     const { clock, fs, graceMs } = this.#options;
     const saved = /^(\d+) (-1|\d+)\n$/.exec(String(fs.startup.readFile(this.#path) ?? ''));
     if (saved !== null && graceMs() > 0) {
-      const [timeMs, heldMs] = [Number(saved[1]), Number(saved[2])];
+      const timeMs = Number(saved[1]);
+      const heldMs = Number(saved[2]);
       const aheadMs = clock.now() - timeMs;
       if (aheadMs > (heldMs < 0 ? MAX_DOWNTIME_MS : MAX_STEP_MS)) {
         this.#originMs = timeMs - clock.monotonic();

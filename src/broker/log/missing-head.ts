@@ -64,7 +64,8 @@ export class MissingHead {
     const { range } = this;
     if (range === undefined) return;
     const { name } = this.#log;
-    const [from, to] = [this.deleted?.from ?? range.from, Math.min(offset, range.to)];
+    const from = this.deleted?.from ?? range.from;
+    const to = Math.min(offset, range.to);
     this.deleted = { ...range, from, to, sinceMs: this.#options.clock.monotonic() };
     if (to === range.to) this.#noted = undefined;
     this.#options.logger.warn({ log: name }, `the missing offsets ${from} to ${to - 1} of ${name} count as deleted`);

@@ -51,7 +51,8 @@ export class ElectionLog {
   }
 
   #logLeaders(changes: readonly Changed[]): void {
-    const [moved, lost]: [string[], string[]] = [[], []];
+    const moved: string[] = [];
+    const lost: string[] = [];
     for (const change of changes) {
       const { name, before, after } = change;
       if (after.leader === NO_LEADER) {

@@ -28,7 +28,9 @@ export async function clusterMetrics({
     offline: 0,
     imbalanced: 0,
   };
-  const [underMinIsr, atMinIsr, replicaCounts]: [Sample[], Sample[], Sample[]] = [[{ value: 0 }], [{ value: 0 }], []];
+  const underMinIsr: Sample[] = [{ value: 0 }];
+  const atMinIsr: Sample[] = [{ value: 0 }];
+  const replicaCounts: Sample[] = [];
   for (const { name, partitions } of image.topicsByName.values()) {
     const minIsr = minInSyncReplicas(image, name, config.minInsyncReplicas);
     let replicasOfTopic = 0;

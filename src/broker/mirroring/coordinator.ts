@@ -211,7 +211,10 @@ export class MirrorCoordinator {
 
   async #promote(): Promise<void> {
     const decision = parseDecision(this.#field('stopping')!);
-    let [delayedMessages, missing, late, leftBehind] = [0, 0, 0, [] as string[]];
+    let delayedMessages = 0;
+    let missing = 0;
+    let late = 0;
+    let leftBehind = [] as string[];
     await promoteTopics(this.#destination, this.#topicNames(), async (topics) => {
       if (decision === undefined) return;
       [delayedMessages, missing, late] = await this.#copyDelayed(topics, decision);

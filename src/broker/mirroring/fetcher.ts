@@ -219,7 +219,8 @@ export class MirrorFetcher {
       // could be starved.
       const copies = [...led.splice(round % led.length), ...led];
       for (const copy of copies) copy.isBusy = true;
-      const [startMs, fetchedBytes] = [clock.monotonic(), this.#fetchedBytes];
+      const startMs = clock.monotonic();
+      const fetchedBytes = this.#fetchedBytes;
       try {
         const link = await this.#source.broker(leaderId);
         await this.#permits.run('', () => this.#fetch(link, copies), { signal: this.#closing.signal });

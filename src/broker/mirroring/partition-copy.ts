@@ -283,7 +283,8 @@ export class PartitionCopy {
 
 /** Returns as many of the batches as can be checked and appended without holding up the event loop. */
 function affordablePrefix(records: Buffer): Buffer {
-  let [count, workBytes] = [0, 0];
+  let count = 0;
+  let workBytes = 0;
   for (const batch of batchesIn(records)) {
     if (count++ === MAX_BATCHES || workBytes >= MAX_WORK_BYTES) return records.subarray(0, batch.start);
     workBytes += checkSourceBatch(batch);

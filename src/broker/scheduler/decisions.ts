@@ -96,7 +96,8 @@ export class Scheduling {
     this.#firstId ??= this.#begin(situation);
     const result = this.#firstId;
     const decided: SchedulerRecord[] = [];
-    let [batchBytes, stepBytes] = [0, 0];
+    let batchBytes = 0;
+    let stepBytes = 0;
     const endBatch = (): void => {
       // Add a receipt to every stored batch, with the number of messages stored so far, because a new leader may have
       // received only some of the batches.

@@ -19,7 +19,8 @@ export async function checkPeersAccept<Tls extends ListenerTls | ClientTls>(
   if (!isForNodes || current.cert === undefined || JSON.stringify(current) === JSON.stringify(next)) return;
   const { clientAuth, truststore } = sslConfig(settings, listener, config.securityProtocols.get(listener) !== 'SSL');
   const isInUse = { server: config.listeners.some(({ name }) => name === listener), client: clientAuth !== 'none' };
-  const [before, after] = [await trialHandshake(current), await trialHandshake(next)];
+  const before = await trialHandshake(current);
+  const after = await trialHandshake(next);
   // Other nodes may still have certificates like the current one. That does not hold if a dynamic config overrides the
   // truststore, because a restarted node begins with its static configs, which may predate a CA rotation.
   const isStatic = JSON.stringify(truststore) === JSON.stringify(sslConfig(config.settings, listener).truststore);

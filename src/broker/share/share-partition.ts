@@ -412,7 +412,8 @@ export class SharePartition {
   #delays(): (run: Run) => Run {
     const settings = this.group.settings();
     if (settings.backoff === undefined) return (run) => run;
-    const [nowMs, chance] = [this.#ports.clock.monotonic(), this.#ports.random.float()];
+    const nowMs = this.#ports.clock.monotonic();
+    const chance = this.#ports.random.float();
     return (run) => {
       const delayMs = run.deliveryState === AVAILABLE ? redeliveryDelayMs(settings, run.deliveryCount, chance) : 0;
       return delayMs > 0 ? { ...run, dueMs: nowMs + delayMs } : run;

@@ -151,7 +151,8 @@ export function plan(profile: Profile, { runs, skip = [] }: Pick<ChaosFlags, 'ru
       profile,
       KINDS.filter(([fault, , condition]) => !skip.includes(fault) && (condition?.(profile) ?? true) === isDefault),
     );
-  const [first, others] = [round(true), round(false)];
+  const first = round(true);
+  const others = round(false);
   const countOf = ({ targets }: Trial): number => Math.max(1, ...targets.map(({ count }) => count));
   const middle = first.filter((trial) => trial.fault === 'kill' && countOf(trial) > 1);
   const laterTopics = first

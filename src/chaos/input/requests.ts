@@ -77,7 +77,8 @@ export class Requests {
 
   async #deliver(request: number): Promise<void> {
     const { clock, attempt, retryMs, onOutcome } = this.#host;
-    let [attempts, startedMs] = [0, clock.monotonic()];
+    let attempts = 0;
+    let startedMs = clock.monotonic();
     while (!this.#isStopped) {
       const isAwaited = this.#isAwaited;
       const { exit, log } = await attempt(request);

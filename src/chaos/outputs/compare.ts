@@ -106,7 +106,8 @@ export function pairUp(originals: readonly Item[], others: readonly Item[], expe
   const candidates = originals.flatMap((original) =>
     others.map((other) => ({ original, other, score: similarity(original, other, expected) })),
   );
-  const [pairs, taken] = [new Map<Item, Item>(), new Set<Item>()];
+  const pairs = new Map<Item, Item>();
+  const taken = new Set<Item>();
   for (const { original, other, score } of candidates.sort((a, b) => b.score - a.score)) {
     if (score === 0 || pairs.has(original) || taken.has(other)) continue;
     pairs.set(original, other);
@@ -147,7 +148,8 @@ export function valuesByPath(items: readonly Item[], fields = fieldsOf): Map<str
 /** The paths whose values differ between two sets of items that should be alike. */
 export function varyingParts(first: readonly Item[], second: readonly Item[], expected: Expected): string[] {
   if (first.length !== second.length) return [];
-  const [a, b] = [groupBy(first, keyOf), groupBy(second, keyOf)];
+  const a = groupBy(first, keyOf);
+  const b = groupBy(second, keyOf);
   // Compare key by key unless the keys vary too. A random field, such as a status, can have the same values overall in
   // both runs.
   const paths = [...a].some(([key, { length }]) => b.get(key)?.length !== length)
@@ -158,7 +160,8 @@ export function varyingParts(first: readonly Item[], second: readonly Item[], ex
 
 function differingPaths(first: readonly Item[], second: readonly Item[], expected: Expected): string[] {
   const fields = (item: Item) => comparedFields(item, expected);
-  const [a, b] = [valuesByPath(first, fields), valuesByPath(second, fields)];
+  const a = valuesByPath(first, fields);
+  const b = valuesByPath(second, fields);
   return [...new Set([...a.keys(), ...b.keys()])].filter(
     (path) => a.get(path)?.sort().join() !== b.get(path)?.sort().join(),
   );

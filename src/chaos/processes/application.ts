@@ -55,7 +55,8 @@ export class ErrorLog {
   }
 
   followedBy({ log }: Application): string[] {
-    const [errors, last] = [[...this.#lines.values()], log.slice(-LAST_LINES)];
+    const errors = [...this.#lines.values()];
+    const last = log.slice(-LAST_LINES);
     if (errors.every((line) => log.includes(line))) return log;
     return [...errors.filter((line) => !last.includes(line)), '…', ...last];
   }

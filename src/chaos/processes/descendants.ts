@@ -70,7 +70,8 @@ function fromProc(): Process[] | undefined {
     if (stat === undefined) return [];
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const [state, parent, group, session] = fields;
-    const [threads, startTime] = [fields[17], fields[19]];
+    const threads = fields[17];
+    const startTime = fields[19];
     const ids = { pid: Number(pid), parent: Number(parent), group: Number(group), session: Number(session) };
     return [{ ...ids, identity: `${pid} ${startTime}`, isAlive: state !== 'Z' || Number(threads) > 1 }];
   });

@@ -48,7 +48,9 @@ export function checkCommands({ commands, flags }: Config): void {
 /** Returns a function that throws once it is clear that the application will not begin to work. */
 export function watchStart(run: Run): () => void {
   const { history, requests, input, setup } = run;
-  let [sign, sinceMs, checkedMs] = ['', 0, 0];
+  let sign = '';
+  let sinceMs = 0;
+  let checkedMs = 0;
   const signOfTrouble = (): string => {
     if (requests.current !== undefined && REJECTIONS.includes(requests.failure?.exit)) return 'rejects requests';
     if (!history.hasConnected && otherAddress(run) !== undefined) return 'connects elsewhere';

@@ -39,7 +39,8 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
         ([name, each]) => `${name} in ${describeRuns(each)}`,
       );
       if (status !== 'undecided') return { property, status, problem, summary: byProblem.join('; ') };
-      const [ids, held] = [new Set(alike.map(({ fault }) => fault)), byStatus.get('held')?.length ?? 0];
+      const ids = new Set(alike.map(({ fault }) => fault));
+      const held = byStatus.get('held')?.length ?? 0;
       return {
         property,
         status,

@@ -242,7 +242,8 @@ export class History {
 
   #addFetch({ partitions }: TracedRequest, isLatest: boolean): void {
     for (const each of partitions.filter(({ error }) => error === null)) {
-      const [name, start] = [partitionName(each), each.offset ?? 0];
+      const name = partitionName(each);
+      const start = each.offset ?? 0;
       if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
       if (each.offset !== null && start < (this.positions.get(name) ?? 0)) {
         getOrInsert(this.rewinds, name, () => new Set()).add(integerKey(start));

@@ -226,7 +226,9 @@ export class Timing {
     for (;;) {
       // Read the trace before reporting an exit or a stall, so that the application's last requests are taken into
       // account.
-      const [hasExited, stalledMs, progressMs] = [this.#host.hasExited(), this.stalledMs, this.#progressMs];
+      const hasExited = this.#host.hasExited();
+      const stalledMs = this.stalledMs;
+      const progressMs = this.#progressMs;
       await this.#host.poll();
       if (hasExited) return 'exited';
       const phase = await step();

@@ -10,7 +10,8 @@ import { runTestMode } from '../test-mode/test-mode.ts';
 const DEFAULTS = ['samsa.fetch.max.wait.ms=250'];
 
 export const launchBroker: Setup['launchBroker'] = async ({ port, set = [], brokers }, init) => {
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const stdout = new PassThrough();
+  const stderr = new PassThrough();
   const signals = Object.assign(new EventEmitter(), { exit: () => {} });
   const host = { env: {}, parentPid: 0, stdout, stderr, signals };
   const exited = runTestMode({ ...host, init, port, set, defaults: DEFAULTS, brokers });

@@ -59,7 +59,8 @@ export async function trace({ cluster, output, stderr, printSignal }: Session, f
   if (!(durationMs > 0)) throw new UsageError(`'${flags.duration}' is not a duration, such as 30s or 5m`);
   const filter = { clientId, topic, groupId, api, skipsIdle: flags.all !== true && !/heartbeat/i.test(api ?? '') };
   const { clock } = cluster.ports;
-  const [signal, endMs] = [printSignal(), clock.monotonic() + durationMs];
+  const signal = printSignal();
+  const endMs = clock.monotonic() + durationMs;
   let { cursor } = await readTrace(cluster, filter);
   stderr.write(`samsa: tracing for ${flags.duration}; press Ctrl-C to stop\n`);
   for (let printed = 0; printed < count && clock.monotonic() < endMs; ) {

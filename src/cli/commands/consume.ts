@@ -168,7 +168,8 @@ function transactionWaitReporter({ stderr }: Session, { exitAtEnd }: ConsumeFlag
 async function selector({ cluster }: Session, { search, decode = true, schemasTopic }: ConsumeFlags): Promise<Select> {
   if (search === undefined) return async (messages) => messages;
   const { filterOf, messageFilterOf } = await import('../../services/http/search/filter.ts');
-  const [mayMatch, matches] = [messageFilterOf(search), filterOf(search)];
+  const mayMatch = messageFilterOf(search);
+  const matches = filterOf(search);
   const schemas = new Schemas(cluster, schemasTopic);
   return async (messages) => {
     const isMatch: boolean[] = [];

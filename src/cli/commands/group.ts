@@ -107,7 +107,8 @@ function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopi
 /** Omits columns that are empty for every member, such as the task columns for non-streams groups. */
 function printMembers(output: Output, members: readonly Member[]): void {
   const rows = members.map(({ memberId, instanceId, clientId, epoch, partitions, target, tasks }) => {
-    const [now, later] = [formatPartitions(partitions), formatPartitions(target ?? partitions)];
+    const now = formatPartitions(partitions);
+    const later = formatPartitions(target ?? partitions);
     return {
       member: memberId,
       instance: instanceId,

@@ -104,7 +104,8 @@ export class Output {
  */
 export function byText<K extends string>(column: K) {
   return (a: Readonly<Record<K, unknown>>, b: Readonly<Record<K, unknown>>): number => {
-    const [x, y] = [String(a[column]), String(b[column])];
+    const x = String(a[column]);
+    const y = String(b[column]);
     return x < y ? -1 : x > y ? 1 : 0;
   };
 }

@@ -136,7 +136,8 @@ interface NodeProcessOptions {
  * supervisor dies, the IPC channel closes and the node shuts down.
  */
 function startNode({ args, onLine, onHttp }: NodeProcessOptions): NodeProcess {
-  const [node, main] = [process.execPath, process.argv[1]!];
+  const node = process.execPath;
+  const main = process.argv[1]!;
   const child = spawn(node, [...process.execArgv, main, ...args], {
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

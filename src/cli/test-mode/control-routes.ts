@@ -325,7 +325,8 @@ async function runTransaction(target: Target, request: Fields) {
 /** Sends an arbitrary Kafka request. The request and response bodies use the same JSON format as `samsa wire`. */
 async function sendRequest(target: Target, request: Fields): Promise<Json> {
   const { apis } = await import('../../../protocol/schema/requests.ts');
-  const [name, version] = [request.string('api'), request.integer('version')];
+  const name = request.string('api');
+  const version = request.integer('version');
   const names = apis.map((each) => apiName(each.request.name));
   const api = apis[names.indexOf(name)];
   if (api === undefined) throw new TypeError(`there is no API ${name}.${didYouMean(name, names)}`);
@@ -359,7 +360,8 @@ function clusterRoutes(target: Target): Route[] {
     });
   return [
     route('GET /topics/{topic}/partitions/{partition}/leader', ['timeoutMs'], async (request) => {
-      const [topic, partition] = [request.string('topic'), request.integer('partition')];
+      const topic = request.string('topic');
+      const partition = request.integer('partition');
       return describeBroker(await waiting(request, (options) => target.leaderOf(topic, partition, options)));
     }),
     route('GET /controller', ['timeoutMs'], async (request) =>

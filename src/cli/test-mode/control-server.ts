@@ -132,7 +132,8 @@ async function readBody(request: IncomingMessage): Promise<object> {
 
 /** Returns the path parameters, or undefined if the operation does not match the template. */
 function match(template: string, operation: string): Record<string, string> | undefined {
-  const [expected, actual] = [template.split('/'), operation.split('/')];
+  const expected = template.split('/');
+  const actual = operation.split('/');
   if (expected.length !== actual.length) return undefined;
   const parameters: Record<string, string> = {};
   for (const [index, segment] of expected.entries()) {

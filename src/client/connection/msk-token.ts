@@ -6,7 +6,8 @@ import { generateAuthToken, generateAuthTokenFromProfile, generateAuthTokenFromR
  * @param options the JAAS options of `aws-msk-iam-auth`; if there are none, the default AWS credential chain is used
  */
 export async function mskToken(region: string, options: ReadonlyMap<string, string>): Promise<string> {
-  const [awsRoleArn, awsProfileName] = [options.get('awsRoleArn'), options.get('awsProfileName')];
+  const awsRoleArn = options.get('awsRoleArn');
+  const awsProfileName = options.get('awsProfileName');
   if (awsRoleArn !== undefined) {
     const awsRoleSessionName = options.get('awsRoleSessionName') ?? 'samsa';
     return (await generateAuthTokenFromRole({ region, awsRoleArn, awsRoleSessionName })).token;

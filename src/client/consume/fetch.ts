@@ -315,7 +315,8 @@ function intactPrefix(
  * records skipped.
  */
 function passOver(bytes: Buffer, fetchOffset: number) {
-  let [nextOffset, leftOut] = [fetchOffset, 0];
+  let nextOffset = fetchOffset;
+  let leftOut = 0;
   for (const batch of batches(bytes)) {
     nextOffset = Math.max(nextOffset, batch.nextOffset);
     if (!batch.isControl) leftOut += Math.min(batch.count, nextOffset - fetchOffset);

@@ -114,7 +114,8 @@ export async function boundsOf(
     if (failure !== undefined) throw failure;
     return partitions.map((each) => found.get(partitionName(each))!);
   };
-  const [starts, ends] = [await at(EARLIEST_TIMESTAMP), await at(LATEST_TIMESTAMP)];
+  const starts = await at(EARLIEST_TIMESTAMP);
+  const ends = await at(LATEST_TIMESTAMP);
   return starts.map((start, index) => [start, ends[index]!]);
 }
 

@@ -233,7 +233,8 @@ class Resolution {
 
   /** @param places the positions of the dead letters to process, or undefined to process all of them */
   async run(places: readonly Omit<Position, 'topic'>[] | undefined): Promise<void> {
-    const [cluster, log] = [this.#cluster, this.#log];
+    const cluster = this.#cluster;
+    const log = this.#log;
     const unknown = (place: Omit<Position, 'topic'>) => this.#fail(place, `does not exist in queue ${log.queue}`);
     const isStored = ({ partition, offset }: Omit<Position, 'topic'>): boolean =>
       contains(log.bounds.slice(partition, partition + 1), offset);
@@ -329,7 +330,8 @@ class Resolution {
   }
 
   async #prepareRetryTopic(): Promise<void> {
-    const [cluster, { queue, startsAtEarliest }] = [this.#cluster, this.#log];
+    const cluster = this.#cluster;
+    const { queue, startsAtEarliest } = this.#log;
     await ensureRetryTopic(cluster, queue, [this.#log.topic, ...(await consumedTopics(cluster, queue))]);
     if (startsAtEarliest || (await isLedBySamsa(cluster, { topic: retryTopicOf(queue), partition: 0 }))) return;
     if (await storeRetryStartOffset(cluster, queue)) return;

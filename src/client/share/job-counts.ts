@@ -48,7 +48,9 @@ export function jobCounts(
     );
     const known = exists ? await deliveriesOf(cluster, queue, partitions) : undefined;
     const bounds = await boundsOf(cluster, partitions);
-    let [waiting, active, delayed] = [0, 0, 0];
+    let waiting = 0;
+    let active = 0;
+    let delayed = 0;
     for (const [at, each] of partitions.entries()) {
       const [start, end] = bounds[at]!;
       const stored = offsets.get(partitionName(each));

@@ -32,7 +32,8 @@ export function without(ranges: readonly Range[], removed: readonly Range[]): Ra
 }
 
 export function contains(ranges: readonly Range[], offset: number): boolean {
-  let [low, high] = [0, ranges.length];
+  let low = 0;
+  let high = ranges.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (ranges[middle]![1] <= offset) low = middle + 1;

@@ -6,7 +6,8 @@ import type { SslConfig } from './ssl-config.ts';
 
 /** Throws `ConfigError` if a certificate that is expired or not valid yet would replace a valid one. */
 export function checkValidity(current: string, next: string, nowMs: number): void {
-  const [before, { validFrom, validTo }] = [new X509Certificate(current), new X509Certificate(next)];
+  const before = new X509Certificate(current);
+  const { validFrom, validTo } = new X509Certificate(next);
   if (nowMs < Date.parse(before.validFrom) || Date.parse(before.validTo) < nowMs) return;
   if (Date.parse(validTo) < nowMs) throw new ConfigError(`The new certificate expired on ${validTo}.`);
   if (nowMs < Date.parse(validFrom)) throw new ConfigError(`The new certificate is valid only from ${validFrom}.`);
@@ -14,8 +15,10 @@ export function checkValidity(current: string, next: string, nowMs: number): voi
 
 /** Throws `ConfigError` if the node's principal would change or one of its host names would be dropped, as Kafka does. */
 export function checkSameNames(current: string, next: string, ssl: SslConfig): void {
-  const [before, after] = [new X509Certificate(current), new X509Certificate(next)];
-  const [oldName, newName] = [subjectName(before.raw), subjectName(after.raw)];
+  const before = new X509Certificate(current);
+  const after = new X509Certificate(next);
+  const oldName = subjectName(before.raw);
+  const newName = subjectName(after.raw);
   if (!ssl.allowDnChanges && oldName.toLowerCase() !== newName.toLowerCase()) {
     throw new ConfigError(`Keystore DistinguishedName does not match: existing={DN=${oldName}}, new={DN=${newName}}`);
   }

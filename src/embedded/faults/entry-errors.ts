@@ -103,7 +103,8 @@ function split(
 
 /** Adds the failed entries to a response, which must not list a topic twice. */
 function join(response: Struct, failed: object, [topics, partitions]: Path, isTopic: (entry: unknown) => boolean) {
-  const [entries, failures] = [listIn(response, topics), listIn(failed, topics)];
+  const entries = listIn(response, topics);
+  const failures = listIn(failed, topics);
   const index = entries.findIndex(isTopic);
   if (partitions === undefined || index < 0) return { ...response, [topics]: [...entries, ...failures] };
   const inner = [entries[index], ...failures].flatMap((entry) => listIn(entry, partitions));

@@ -69,7 +69,8 @@ export async function seedRecords(
 function batchesOf(records: readonly NewRecord[]) {
   const batches: { offset: number; bytes: number; records: NewRecord[] }[] = [];
   for (const [offset, record] of records.entries()) {
-    const [last, bytes] = [batches.at(-1), recordSizeBound(record)];
+    const last = batches.at(-1);
+    const bytes = recordSizeBound(record);
     if (last === undefined || last.bytes + bytes > BATCH_BYTES) batches.push({ offset, bytes, records: [record] });
     else {
       last.bytes += bytes;

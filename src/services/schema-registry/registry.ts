@@ -343,7 +343,8 @@ function hasSameParts(a: SchemaContent, b: SchemaContent, metadataDigest: typeof
 
 /** Like `hasSameParts`, but `confluent:version` must match only if the request sets it. */
 function matchesParts(stored: SchemaVersion, wanted: SchemaContent): boolean {
-  const [own, requested] = [versionIn(stored.metadata), versionIn(wanted.metadata)];
+  const own = versionIn(stored.metadata);
+  const requested = versionIn(wanted.metadata);
   if (own === undefined && requested === undefined) return hasSameParts(stored, wanted);
   const agrees = requested === undefined || requested === (own ?? String(stored.version));
   return agrees && hasSameParts(stored, wanted, unnumberedDigest);

@@ -24,7 +24,8 @@ test('the index of a directory archive stays intact when several backups write i
 test.skipIf(process.platform === 'win32')('links in a directory archive never lead to other files', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-backup-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const [root, victim] = [join(directory, 'archive'), join(directory, 'victim')];
+  const root = join(directory, 'archive');
+  const victim = join(directory, 'victim');
   mkdirSync(root);
   writeFileSync(victim, 'precious');
   for (const name of ['a.link', 'a.part', `a.${process.pid}-0.tmp`]) symlinkSync(victim, join(root, name));

@@ -225,7 +225,8 @@ test('a deleted topic can be restored using only its tiered storage bucket', asy
   for (const value of values) await broker.produce('orders', { value });
   await eventually(() => expect(filesIn(bucket, '.rsm-manifest')).toHaveLength(3));
   await json('topic', 'delete', 'orders', '--yes');
-  const [log, manifest] = [filesIn(bucket, '.log')[1]!, filesIn(bucket, '.rsm-manifest')[1]!];
+  const log = filesIn(bucket, '.log')[1]!;
+  const manifest = filesIn(bucket, '.rsm-manifest')[1]!;
   for (const key of [log, manifest]) {
     const intact = readFileSync(join(bucket, key));
     rmSync(join(bucket, key));

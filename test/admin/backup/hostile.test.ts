@@ -96,7 +96,8 @@ test('a restore and verify repeat what a backup left out, without its control ch
 });
 
 test('a topic with the longest name can be backed up to a directory, verified, pruned and restored', async () => {
-  const [directory, topic] = [temporaryDirectory(), 'x'.repeat(249)];
+  const directory = temporaryDirectory();
+  const topic = 'x'.repeat(249);
   const { broker, json } = await startNode({ topics: { [topic]: 1 } });
   await broker.produce(topic, { value: 'a' });
   await json('backup', '--to', directory);

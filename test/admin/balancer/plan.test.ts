@@ -192,7 +192,8 @@ test.for([1, 2])(
     let nextName = brokers.length;
     /** Places replicas on three adjacent brokers, ignoring racks and load. */
     const newTopic = (): PartitionLayout[] => {
-      const [topic, first] = [`topic${nextName++}`, below(brokers.length)];
+      const topic = `topic${nextName++}`;
+      const first = below(brokers.length);
       const replicas = [0, 1, 2].map((at) => brokers[(first + at) % brokers.length]!.id);
       return Array.from({ length: 25 }, (_, at) => placed(at, replicas, { topic, bytes: size(), traffic: traffic() }));
     };

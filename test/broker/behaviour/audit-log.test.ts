@@ -18,7 +18,8 @@ async function audited(settings: Record<string, string> = WITH_ACLS) {
   const { broker } = await startTestBroker(settings, undefined, lines);
   const as = (name: string) =>
     broker.localClient({ principal: { type: 'User', name, tokenAuthenticated: false }, clientHost: '192.0.2.7' });
-  const [admin, alice] = [as('admin'), as('alice')];
+  const admin = as('admin');
+  const alice = as('alice');
   await admin.createTopics(
     ['orders', 'secret-orders'].map((name) => ({ name, numPartitions: 1, replicationFactor: 1 })),
   );

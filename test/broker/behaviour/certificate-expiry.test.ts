@@ -64,7 +64,8 @@ test('a certificate expiry warning is logged at startup and after a reload', asy
 });
 
 test('metrics, cluster health and samsa doctor report certificate expiry for the Kafka, controller and HTTPS listeners', async () => {
-  const [ssl, https] = [expiringIn(10), expiringIn(-1)];
+  const ssl = expiringIn(10);
+  const https = expiringIn(-1);
   const { broker, port } = await startHttp({
     ...LISTENERS,
     'http.listeners': 'https://127.0.0.1:0',

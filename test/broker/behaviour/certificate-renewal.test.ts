@@ -13,7 +13,8 @@ import { isWindows } from '../../support/platform.ts';
 import { startTestBroker, type TestBroker } from '../../support/test-broker.ts';
 
 const ca = authority();
-const [old, renewed] = [ca.issue({ CN: 'broker' }), ca.issue({ CN: 'broker' })];
+const old = ca.issue({ CN: 'broker' });
+const renewed = ca.issue({ CN: 'broker' });
 const serialOf = (pem: string): string => new X509Certificate(pem).serialNumber;
 const validUntil = (ms: number) =>
   ca.issue({ CN: 'broker' }, undefined, { validity: { notBefore: new Date(0), notAfter: new Date(ms) } });

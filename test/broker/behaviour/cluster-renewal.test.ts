@@ -21,7 +21,8 @@ const IDS = [0, 1, 2];
 const DAY_MS = 86_400_000;
 const WRITE_INTERVAL_MS = 20;
 const NODE = { CN: 'node' };
-const [ca, nextCa] = [authority(), authority('next authority')];
+const ca = authority();
+const nextCa = authority('next authority');
 
 async function clusterUnderTraffic() {
   const home = mkdtempSync(join(tmpdir(), 'samsa-test-'));

@@ -130,7 +130,8 @@ test('a corrupt base offset is detected even though the batch checksum does not 
 test('a queue dead-letters a corrupt message without its value, and delivers the other messages', async () => {
   const broker = await corrupted();
   const queue = broker.queue('orders', { startAt: 'earliest', attempts: 2, deadLetterTopic: 'dlq.orders' });
-  const [handled, warnings]: [string[], string[]] = [[], []];
+  const handled: string[] = [];
+  const warnings: string[] = [];
   queue.process((message) => handled.push(message.text())).on('warning', ({ message }) => warnings.push(message));
   await eventually(() => expect(handled.toSorted()).toEqual(['pay 001', 'pay 002']));
   await eventually(async () => expect(await broker.records('dlq.orders')).toMatchObject([{ value: null }]));

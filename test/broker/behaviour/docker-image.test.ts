@@ -132,7 +132,8 @@ describe.skipIf(isWindows)('Bitnami init scripts', () => {
 
   test('run once per volume, and can set environment variables for the broker', () => {
     const root = withScript('export KAFKA_NODE_ID=7');
-    const [first, second] = [{ PATH: process.env.PATH }, { PATH: process.env.PATH }];
+    const first = { PATH: process.env.PATH };
+    const second = { PATH: process.env.PATH };
     for (const env of [first, second]) runFirstScripts(env, root);
     expect(first).toHaveProperty('KAFKA_NODE_ID', '7');
     expect(second).not.toHaveProperty('KAFKA_NODE_ID');

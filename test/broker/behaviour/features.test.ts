@@ -218,7 +218,8 @@ describe('unregistering a controller', () => {
   // Error codes and messages match Apache Kafka 4.4.0.
   it('removes it from the metadata if metadata.version is 4.4-IV2 or later', async () => {
     const samsa = await startTestBroker(WITH_CONTROLLER, await directoryOf('4.3'));
-    const [client, controller] = [await samsa.connect(), await samsa.connect('CONTROLLER')];
+    const client = await samsa.connect();
+    const controller = await samsa.connect('CONTROLLER');
     const unregister = async (controllerId: number) => {
       const { errorCode, errorMessage } = await client.request(UNREGISTER, 0, { controllerId });
       return [errorCode, errorMessage];

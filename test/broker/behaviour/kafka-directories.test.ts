@@ -53,9 +53,11 @@ async function scramUsers(client: RawClient) {
 
 async function partitionSeen(client: LocalClient, topic: string, partition: number) {
   const offset = (timestamp: number) => client.listOffset(topic, partition, timestamp);
-  const [earliest, latest] = [await offset(EARLIEST), await offset(LATEST)];
+  const earliest = await offset(EARLIEST);
+  const latest = await offset(LATEST);
   const read = async (isolation: Isolation) => {
-    let [count, position] = [0, earliest];
+    let count = 0;
+    let position = earliest;
     while (position < latest) {
       const [found] = await client.fetch({ partitions: [{ topic, partition, offset: position }], isolation });
       expect(found).toMatchObject({ error: null });

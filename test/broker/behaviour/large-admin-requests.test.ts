@@ -85,7 +85,8 @@ describe(`with ${PARTS} entries in a request`, () => {
 
   it('DescribeConfigs does not block other clients', async () => {
     const samsa = await startTestBroker();
-    const [client, other] = [await samsa.connect(), await samsa.connect()];
+    const client = await samsa.connect();
+    const other = await samsa.connect();
     const resources = numbers
       .slice(0, 3_000)
       .map((i) => ({ resourceType: 32, resourceName: String(i), configurationKeys: null }));

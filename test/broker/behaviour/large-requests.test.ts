@@ -30,7 +30,8 @@ const orders = { topics: [{ name: 'orders', numPartitions: 3, replicationFactor:
 describe('a request with thousands of entries', () => {
   it('gets the same response as if it were processed in one piece, and does not block other clients', async () => {
     const samsa = await startTestBroker();
-    const [client, other] = [await samsa.connect(), await samsa.connect()];
+    const client = await samsa.connect();
+    const other = await samsa.connect();
     await client.request(api.createTopics, 7, orders);
     const topics = [
       { name: 'missing', partitions: [{ partitionIndex: 0, timestamp: -1n }] },
@@ -156,7 +157,8 @@ describe('a request with thousands of entries', () => {
 
   it('is not blocked by another large request that is waiting for records', async () => {
     const samsa = await startTestBroker();
-    const [client, other] = [await samsa.connect(), await samsa.connect()];
+    const client = await samsa.connect();
+    const other = await samsa.connect();
     await client.request(api.createTopics, 7, orders);
     // Together, the topic names take up more than a megabyte.
     const names = numbers.slice(0, 5000).map((i) => `${i}`.padStart(240, 'x'));

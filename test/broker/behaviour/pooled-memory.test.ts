@@ -50,7 +50,8 @@ function valueAt(offset: number): Buffer {
 
 async function startWithTopic(settings: Record<string, string> = {}) {
   const samsa = await startTestBroker(settings);
-  const [client, slow] = [await samsa.connect(), await samsa.connect()];
+  const client = await samsa.connect();
+  const slow = await samsa.connect();
   await client.request(api.createTopics, 7, {
     topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }],
   });
@@ -95,7 +96,8 @@ it('records sent directly from a file match those read into memory, and the memo
   // Fetch versions before 10 read records into memory to check for zstd, whereas later versions can send them directly
   // from the file. Repeat several times, because the first fetches only detect the file system type.
   for (let round = 0; round < 5; round++) {
-    const [read, sent] = [await fetchFrom(client, 3, 9), await fetchFrom(client, 3)];
+    const read = await fetchFrom(client, 3, 9);
+    const sent = await fetchFrom(client, 3);
     expect(read).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11]);
     expect(sent).toEqual(read);
   }

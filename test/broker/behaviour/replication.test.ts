@@ -32,7 +32,8 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
   // Report a metadata offset far ahead of the log; otherwise shutdown would wait for this broker to catch up.
   const heartbeat = { brokerId: SECOND, brokerEpoch, currentMetadataOffset: 1_000_000 };
   expect(await controller.request(api.brokerHeartbeat, 1, heartbeat)).toMatchObject({ isFenced: false });
-  const [client, follower] = [await samsa.connect(), await samsa.connect()];
+  const client = await samsa.connect();
+  const follower = await samsa.connect();
   const { topics } = await client.request(api.createTopics, 7, {
     topics: [
       {

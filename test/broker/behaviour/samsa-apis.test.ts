@@ -47,7 +47,8 @@ test('each needs exactly its permission', async () => {
       operation: AclOperation[operation],
       permissionType: AclPermission.ALLOW,
     };
-    const [resourceName, principal] = [topic ?? CLUSTER_NAME, 'User:ANONYMOUS'];
+    const resourceName = topic ?? CLUSTER_NAME;
+    const principal = 'User:ANONYMOUS';
     await admin.request(api.createAcls, 3, {
       creations: [{ ...acl, resourceName, principal, host: '*', resourcePatternType: PatternType.LITERAL }],
     });

@@ -81,7 +81,8 @@ test("the automatic balancer authenticates with its broker's certificate", { tag
 test('a node with an untrusted certificate waits to join the cluster, and both it and its peer log the reason', {
   tags: 'long',
 }, async () => {
-  const [here, there]: [string[], string[]] = [[], []];
+  const here: string[] = [];
+  const there: string[] = [];
   const { bootstrap } = await firstNode(there);
   const untrusted = authority('another authority').issue({ CN: 'two' });
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
@@ -108,7 +109,8 @@ test('a node with an untrusted certificate waits to join the cluster, and both i
 test('a controller-only node presents its renewed certificate', { tags: 'long' }, async () => {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   onTestFinished(() => rm(directory, { recursive: true }));
-  const [before, after] = [ca.issue({ CN: 'one' }), ca.issue({ CN: 'one' })];
+  const before = ca.issue({ CN: 'one' });
+  const after = ca.issue({ CN: 'one' });
   const keystore = join(directory, 'keystore.pem');
   await writeFile(keystore, before.key + before.cert);
   const settings = {

@@ -11,7 +11,10 @@ import * as api from '../../support/apis.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-const [LITERAL, PREFIXED, DENY, ALLOW] = [3, 4, 2, 3];
+const LITERAL = 3;
+const PREFIXED = 4;
+const DENY = 2;
+const ALLOW = 3;
 const WITH_ACLS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': 'true',

@@ -11,7 +11,8 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const ENABLE = 'remote.storage.enable';
 /** Values of Kafka's `ConfigSource` enum. */
-const [TOPIC_CONFIG, DEFAULT_CONFIG] = [1, 5];
+const TOPIC_CONFIG = 1;
+const DEFAULT_CONFIG = 5;
 const INHERITED = { value: 'true', configSource: DEFAULT_CONFIG };
 const TOPIC = { resourceType: 2, resourceName: 'orders' };
 

@@ -8,7 +8,8 @@ const MAX_SEARCHES = 4;
 
 test("pipelined requests for many partitions start few searches, and do not hold up their client's other connections", async () => {
   const samsa = await startTestBroker();
-  const [client, other] = [await samsa.connect(), await samsa.connect()];
+  const client = await samsa.connect();
+  const other = await samsa.connect();
   await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 50, replicationFactor: 1 }] });
   const ask = (connection: typeof client, length: number, timestamp: bigint) => {
     const partitions = Array.from({ length }, (_, partitionIndex) => ({ partitionIndex, timestamp }));

@@ -21,7 +21,9 @@ const listGroups = [listGroupsRequest, listGroupsResponse] as const;
 
 const KEY = 'samsa.coordinator.max.state.bytes';
 /** The documented limits for 20,480 bytes: 2 KiB per group, and 512 bytes per offset and per transactional ID. */
-const [MAX_GROUPS, MAX_OFFSETS, MAX_IDS] = [10, 40, 40];
+const MAX_GROUPS = 10;
+const MAX_OFFSETS = 40;
+const MAX_IDS = 40;
 const SETTINGS = {
   'share.coordinator.state.topic.num.partitions': '1',
   'offsets.topic.num.partitions': '3',

@@ -22,7 +22,8 @@ import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 async function start(settings: Record<string, string> = {}) {
-  const [clock, lines]: [StoppedClock, string[]] = [new StoppedClock(), []];
+  const clock: StoppedClock = new StoppedClock();
+  const lines: string[] = [];
   const started = await startTestBroker(settings, undefined, lines, { clock });
   const admin = started.broker.localClient({ principal: { type: 'User', name: 'admin', tokenAuthenticated: false } });
   await admin.createTopics(['orders', 'salaries'].map((name) => ({ name, configs: { 'max.message.bytes': '200' } })));
@@ -70,7 +71,8 @@ async function form(client: RawClient, groupId: string, topics: string[], partit
 
 test('a broker whose clock is behind reports both times, and names the clock', async () => {
   const { client, clock } = await start();
-  const [nowMs, timestamp] = [clock.now(), clock.now() + 8 * 3_600_000];
+  const nowMs = clock.now();
+  const timestamp = clock.now() + 8 * 3_600_000;
   const records = buildBatch([{ key: null, value: Buffer.from('x'), timestamp }]);
   await client.request(apis.produce, 9, {
     acks: 1,

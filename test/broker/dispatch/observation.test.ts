@@ -32,7 +32,8 @@ test('summarizes the client, offsets and errors of Produce and Fetch, with topic
       { acks: -1, topicData: [{ topicId, partitionData: [{ index, records }] }] },
       'shop',
     );
-  const [first, second] = [batchOf(2), batchOf(3)];
+  const first = batchOf(2);
+  const second = batchOf(3);
   await produce(1, first);
   await produce(1, second);
   expect(last('Produce')).toMatchObject({

@@ -81,7 +81,9 @@ test('a waiting response is dropped as soon as its connection closes', async () 
   const first = await send('10.0.0.1', 'sync');
   await send('10.0.0.1', 'sync');
   const next = () => send('10.0.0.1', 'sync');
-  const [head, live, last] = [await next(), await next(), await next()];
+  const head = await next();
+  const live = await next();
+  const last = await next();
   last.close();
   await settled();
   expect(last.isDropped).toBe(true);

@@ -25,7 +25,8 @@ async function running(fs = new MemoryFileSystem({ tracksDurability: true, rando
 
 /** Starts again, and returns which fraction of the log that has read or written. */
 async function recovered(fs: MemoryFileSystem): Promise<{ log: Log; handled: number }> {
-  const [reads, writes] = [vi.spyOn(Segment.prototype, 'readInto'), vi.spyOn(Segment.prototype, 'write')];
+  const reads = vi.spyOn(Segment.prototype, 'readInto');
+  const writes = vi.spyOn(Segment.prototype, 'write');
   onTestFinished(() => void vi.restoreAllMocks());
   const { log } = await start(fs);
   const buffers = [...reads.mock.calls, ...writes.mock.calls].flatMap(([buffer]) => buffer);

@@ -117,7 +117,8 @@ it.skipIf(process.env.SAMSA_TEST_DISK?.startsWith('windows'))(
     let errors = 0;
     const diskFlusher = fs.diskFlusher.bind(fs);
     fs.diskFlusher = async (path) => {
-      const [flusher, errorsAtOpen] = [await diskFlusher(path), errors];
+      const flusher = await diskFlusher(path);
+      const errorsAtOpen = errors;
       const flush = async (): Promise<void> => {
         await flusher.flush();
         if (errors > errorsAtOpen) throw Object.assign(new Error('EIO'), { code: 'EIO' });

@@ -4,7 +4,8 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { openLog } from './fixture.ts';
 
 it('yields between slow checks of an unchanged manifest, which need no I/O', async () => {
-  let [nowMs, turns] = [0, 0];
+  let nowMs = 0;
+  let turns = 0;
   const clock = Object.assign(new SimulatedClock(), {
     monotonic: () => (nowMs += 10),
     nextTurn: (run: () => void) =>

@@ -429,7 +429,8 @@ describe('an urgent append', () => {
 
 it('a long line is not moved as a whole for each batch that has to wait again', async () => {
   const count = 2000;
-  let [moved, appended] = [0, 0];
+  let moved = 0;
+  let appended = 0;
   type Append = { preparation: { done: Promise<void> | undefined } | undefined; listener: object };
   const prepare = (append: Append): void => {
     const done = Promise.resolve().then(() => {

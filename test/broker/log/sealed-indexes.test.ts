@@ -152,7 +152,9 @@ it("a rebuilt time index contains the segment's highest timestamp, even if that 
 it('the index cache evicts the least recently used indexes when it exceeds its heap limit', () => {
   const cache = new IndexCache({ heapBytes: 30_000 });
   const indexes = () => ({ offsets: new OffsetIndex(0, Buffer.alloc(12_000)), times: new TimeIndex(0) });
-  const [first, second, third] = [{}, {}, {}];
+  const first = {};
+  const second = {};
+  const third = {};
   cache.set(first, indexes());
   cache.set(second, indexes());
   cache.get(first);

@@ -63,7 +63,8 @@ describe('a lost segment', () => {
   });
 
   it('does not stop a follower that has a part of it, once the operator has accepted the loss', async () => {
-    const [leader, follower] = [await threeSegments(), await threeSegments()];
+    const leader = await threeSegments();
+    const follower = await threeSegments();
     await leader.logs.close();
     await leader.fs.remove(segment(2));
     await follower.log.truncateTo(3);

@@ -79,7 +79,8 @@ describe('TailCache', () => {
   it('evicts the least recently written log when the total cache size exceeds the limit', () => {
     const counted = 256 + LARGE;
     const budget = new TailBudget(3 * counted, 3 * counted);
-    const [first, second] = [new TailCache(budget), new TailCache(budget)];
+    const first = new TailCache(budget);
+    const second = new TailCache(budget);
     first.append(0, 2, large(0));
     second.append(0, 2, large(0));
     first.append(2, 4, large(2));
@@ -174,7 +175,8 @@ describe('TailCache', () => {
         cache.append(baseOffset, end, Buffer.concat(added.map(({ bytes }) => bytes)));
         expect(cache.read(baseOffset, baseOffset, 0, false)).toBeDefined();
 
-        const [from, bound] = [Math.max(end - 1 - back, 0), end - hidden];
+        const from = Math.max(end - 1 - back, 0);
+        const bound = end - hidden;
         const found = cache.read(from, bound, maxBytes, minOneMessage);
         if (found === undefined) continue;
         let total = 0;

@@ -159,7 +159,8 @@ describe('responses sent from files', () => {
       sendTo: (socket, at, bytes) => (at === 0 ? file.sendNow(socket, 0, Math.min(bytes, 1e6)) : 0),
     };
     const { port, warnings } = await startServer((frame) => [Buffer.from(frame), broken]);
-    const [one, other] = [await TestClient.connect(port), await TestClient.connect(port)];
+    const one = await TestClient.connect(port);
+    const other = await TestClient.connect(port);
     one.send(framed('records'));
     await expect(one.frame()).rejects.toThrow('the connection is closed');
     expect(warnings()).toEqual(['closing connection: failed to read the log file while sending the response']);
@@ -259,7 +260,8 @@ describe('responses sent from files', () => {
     const { client, socket } = await connection();
     const listener = { drained: vi.fn(), broke: vi.fn() };
     const writer = new ResponseWriter(socket, new BufferPool(), new TimeBudget(new SystemClock()), listener);
-    const [first, second] = [contents.subarray(0, 300_000), contents.subarray(1e6, 2e6)];
+    const first = contents.subarray(0, 300_000);
+    const second = contents.subarray(1e6, 2e6);
     writer.write([framed(first)], () => queueMicrotask(() => writer.write([framed(second)])));
     expect((await client.frame()).equals(first)).toBe(true);
     expect((await client.frame()).equals(second)).toBe(true);
@@ -296,7 +298,8 @@ describe('responses sent from files', () => {
       requests++;
       return served(...request);
     });
-    const [one, other] = [await TestClient.connect(port), await TestClient.connect(port)];
+    const one = await TestClient.connect(port);
+    const other = await TestClient.connect(port);
     for (const client of [one, other]) client.socket.pause();
     one.socket.end(framed('0 20000000'));
     await other.sent(framed('1000 20000000'));

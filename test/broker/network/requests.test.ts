@@ -134,7 +134,8 @@ describe('requests', () => {
       limits: { maxInFlightPerConnection: { requests: 100, bytes: 1000 } },
     });
     const client = await TestClient.connect(port);
-    const [first, second] = ['1'.repeat(5000), '2'.repeat(5000)];
+    const first = '1'.repeat(5000);
+    const second = '2'.repeat(5000);
     client.send(Buffer.concat([framed(first), framed(second)]));
     await held.started(1);
     held.response(first, 'one');

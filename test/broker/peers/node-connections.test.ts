@@ -151,7 +151,8 @@ test("a connection fails if this node does not trust the peer's certificate", as
 });
 
 test("if the peer does not trust this node's certificate, both nodes log the failure", async () => {
-  const [here, there]: [string[], string[]] = [[], []];
+  const here: string[] = [];
+  const there: string[] = [];
   const required = { 'listener.name.nodes.ssl.client.auth': 'required' };
   const address = await startNode(ssl(one, ca.cert, required), there);
   const connect = connectionsWith(ssl(untrusted, ca.cert), here).connections.to('NODES', CLIENT);

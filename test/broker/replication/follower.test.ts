@@ -78,7 +78,8 @@ describe('a follower', () => {
 
   it('truncates in several steps if each log has epochs that the other lacks (KIP-279)', async () => {
     const replicas = await Replicas.open(2, { isr: [1], leaderEpoch: 0 });
-    const [one, two] = [replicas.get(1), replicas.get(2)];
+    const one = replicas.get(1);
+    const two = replicas.get(2);
     await replicas.append(...values('common', 2));
     await replicas.follow(2);
     // Each broker in turn is the leader and the only ISR member, as can happen with unclean elections.

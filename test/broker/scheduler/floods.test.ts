@@ -50,7 +50,8 @@ async function start() {
 
 /** Returns a function that reports the highest increase of `count` in one turn of the event loop. */
 function mostPerTurn(count: () => number): () => number {
-  let [most, before] = [0, 0];
+  let most = 0;
+  let before = 0;
   const look = (): void => {
     most = Math.max(most, count() - before);
     before = count();
@@ -79,7 +80,8 @@ test.each(BASE_OFFSETS)(
   async (baseOffset) => {
     const { broker, produce } = await start();
     const { handle } = MessageScheduler.prototype;
-    let [bytes, mostBytes] = [0, 0];
+    let bytes = 0;
+    let mostBytes = 0;
     vi.spyOn(MessageScheduler.prototype, 'handle').mockImplementation(function (this: MessageScheduler, at, request) {
       const size = request.batch?.length ?? 0;
       bytes += size;
@@ -299,7 +301,8 @@ test('messages that are due together are not all read, or removed, in one turn',
   const work = (): void => {
     for (const endMs = performance.now() + 0.2; performance.now() < endMs; );
   };
-  let [read, removed] = [0, 0];
+  let read = 0;
+  let removed = 0;
   const { decode } = schedulerRecordSerde;
   vi.spyOn(schedulerRecordSerde, 'decode').mockImplementation((key, value) => {
     work();
@@ -321,7 +324,8 @@ test('messages that are due together are not all read, or removed, in one turn',
     const together = new Promise<void>((resolve) => waiting.push(resolve));
     return { read: (offset) => together.then(() => read(offset)), release };
   });
-  const [mostRead, mostRemoved] = [mostPerTurn(() => read), mostPerTurn(() => removed)];
+  const mostRead = mostPerTurn(() => read);
+  const mostRemoved = mostPerTurn(() => removed);
   await broker.clock.advance(HOUR_MS);
   await expect.poll(() => waiting.length, { timeout: POLL_TIMEOUT_MS }).toBe(20);
   readers.mockRestore();
@@ -455,7 +459,8 @@ test('a cancellation without a producer ID fails if its outcome is unknown', asy
 test("a long transactional ID counts toward its owner's window", async () => {
   const queue = new RequestQueue(new TimeBudget(new SimulatedClock()));
   const request = { owner: 'mallory', batch: null, transactionalId: 'x'.repeat(30_000) };
-  let [running, most] = [0, 0];
+  let running = 0;
+  let most = 0;
   const work = async (): Promise<void> => {
     most = Math.max(most, ++running);
     await new Promise((resolve) => setImmediate(resolve));

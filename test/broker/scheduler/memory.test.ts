@@ -59,7 +59,8 @@ test.each<[string, (i: number) => SchedulerRecord]>([
 });
 
 test('the index returns the memory of deleted messages while others are pending', () => {
-  const [count, keptEvery] = [200_000, 100];
+  const count = 200_000;
+  const keptEvery = 100;
   const index = new MessageIndex();
   const before = memoryUsage();
   for (let id = 0; id < count; id++) {

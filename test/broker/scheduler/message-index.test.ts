@@ -14,7 +14,8 @@ test.each<[string, (step: number) => number]>([
   }
   // A spy would record millions of calls.
   const { get } = Column.prototype;
-  let [reads, maxReads] = [0, 0];
+  let reads = 0;
+  let maxReads = 0;
   Column.prototype.get = function (slot) {
     reads++;
     return get.call(this, slot);
@@ -40,7 +41,8 @@ test.each([1, 2])('the index agrees with a map while it grows and shrinks (seed 
   const entries = new Map<number, IndexEntry>();
   const queued = new Set<number>();
   const ids: number[] = [];
-  const [targets, endMs] = [3, 1000];
+  const targets = 3;
+  const endMs = 1000;
   let offset = 0;
 
   const add = (): void => {
@@ -81,7 +83,8 @@ test.each([1, 2])('the index agrees with a map while it grows and shrinks (seed 
       .sort((one, other) => one.dueMs - other.dueMs || one.offset - other.offset);
     for (let target = 0; target < targets; target++) {
       const own = sorted.filter((entry) => entry.target === target);
-      const [nowMs, max] = [below(2 * endMs), below(2 * own.length + 2)];
+      const nowMs = below(2 * endMs);
+      const max = below(2 * own.length + 2);
       const due = own.filter(({ dueMs }) => dueMs <= nowMs).slice(0, max);
       expect(index.nextDueMs(target)).toBe(own[0]?.dueMs ?? Number.POSITIVE_INFINITY);
       expect(index.due(target, nowMs, max)).toEqual(due.map(({ id }) => id));

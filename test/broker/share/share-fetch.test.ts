@@ -116,7 +116,9 @@ function slowStateReads(scene: Scene): () => number {
 
 it.each([true, false])('a client describes offsets one at a time, and only while connected (asksLeader=%s)', (asks) =>
   Scene.of({}, async (scene) => {
-    const [first, gone, last] = [await scene.member(), await scene.member(), await scene.member()];
+    const first = await scene.member();
+    const gone = await scene.member();
+    const last = await scene.member();
     const readCount = slowStateReads(scene);
     const groups = [{ groupId: GROUP, topics: [{ topicName: TOPIC, partitions: [0] }] }];
     const errorCodes: Promise<number | null>[] = [];
@@ -136,7 +138,8 @@ describe('record acquisition', () => {
   it('delivers each record to only one member, and acquires whole batches except in record_limit mode', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(4, 4, 4, 4, 4);
-      const [a, b] = [await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
       expect(await a.take({ maxRecords: 5 })).toBe('0-7#1');
       const response = await b.fetch({ maxRecords: 2, ...STRICT });
       expect(response.acquisitionLockTimeoutMs).toBe(LOCK_MS);
@@ -151,7 +154,8 @@ describe('record acquisition', () => {
   it('pauses when share.partition.max.record.locks is reached, and resumes when the oldest record is completed', () =>
     Scene.of({ group: { 'share.partition.max.record.locks': '100' } }, async (scene) => {
       await scene.produce(50, 50, 50, 50);
-      const [a, b] = [await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
       expect(await a.take()).toBe('0-99#1');
       expect(await a.take({}, { 0: [[1, 99, ACCEPT]] })).toBe('');
       const waiting = b.take(LONG);
@@ -264,7 +268,9 @@ describe('record acquisition', () => {
 describe("a member's waiting fetch returns immediately", () => {
   it('when a record is appended or released, a connection closes, or a lock expires', () =>
     Scene.of({ group: { 'share.delivery.count.limit': '10' } }, async (scene) => {
-      const [a, b, c] = [await scene.member(), await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
+      const c = await scene.member();
       const woken = async (waiting: Promise<string>, event: () => unknown) => {
         await scene.world.sleep(1000);
         const startedMs = scene.nowMs;
@@ -309,7 +315,8 @@ describe('an acknowledgement', () => {
   it('is atomic per partition', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2, 2);
-      const [a, b] = [await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
       await a.take({ maxRecords: 2 });
       await b.take();
       expect(await a.say([0, 2, ACCEPT])).toBe('INVALID_RECORD_STATE');
@@ -321,7 +328,8 @@ describe('an acknowledgement', () => {
   it('leaves the records acquired if it cannot be persisted, unless their locks have expired in the meantime', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
-      const [a, b] = [await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
       await a.take();
       const write = vi.spyOn(ClusterPersister.prototype, 'write');
       onTestFinished(() => write.mockRestore());
@@ -358,7 +366,8 @@ describe('an acknowledgement', () => {
   it('of type RENEW extends only the specified locks, unless the group has disabled renewal', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
-      const [a, b] = [await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
       await a.take();
       await scene.world.sleep(LOCK_MS - 1000);
       expect(await a.say([1, 1, RENEW])).toBe('NONE');

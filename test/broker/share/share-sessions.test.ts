@@ -13,7 +13,8 @@ describe('share sessions', () => {
   it('reject requests with the wrong session epoch, and release their records when they are closed', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
-      const [a, b] = [await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
       const errorOf = async (response: Promise<{ errorCode: number }>) => (await response).errorCode;
       expect(await errorOf(a.fetch({ shareSessionEpoch: 1 }))).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
       expect(await errorOf(a.fetch({ shareSessionEpoch: 0 }, { 0: [[0, 0, ACCEPT]] }))).toBe(ErrorCode.INVALID_REQUEST);
@@ -30,7 +31,8 @@ describe('share sessions', () => {
   it('keep the locks of a member that opens a new session, even when the old connection closes', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(1);
-      const [earlier, later] = [await scene.member('a'), await scene.member('a')];
+      const earlier = await scene.member('a');
+      const later = await scene.member('a');
       await earlier.take();
       await later.take();
       earlier.link.close();
@@ -71,7 +73,8 @@ describe('share sessions', () => {
 
   it('are limited in number, and requests for additional sessions are rejected after MaxWaitMs', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '1' } }, async (scene) => {
-      const [a, b] = [await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
       await a.fetch();
       const startedMs = scene.nowMs;
       const refused = await b.fetch({ shareSessionEpoch: 0, maxWaitMs: 500 });
@@ -83,7 +86,9 @@ describe('share sessions', () => {
 
   it('of one client can reach a limit of 2, and a closed connection frees its session', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '2' } }, async (scene) => {
-      const [a, b, c] = [await scene.member(), await scene.member(), await scene.member()];
+      const a = await scene.member();
+      const b = await scene.member();
+      const c = await scene.member();
       const errors = [];
       for (const member of [a, b, c]) errors.push((await member.fetch({ shareSessionEpoch: 0 })).errorCode);
       expect(errors).toEqual([ErrorCode.NONE, ErrorCode.NONE, ErrorCode.SHARE_SESSION_LIMIT_REACHED]);

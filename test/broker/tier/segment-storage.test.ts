@@ -120,7 +120,8 @@ describe('remote segment reads', () => {
 
   test('that are sequential rarely wait for a download and never download a block twice, even across segments', async () => {
     const { storage, run, upload, readAll, time } = await setUp();
-    const [first, second] = [await upload(1, 40_000), await upload(2, 40_000)];
+    const first = await upload(1, 40_000);
+    const second = await upload(2, 40_000);
     const startMs = time.monotonic();
     expect(await run(readAll(first.segment, 250, second.segment))).toEqual(first.log);
     expect(await run(readAll(second.segment, 250))).toEqual(second.log);

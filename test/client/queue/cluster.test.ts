@@ -45,7 +45,8 @@ test('killing each broker in turn loses no messages and never redelivers an ackn
 }, async () => {
   const cluster = await start();
   const jobs = cluster.queue<number>('jobs', { attempts: 10 });
-  const [handled, confirmed] = [new Set<number>(), new Set<number>()];
+  const handled = new Set<number>();
+  const confirmed = new Set<number>();
   const repeated: number[] = [];
   for (const concurrency of [1, 4, 8]) {
     const handle = async (message: { json(): number }): Promise<void> => {

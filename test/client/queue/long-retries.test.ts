@@ -23,7 +23,8 @@ test('a job that keeps failing for six hours eventually completes, without delay
   const jobs = broker.queue<string>('jobs', { attempts: 100, retryDelayMs: HOUR_MS / 2 });
   const recoversMs = broker.clock.now() + 6 * HOUR_MS;
   const counts: number[] = [];
-  let [failed, completed] = [0, 0];
+  let failed = 0;
+  let completed = 0;
   const worker = jobs.process(
     (message) => {
       if (message.text() !== '"failing"') return;

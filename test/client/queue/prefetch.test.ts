@@ -92,7 +92,8 @@ test.each(['hangs', 'closes'])(
 test('after a crash, the redelivered messages are not prefetched again', () =>
   Scene.of(OPTIONS, async (scene) => {
     await scene.produce(JOBS);
-    const [crashing, member] = [open(scene), await scene.member()];
+    const crashing = open(scene);
+    const member = await scene.member();
     await new Promise((crashed) => crashing.process(({ offset }) => offset === MIDDLE && new Promise(crashed)));
     await crashing.close({ force: true });
     await scene.world.sleep(1000);

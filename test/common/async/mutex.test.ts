@@ -22,7 +22,8 @@ function jobs() {
 test('a mutex runs tasks one at a time in order, even after a failure', async () => {
   const { started, job, end } = jobs();
   const mutex = new Mutex();
-  const [a, b] = [mutex.run(job('a')), mutex.run(job('b'))];
+  const a = mutex.run(job('a'));
+  const b = mutex.run(job('b'));
   void mutex.settled().then(() => started.push('settled'));
   expect(started).toEqual([]);
   await nextTurn();

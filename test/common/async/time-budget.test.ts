@@ -75,7 +75,8 @@ it('a task that is split into steps keeps running until its time slice is used u
 
 it("the time budget runs each client's steps in order, and serves clients round-robin", () => {
   const due: (() => void)[] = [];
-  let [nowMs, ran] = [0, ''];
+  let nowMs = 0;
+  let ran = '';
   const budget = new TimeBudget({ monotonic: () => nowMs, nextTurn: (callback) => void due.push(callback) } as Clock);
   const steps = (name: string, count: number) => () => {
     nowMs += 5;

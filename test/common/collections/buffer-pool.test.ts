@@ -43,7 +43,8 @@ describe('BufferPool', () => {
 
   it('keeps no more free memory than its limit', () => {
     const pool = new BufferPool({ maxFreeBytes: 100 * KIB });
-    const [first, second] = [pool.take(64 * KIB), pool.take(64 * KIB)];
+    const first = pool.take(64 * KIB);
+    const second = pool.take(64 * KIB);
     pool.release(first);
     pool.release(second);
     expect(pool.freeBytes).toBe(64 * KIB);
@@ -62,7 +63,8 @@ describe('BufferPool', () => {
 
   it('frees only unused memory when trim() is called', () => {
     const pool = new BufferPool({ overwriteFreed: 0xdd });
-    const [used, free] = [pool.take(64 * KIB), pool.take(64 * KIB)];
+    const used = pool.take(64 * KIB);
+    const free = pool.take(64 * KIB);
     pool.release(free);
     pool.trim();
     expect(pool.freeBytes).toBe(0);

@@ -187,7 +187,8 @@ describe('a shared ring between threads', () => {
     tags: 'both',
   }, async () => {
     for (const seed of SEEDS) {
-      const [one, other] = [traffic(seed), traffic(seed + 1)];
+      const one = traffic(seed);
+      const other = traffic(seed + 1);
       const roles = [one, other].flatMap((each) => [
         { ...each, role: 'writer' },
         { ...each, role: 'reader' },
@@ -202,7 +203,8 @@ describe('a shared ring between threads', () => {
     tags: 'both',
   }, async () => {
     for (const seed of SEEDS.map((each) => 100 + each)) {
-      const [out, back] = [traffic(seed), traffic(seed + 1)];
+      const out = traffic(seed);
+      const back = traffic(seed + 1);
       const workers = [start({ ...out, role: 'reader' }), start({ ...back, role: 'writer' })];
       const [, count] = await Promise.all([write(out), read(back), ...workers.map(ended)]).catch((cause) => {
         throw new Error(`seeds ${seed} and ${seed + 1}`, { cause });

@@ -5,7 +5,8 @@ import { StableMap } from '../../../src/common/collections/stable-map.ts';
 it('behaves like a Map while keys come and go', () => {
   const step = fc.tuple(fc.nat(100), fc.option(fc.nat(), { nil: undefined, freq: 2 }));
   const check = fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
-    const [stable, plain] = [new StableMap<number, number>(), new Map<number, number>()];
+    const stable = new StableMap<number, number>();
+    const plain = new Map<number, number>();
     for (const [key, value] of steps) {
       for (const map of [stable, plain]) {
         if (value === undefined) map.delete(key);

@@ -154,7 +154,8 @@ describe('timers in a heap', () => {
           await clock.advance(100);
           return fired;
         };
-        const [plain, below] = [new SimulatedClock(), new SimulatedClock()];
+        const plain = new SimulatedClock();
+        const below = new SimulatedClock();
         expect(await run(below, new TimerHeap(below))).toEqual(await run(plain, plain));
       }),
       { numRuns: 200 },

@@ -182,7 +182,8 @@ describe('a worker thread executor', () => {
 
   it('runs large jobs one at a time, in parallel with short jobs, in a thread of their own', async () => {
     const executor = workers({ threads: 1 });
-    const [first, second] = [latch(), latch()];
+    const first = latch();
+    const second = latch();
     const held = [first, second].map(({ words }) => executor.run(hold, words, { isLarge: true }));
     const failed = executor.run(fail, 'too much', { isLarge: true });
     await first.holding(1);

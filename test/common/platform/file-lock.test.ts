@@ -71,7 +71,8 @@ describe('a file lock', () => {
   });
 
   test('excludes a process without koffi in both directions, until the holder is killed', async () => {
-    const [path, script] = [await lockPath(), await withoutKoffi()];
+    const path = await lockPath();
+    const script = await withoutKoffi();
     const lock = await lockFile(path);
     expect((await otherProcess(path, script)).says).toBe('LOCK_HELD');
     await lock.release();

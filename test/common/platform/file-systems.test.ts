@@ -83,7 +83,8 @@ describe.each<[string, FileSystem]>([
     const file = await fs.open(`${root}/cached`, { create: true });
     const bytes = Buffer.alloc(300_000, 'a page that is not the next one; ');
     await file.write([bytes], 0);
-    const [whole, tail] = [Buffer.alloc(bytes.length), Buffer.alloc(100)];
+    const whole = Buffer.alloc(bytes.length);
+    const tail = Buffer.alloc(100);
     let count = file.readNow(whole, 0);
     // The first read also looks up the file's device. That lookup runs in the thread pool, so retry after an
     // asynchronous read, which uses the same pool.

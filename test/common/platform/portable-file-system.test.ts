@@ -79,7 +79,8 @@ describe('the portable layer', () => {
   it('keeps both files usable if a rename fails', async () => {
     const disk = new MemoryFileSystem();
     const fs = new PortableFileSystem(disk);
-    const [target, source] = [await withOpenFile(fs), await fs.open('/a/closed')];
+    const target = await withOpenFile(fs);
+    const source = await fs.open('/a/closed');
     disk.inject({ operation: 'rename', code: 'EIO' });
     await expect(fs.rename('/a/closed', '/a/open')).rejects.toMatchObject({ code: 'EIO' });
     expect([await textOf(target), await textOf(source)]).toEqual(['old', 'new']);

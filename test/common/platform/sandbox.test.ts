@@ -9,7 +9,8 @@ import { bundle } from '../../support/worker.ts';
 import { allocate, CodedError, cached, echo, fail, retain, spin, stall, thread } from './sandbox-tasks.ts';
 
 const NEVER_MS = 3_600_000;
-const [alice, mallory] = [{ owner: 'alice' }, { owner: 'mallory' }];
+const alice = { owner: 'alice' };
+const mallory = { owner: 'mallory' };
 let directory: string;
 
 beforeAll(async () => {

@@ -8,7 +8,8 @@ import { VirtualTime } from '../../support/virtual-time.ts';
 async function world() {
   const time = new VirtualTime();
   const network = new SimulatedNetwork({ clock: time, random: seededRandom(7), delayMs: [1, 5] });
-  const [a, b] = [network.host('a'), network.host('b')];
+  const a = network.host('a');
+  const b = network.host('b');
   const servers: Socket[] = [];
   await b.listen({
     port: 9092,

@@ -35,7 +35,8 @@ const recordOf = (key: string, bytes: number): NewRecord => ({
 
 /** Returns `count` copies of a batch at consecutive offsets. */
 function repeated(batch: Buffer, count: number): Buffer[] {
-  const [first, length] = [batch.readBigInt64BE(0), allBatches(batch)[0]!.count];
+  const first = batch.readBigInt64BE(0);
+  const length = allBatches(batch)[0]!.count;
   return times(count, (index) => {
     const copy = Buffer.from(batch);
     copy.writeBigInt64BE(first + BigInt(index * length));

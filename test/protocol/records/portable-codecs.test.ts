@@ -7,8 +7,10 @@ import { xxh3 } from '../../../src/broker/coordinator/group/xxh3.ts';
 
 const require = createRequire(import.meta.url);
 const NATIVE = ['snappy', 'lz4-napi', '@node-rs/xxhash', '@node-rs/crc32'];
-const [snappy, lz4] = [require('snappy'), require('lz4-napi')];
-const [xxhash, crc] = [require('@node-rs/xxhash'), require('@node-rs/crc32')];
+const snappy = require('snappy');
+const lz4 = require('lz4-napi');
+const xxhash = require('@node-rs/xxhash');
+const crc = require('@node-rs/crc32');
 
 /** Runs of repeated random pieces, so that there are literals and matches of all lengths. */
 const contents = fc

@@ -169,7 +169,8 @@ test('ACLs are reported as not enforced without an authorizer', async () => {
 describe('with authentication and ACLs', () => {
   test('a user can be created and granted a permission, and both can be removed', async () => {
     const http = await startSasl(WITH_ACLS);
-    const [admin, carol] = [as(BOB, http), as(basic('carol', 'secret'), http)];
+    const admin = as(BOB, http);
+    const carol = as(basic('carol', 'secret'), http);
     await admin('POST', '/topics', { name: 't' });
     expect((await admin('PUT', '/users/carol', { password: 'secret' })).status).toBe(204);
     expect((await admin('GET', '/users')).body.users).toMatchObject([{ name: 'carol', credentials: [{}, {}] }]);
@@ -197,7 +198,8 @@ describe('with authentication and ACLs', () => {
 
   test('an operation stops when the credentials that started it become invalid', async () => {
     const http = await startSasl();
-    const [admin, carol] = [as(BOB, http), as(basic('carol', 'secret'), http)];
+    const admin = as(BOB, http);
+    const carol = as(basic('carol', 'secret'), http);
     const last = async () => (await admin('GET', '/cluster/operation')).body.operation;
     await admin('PUT', '/users/carol', { password: 'secret' });
     expect((await carol('POST', '/cluster/balance', { sampleMs: 30_000 })).status).toBe(202);

@@ -204,7 +204,8 @@ describe('the request principal', () => {
     const { cluster_id: cluster } = (await ask(http, '/v3/clusters', ALICE)).body.data[0];
     const record = { value: { type: 'STRING', data: 'y' } };
     const produce = (topic: string) => ask(http, `/v3/clusters/${cluster}/topics/${topic}/records`, ALICE, record);
-    const [hers, his] = [await produce('hers'), await produce('his')];
+    const hers = await produce('hers');
+    const his = await produce('his');
     expect([hers.body.error_code, his.body.error_code]).toEqual([200, 40301]);
   });
 

@@ -56,7 +56,9 @@ test('a produce succeeds while another one is auto-creating its topic', async ()
 describe('the metrics history', () => {
   test('contains the rates and latencies of the last hour, sampled every ten seconds', async () => {
     const clock = new SimulatedClock(0);
-    const [traffic, produceTimes, fetchTimes] = [new Traffic(), new TimeHistogram(), new TimeHistogram()];
+    const traffic = new Traffic();
+    const produceTimes = new TimeHistogram();
+    const fetchTimes = new TimeHistogram();
     const history = new History({ traffic, produceTimes, fetchTimes }, clock);
     expect(history.columns()).toMatchObject({ intervalMs: 10_000, seconds: [], messagesIn: [] });
     Object.assign(traffic, { messagesIn: 50, bytesIn: 1000, bytesOut: 20 });

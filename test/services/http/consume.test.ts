@@ -275,7 +275,8 @@ test.each(['oldest', 'newest'])(
 );
 
 test.each(['oldest', 'newest'])('a search that runs out of time, %s first, still skips batches', async (order) => {
-  let [nowMs, decodedBytes] = [0, 0];
+  let nowMs = 0;
+  let decodedBytes = 0;
   const clock = Object.assign(new SystemClock(), { monotonic: () => nowMs });
   const onFetched = (bytes: number): void => {
     nowMs += 600;

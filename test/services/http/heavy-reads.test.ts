@@ -140,7 +140,8 @@ test('a worker thread receives only the bytes of the message that it processes, 
 });
 
 test('a read decodes only one chunk of records per event loop turn', async () => {
-  let [nowMs, turns] = [0, 0];
+  let nowMs = 0;
+  let turns = 0;
   /** A clock that advances so fast that every time slice expires after one step. */
   const clock = new (class extends SystemClock {
     override monotonic = () => nowMs++;

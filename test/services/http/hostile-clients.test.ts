@@ -139,7 +139,8 @@ describe('connections', () => {
   test('a connection that has not authenticated within 60 seconds is closed after its next response', async () => {
     const clock = new AdjustableClock();
     const http = await startSasl({}, { clock });
-    const [prober, user] = [await open(http), await open(http)];
+    const prober = await open(http);
+    const user = await open(http);
     expect([await get(prober, '/health'), await get(user, '/topics', ALICE)]).toEqual([200, 200]);
     await clock.advance(60_000);
     expect((await send(user, head('GET /health'))).text).toMatch(/connection: keep-alive/i);
@@ -159,7 +160,8 @@ describe('connections', () => {
       'ssl.keystore.key': key,
     };
     const http = await startHttp(settings, { clock });
-    const [first, second] = [await open(http), await open(http)];
+    const first = await open(http);
+    const second = await open(http);
     const secured = connectTls({ port: http.httpPort, host: '127.0.0.1', servername: 'localhost', ca: ca.cert });
     onTestFinished(() => void secured.destroy());
     expect(await get(secured, '/topics')).toBe(200);

@@ -414,7 +414,8 @@ test('the HTTPS listener presents an updated certificate to new connections, and
   tags: 'long',
 }, async () => {
   const ca = authority();
-  const [first, second] = [ca.issue({ CN: 'localhost' }), ca.issue({ CN: 'another' })];
+  const first = ca.issue({ CN: 'localhost' });
+  const second = ca.issue({ CN: 'another' });
   const directory = await mkdtemp(join(tmpdir(), 'samsa-keystore-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const file = async (name: string, content: string) => {

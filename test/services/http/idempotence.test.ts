@@ -118,7 +118,8 @@ describe('Idempotency-Key', () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const body = { topic: 't', records: [{ value: 'a' }, { value: 'b', partition: 7 }] };
-    const [first, second] = [await produceWith(http.url, 'k', body), await produceWith(http.url, 'k', body)];
+    const first = await produceWith(http.url, 'k', body);
+    const second = await produceWith(http.url, 'k', body);
     expect([first.status, second.status]).toEqual([207, 207]);
     expect(await second.json()).toEqual(await first.json());
     expect(await lengthOf(http)).toBe(1);

@@ -97,7 +97,8 @@ test.each([
   ['many records', JSON.stringify({ records: Array(10_000).fill({ value: { json: [1] } }) }), 50, Infinity],
   ['a small body', '{"value":{"json":[1]}}', 0, 0],
 ])('parsing %s takes the expected number of event loop turns', async (_name, text, min, max) => {
-  let [nowMs, turns] = [0, 0];
+  let nowMs = 0;
+  let turns = 0;
   const nextTurn = (run: () => void): void => {
     turns++;
     setImmediate(run);

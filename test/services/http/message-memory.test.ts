@@ -276,7 +276,8 @@ async function withBareLetters() {
 
 /** Returns a function that gives the most calls that were made in one event loop turn. */
 function busiestTurn(spied: { mock: { calls: unknown[] } }): () => number {
-  let [most, before] = [0, 0];
+  let most = 0;
+  let before = 0;
   const note = (): number => {
     most = Math.max(most, spied.mock.calls.length - before);
     before = spied.mock.calls.length;

@@ -248,7 +248,8 @@ describe('REST Proxy v2: consumers', () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const settings = { format: 'json', 'auto.offset.reset': 'earliest' };
-    const [first, second] = [await consumer(http, settings), await consumer(http, settings)];
+    const first = await consumer(http, settings);
+    const second = await consumer(http, settings);
     for (const path of [first, second]) await rest(http, 'POST', `${path}/subscription`, { body: { topics: ['t'] } });
     await rest(http, 'POST', '/topics/t', json([{ value: 0, partition: 0 }]));
     const next = async (...paths: string[]): Promise<unknown[]> => {

@@ -13,7 +13,8 @@ const MESSAGES: Readonly<Record<string, readonly [key: string | null, value: str
 };
 
 function found(search: string): string[] {
-  const [matches, mayBeIn] = [filterOf(search), batchFilterOf(search)];
+  const matches = filterOf(search);
+  const mayBeIn = batchFilterOf(search);
   const bytes = (text: string | null) => (text === null ? null : Buffer.from(text));
   return Object.entries(MESSAGES).flatMap(([name, [key, value, source]]) => {
     const headers = source === undefined ? [] : [{ key: 'source', value: bytes(source) }];

@@ -8,7 +8,8 @@ const MIB = 1024 * 1024;
 
 test("a client's unread responses are limited, and do not affect other clients", () => {
   const admission = new Admission({ requests: 100, bytes: 64 * MIB });
-  const [first, second] = [admission.admit('a', 0), admission.admit('a', 0)];
+  const first = admission.admit('a', 0);
+  const second = admission.admit('a', 0);
   expect(first.sending(200 * MIB)).toBe(true);
   expect(second.sending(MIB)).toBe(false);
   expect(second.sending(1000)).toBe(true);

@@ -232,7 +232,8 @@ describe('a WebSocket consumer', () => {
     let readBytes = 0;
     const { call, url } = await startHttp({}, { onFetched: (bytes) => (readBytes += bytes) });
     await call('POST', '/topics', { name: 't', partitions: 1 });
-    const [total, value] = [800, 'x'.repeat(50_000)];
+    const total = 800;
+    const value = 'x'.repeat(50_000);
     for (let sent = 0; sent < total; sent += 20) {
       await call('POST', '/produce', { topic: 't', records: Array.from({ length: 20 }, () => ({ value })) });
     }

@@ -10,7 +10,8 @@ const response = async (route: string, body?: unknown) => (await ask(route, body
 const code = async (route: string, body?: unknown) => (await response(route, body)).error_code;
 const register = (subject: string, body: object) => response(`POST /subjects/${subject}/versions`, body);
 
-const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
+const V1 = avro(['id']);
+const V2 = avro(['id', optional('note')]);
 
 test("the server version has the fields of Confluent's SchemaRegistryServerVersion", async () => {
   expect(await response('GET /v1/metadata/version')).toEqual({
@@ -80,7 +81,8 @@ describe('subjects', () => {
   });
 
   test('schemas that differ only in property order are treated as identical when normalize is set', async () => {
-    const [one, other] = [jsonSchema({ type: 'string', title: 'A' }), jsonSchema({ title: 'A', type: 'string' })];
+    const one = jsonSchema({ type: 'string', title: 'A' });
+    const other = jsonSchema({ title: 'A', type: 'string' });
     await register('a', one);
     expect(await code('POST /subjects/a', other)).toBe(40_403);
     expect(await response('POST /subjects/a?normalize=true', other)).toMatchObject({ id: 1 });
@@ -277,7 +279,8 @@ describe('access to the schema registry', () => {
 
   test('authentication and the ACLs on _schemas apply, even to cached schemas', async () => {
     const http = await startSasl(WITH_ACLS);
-    const [alice, bob] = [registryAt(http.url, { authorization: ALICE }), registryAt(http.url, { authorization: BOB })];
+    const alice = registryAt(http.url, { authorization: ALICE });
+    const bob = registryAt(http.url, { authorization: BOB });
     expect((await registryAt(http.url)('GET /subjects')).body.error_code).toBe(40_101);
     await bob('POST /subjects/a/versions', V1);
     await allowAlice(http, [[ResourceType.TOPIC, '_schemas', AclOperation.DESCRIBE]]);
@@ -291,7 +294,8 @@ describe('access to the schema registry', () => {
 
   test('permissions are checked before values are encoded or schemas are parsed or compared', async () => {
     const http = await startSasl(WITH_ACLS);
-    const [alice, bob] = [registryAt(http.url, { authorization: ALICE }), registryAt(http.url, { authorization: BOB })];
+    const alice = registryAt(http.url, { authorization: ALICE });
+    const bob = registryAt(http.url, { authorization: BOB });
     // Each of these requests would fail with a different error if it were processed before the permission check.
     const check = () => alice('POST /compatibility/subjects/a/versions', { schema: '{' });
     const register = () => alice('POST /subjects/a/versions', { schema: '"int"' });

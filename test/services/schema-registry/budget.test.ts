@@ -156,7 +156,8 @@ test('highest IDs of new contexts stop being loaded at the limit', async () => {
 
 /** Applies the records, and returns the bytes that a refusal reports as used. */
 function chargeOf(records: readonly StoreRecord[]): number {
-  const [state, budget] = [new RegistryState(), new RegistryBudget(256 * 1024)];
+  const state = new RegistryState();
+  const budget = new RegistryBudget(256 * 1024);
   for (const { key, value } of records) {
     const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) };
     budget.apply(state, { ...bytes, topic: '_schemas', partition: 0, offset: 0, headers: [], timestamp: 0 });

@@ -281,7 +281,8 @@ describe('Protobuf', () => {
       extensions 9; extend M { optional bool x = 9; }`,
       'proto2',
     );
-    const [hex, json] = ['0008001b08011c200120024801', '{"a":0,"g":{"b":1},"r":[1,2],"[M.x]":true}'];
+    const hex = '0008001b08011c200120024801';
+    const json = '{"a":0,"g":{"b":1},"r":[1,2],"[M.x]":true}';
     expect([shown(schema, hex), encoded(schema, json)]).toEqual([json, hex]);
     expect(() => schema.encode('{}')).toThrow('a is missing');
     expect(() => schema.encode('{"a":1,"e":7}')).toThrow('e must be one of A, B');

@@ -24,7 +24,8 @@ const record = (fields: Record<string, unknown>, name = 'R') => ({
 const symbols = (all: string, more = {}) => ({ type: 'enum', name: 'E', symbols: [...all], ...more });
 const object = (properties: object, more = {}) => ({ type: 'object', properties, ...more });
 const CLOSED = { additionalProperties: false };
-const [TEXT, NUMBER] = [{ type: 'string' }, { type: 'number' }];
+const TEXT = { type: 'string' };
+const NUMBER = { type: 'number' };
 
 describe.each([
   {

@@ -11,7 +11,8 @@ const register = (subject: string, body: object, query = '') =>
   send(`POST /subjects/${subject}/versions${query}`, body);
 
 const STRING = { schema: '"string"' };
-const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
+const V1 = avro(['id']);
+const V2 = avro(['id', optional('note')]);
 const OWNER = { properties: { owner: 't' } };
 const GUID = '00112233-4455-6677-8899-aabbccddeeff';
 const rule = (name: string, more = {}) => ({ name, type: 'CEL', ...more });

@@ -20,7 +20,8 @@ test('patterns with lookarounds match the same strings as RegExp', () => {
     fc.property(sequence, texts, (given, all) => {
       // The empty lookahead forces the use of the fallback matcher, because RE2 does not support lookaheads.
       const source = `(?=)${given}`;
-      const [pattern, reference] = [patternOf(source), new RegExp(source, 'u')];
+      const pattern = patternOf(source);
+      const reference = new RegExp(source, 'u');
       expect(all.map((text) => pattern?.(text))).toEqual(all.map((text) => reference.test(text)));
     }),
     { numRuns: 500 },

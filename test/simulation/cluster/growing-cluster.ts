@@ -92,7 +92,8 @@ export class GrowingCluster extends World {
 
   /** Starts a node with an empty disk. Voters are also brokers unless `roles` is given. */
   join(id: number, roles = this.#voters.includes(id) ? 'broker,controller' : 'broker'): SimulatedMachine {
-    const [isBroker, isController] = [roles.includes('broker'), roles.includes('controller')];
+    const isBroker = roles.includes('broker');
+    const isController = roles.includes('controller');
     const listeners = [isBroker && `PLAINTEXT://node${id}:9092`, isController && `CONTROLLER://node${id}:9093`];
     const settings = {
       ...SETTINGS,

@@ -19,7 +19,8 @@ const ORDERS = { topic: 'orders', partition: 0 };
 
 async function start() {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(), await world.open()];
+  const old = await world.open();
+  const fresh = await world.open();
   await world.finish(ensureTopic(old.cluster, { name: 'orders' }));
   const send = (messages: readonly Message[]) => new Producer(old.cluster).send('orders', messages);
   const produce = (count: number) => world.finish(send(Array(count).fill({ value: 'a' })));

@@ -203,7 +203,8 @@ it.each([
 
 it('a restore and a promotion check first that the delayed messages fit', async () => {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(), await world.open({ 'samsa.scheduler.max.messages': '100' })];
+  const old = await world.open();
+  const fresh = await world.open({ 'samsa.scheduler.max.messages': '100' });
   const jobs = (length: number) => Array.from({ length }, () => ({ value: '"a"', delayMs: 3_600_000 }));
   await world.finish(old.jobs.send(jobs(61)));
   await world.finish(new Producer(fresh.cluster).send('own', jobs(20)));
@@ -300,7 +301,8 @@ it('a marker that the source has itself copied does not end a transaction of one
 
 it.each(['restore', 'mirror'] as const)('a %s does not supply the topic of the schema registry', async (how) => {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(), await world.open({ 'schema.registry.topic': 'registry' })];
+  const old = await world.open();
+  const fresh = await world.open({ 'schema.registry.topic': 'registry' });
   await world.finish(new Producer(old.cluster).send('registry', [{ key: '{}', value: '{}' }]));
   await world.backUp(old);
   const outcome = await (how === 'restore'
@@ -677,7 +679,8 @@ it('a backup leaves out the largest groups, rather than outgrow its metadata', (
 
 it("a restore gets past a group whose offsets exceed one batch, or this cluster's limits", async () => {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open({ 'offset.metadata.max.bytes': '30000' }), await world.open()];
+  const old = await world.open({ 'offset.metadata.max.bytes': '30000' });
+  const fresh = await world.open();
   await world.finish(ensureTopic(old.cluster, { name: 'a' }));
   const position = { topic: 'a', partition: 0, offset: 0, metadata: 'm'.repeat(5000) };
   await world.finish(commitOffsets(old.cluster, 'refused', [position]));
@@ -751,7 +754,8 @@ it('a restore warns if a renamed retry or dead-letter topic has no ACL', async (
 
 it('a promotion waits for a group whose offsets this cluster refuses', async () => {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open({ 'offset.metadata.max.bytes': '30000' }), await world.open()];
+  const old = await world.open({ 'offset.metadata.max.bytes': '30000' });
+  const fresh = await world.open();
   await world.finish(ensureTopic(old.cluster, { name: 'a' }));
   const commit = (group: string, metadata: string) =>
     world.finish(commitOffsets(old.cluster, group, [{ topic: 'a', partition: 0, offset: 0, metadata }]));

@@ -28,7 +28,8 @@ const COMPACTS_SOON = { 'log.roll.ms': '5000', 'log.cleaner.backoff.ms': '1000' 
 
 async function start(configs = {}) {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(COMPACTS_SOON), await world.open()];
+  const old = await world.open(COMPACTS_SOON);
+  const fresh = await world.open();
   await world.finish(ensureTopic(old.cluster, { name: 'orders', configs }));
   const producer = new Producer(old.cluster);
   const send = (...messages: Message[]) => world.finish(producer.send('orders', messages));
@@ -279,7 +280,8 @@ it('a restore to a time warns if only the earlier backup has the history of the 
 
 it('a topic and a queue that are newer than the preceding backup get their ACLs and configs', async () => {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(AUTHORIZER), await world.open(AUTHORIZER)];
+  const old = await world.open(AUTHORIZER);
+  const fresh = await world.open(AUTHORIZER);
   const rule = { host: '*', operation: AclOperation.READ, permissionType: AclPermission.ALLOW };
   const grant = (principal: string, resourceType: number, resourceName: string, patternType: number) =>
     world.finish(addAcls(old.cluster, [{ ...rule, principal, resourceType, resourceName, patternType }]));

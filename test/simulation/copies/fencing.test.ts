@@ -32,7 +32,8 @@ it.each(['promoted', 'stopped', 'started again', 'coordinated by another broker'
   "a stale coordinator's writes are refused once the mirror is %s",
   async (change) => {
     const world = new Sites(1);
-    const [old, fresh] = [await world.open(), await world.open(AUTHORIZER)];
+    const old = await world.open();
+    const fresh = await world.open(AUTHORIZER);
     await world.finish(new Producer(old.cluster).send('a', [{ value: 'x' }]));
     const open = vi.spyOn(BrokerConnection, 'open');
     onTestFinished(() => open.mockRestore());

@@ -68,7 +68,8 @@ it('a mirror copies a registry with 1,200 versions of 9 KB', async () => {
   const { world, old, fresh } = await start();
   const fields = Array.from({ length: 250 }, (_, at) => ({ name: `field${at}`, type: 'int' }));
   const messages = Array.from({ length: 1200 }, (_, at) => {
-    const [subject, version] = [`topic${at % 100}-value`, 1 + Math.floor(at / 100)];
+    const subject = `topic${at % 100}-value`;
+    const version = 1 + Math.floor(at / 100);
     const schema = JSON.stringify({ type: 'record', name: `R${at}`, fields });
     return {
       key: JSON.stringify({ keytype: 'SCHEMA', subject, version, magic: 1 }),

@@ -41,7 +41,8 @@ async function withoutCoordinator(world: Sites, site: Site): Promise<() => void>
 
 async function startWithOwnQueue() {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(), await world.open()];
+  const old = await world.open();
+  const fresh = await world.open();
   await world.createQueue(fresh);
   await world.finish(new Producer(old.cluster).send('samsa.retry.jobs', [{ value: '"injected"' }]));
   return { world, old, fresh };
@@ -71,7 +72,8 @@ it('a mirror does not add jobs to a queue whose coordinator is unavailable', asy
 
 it("a promotion waits for the source's group coordinator, and reports it", async () => {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(), await world.open()];
+  const old = await world.open();
+  const fresh = await world.open();
   await world.finish(new Producer(old.cluster).send('orders', [{ partition: 0, value: 'a' }]));
   await world.finish(writeGroupOffsets(old.cluster, [{ ...POSITION, group: 'billing' }]));
   const resume = await withoutCoordinator(world, old);

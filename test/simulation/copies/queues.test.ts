@@ -16,7 +16,8 @@ const HOUR_MS = 3_600_000;
 
 async function start() {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(), await world.open()];
+  const old = await world.open();
+  const fresh = await world.open();
   await world.createQueue(old);
   const add = async ({ jobs }: Site, job: string, delayMs?: number) =>
     (await world.finish(jobs.add(job, { key: 'same', delayMs }))).id!;
@@ -89,7 +90,8 @@ describe.each(['restore', 'mirror'] as const)('after a %s', (how) => {
   it('delayed messages that the user may not read are reported as missing', async () => {
     const world = new Sites(1);
     const open = { ...AUTHORIZER, 'super.users': '', 'allow.everyone.if.no.acl.found': 'true' };
-    const [old, fresh] = [await world.open(open), await world.open(AUTHORIZER)];
+    const old = await world.open(open);
+    const fresh = await world.open(AUTHORIZER);
     await world.finish(old.jobs.add('a', { delayMs: HOUR_MS }));
     const rule = { resourceType: ResourceType.TOPIC, resourceName: '__scheduled_messages', host: '*' };
     const acl = { ...rule, patternType: PatternType.LITERAL, principal: 'User:ANONYMOUS' };

@@ -29,7 +29,8 @@ const ORDERS = { topic: 'orders', partition: 0 };
 
 async function start() {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(AUTHORIZER), await world.open(AUTHORIZER)];
+  const old = await world.open(AUTHORIZER);
+  const fresh = await world.open(AUTHORIZER);
   await world.finish(new Producer(old.cluster).send('orders', Array(100).fill({ value: 'a' })));
   return { world, old, fresh };
 }
@@ -332,7 +333,8 @@ it('a backup and a promotion report a registry that their user may not see', asy
 
 it('an archive cannot delete a subject that this cluster registers while the restore verifies it', async () => {
   const { world, old, fresh } = await start();
-  const [copied, own] = [schema('orders-value', 1), schema('pay-value', 2)];
+  const copied = schema('orders-value', 1);
+  const own = schema('pay-value', 2);
   await register(world, old, [copied, deletion('pay-value'), GLOBAL_MODE]);
   await world.backUp(old);
   await world.finish(createSchemasTopic(fresh.cluster, '_schemas'));
@@ -451,7 +453,8 @@ it('a revocation is applied even if it needs too many comparisons for one reques
 async function startWithShortRetention() {
   const world = new Sites(1);
   const retention = { 'offsets.retention.minutes': '2', 'offsets.retention.check.interval.ms': '1000' };
-  const [old, fresh] = [await world.open(), await world.open(retention)];
+  const old = await world.open();
+  const fresh = await world.open(retention);
   await world.finish(new Producer(old.cluster).send('orders', Array(100).fill({ value: 'a' })));
   await world.finish(commitOffsets(old.cluster, 'billing', [{ ...ORDERS, offset: 20 }]));
   await world.mirror(old, fresh);

@@ -14,7 +14,8 @@ const EXPIRED = expect.stringContaining('older than its retention period');
 async function interrupted(options: Partial<RestoreOptions> = {}) {
   const world = new Sites(1);
   const settings = { 'log.initial.task.delay.ms': '60000', 'log.retention.check.interval.ms': '60000' };
-  const [old, fresh] = [await world.open(settings), await world.open(settings)];
+  const old = await world.open(settings);
+  const fresh = await world.open(settings);
   await world.finish(ensureTopic(old.cluster, { name: 'orders', configs: { 'retention.ms': '1000' } }));
   await world.finish(new Producer(old.cluster).send('orders', Array(3).fill({ value: 'a' })));
   await world.backUp(old);
@@ -58,7 +59,8 @@ it('a resumed restore warns that it cannot change the replication factor', async
 
 it('a resumed promotion does not report a topic as restored that has been deleted since', async () => {
   const world = new Sites(1);
-  const [old, fresh] = [await world.open(), await world.open()];
+  const old = await world.open();
+  const fresh = await world.open();
   for (const name of ['a', 'b']) await world.finish(ensureTopic(old.cluster, { name }));
   await world.backUp(old);
   const { promoteTopics } = mirrorTopics;

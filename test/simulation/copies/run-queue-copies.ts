@@ -156,7 +156,8 @@ function namesOf(jobs: readonly Job[]): string[] {
 }
 
 function check(what: string, found: unknown, expected: unknown): void {
-  const [one, other] = [JSON.stringify(found), JSON.stringify(expected)];
+  const one = JSON.stringify(found);
+  const other = JSON.stringify(expected);
   if (one !== other) throw new Violation(`${what}: the queue has ${one}, and the model has ${other}`);
 }
 

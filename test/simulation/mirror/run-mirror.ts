@@ -31,7 +31,8 @@ export class TwoClusters extends BrokerCluster {
       await world.boot(ids, ids, { ...SETTINGS, ...settings });
       return world.newClient({ ...TIMEOUTS, 'bootstrap.servers': ids.map((id) => `node${id}:9092`).join() });
     };
-    const [source, destination] = [await open(1), await open(4)];
+    const source = await open(1);
+    const destination = await open(4);
     const servers = source.config.bootstrapServers.map(({ host, port }) => `${host}:${port}`).join();
     const definition: MirrorDefinition = {
       properties: { ...TIMEOUTS, 'bootstrap.servers': servers, 'sasl.password': 'top secret' },

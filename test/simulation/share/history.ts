@@ -94,10 +94,8 @@ function checkPair(one: Hold, other: Hold, excuses: Excuses): void {
       `${record} was delivered again at ${other.receivedMs}, after its confirmation at ${confirmed.atMs}`,
     );
   }
-  const [fromMs, untilMs] = [
-    Math.max(one.receivedMs, other.receivedMs),
-    Math.min(one.provenUntilMs, other.provenUntilMs),
-  ];
+  const fromMs = Math.max(one.receivedMs, other.receivedMs);
+  const untilMs = Math.min(one.provenUntilMs, other.provenUntilMs);
   if (one.leaderEpoch === other.leaderEpoch && fromMs < untilMs) {
     throw new Violation(`${record} was held by ${one.worker} and ${other.worker} at the same time, at ${fromMs}`);
   }

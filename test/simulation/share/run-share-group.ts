@@ -72,7 +72,8 @@ export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promi
   await world.boot(IDS, undefined, SETTINGS, disks);
   const { groupId, limit } = world.pick(GROUPS)!;
   const history = new ShareHistory();
-  let [isCalm, isOver] = [false, false];
+  let isCalm = false;
+  let isOver = false;
   const options = { world, history, groupId, topicId, isCalm: () => isCalm };
   const producer = new Producer(world.newClient(CLIENT_PROPERTIES), { acks: -1 });
   let batches = 0;

@@ -108,7 +108,8 @@ export class Worker {
       acks[partition] = [...(acks[partition] ?? []), [offset, offset, type]];
     }
     const epochs = () => PARTITIONS.map((each) => node.broker.replicas.find(TOPIC, each)?.leaderEpoch ?? -1);
-    const [askedMs, askedEpochs] = [world.time.monotonic(), epochs()];
+    const askedMs = world.time.monotonic();
+    const askedEpochs = epochs();
     const isApart = [...said.values()].includes(RENEW) || (said.size > 0 && world.chance(0.5));
     const limits = {
       maxWaitMs: world.count(0, 400),
@@ -118,7 +119,8 @@ export class Worker {
     const fetched = isApart ? undefined : await member.fetch({ ...limits, batchSize: 4 }, acks);
     const response = fetched ?? (await member.acknowledge(acks));
     if (response.errorCode !== ErrorCode.NONE) return false;
-    const [receivedMs, leaderEpochs] = [world.time.monotonic(), epochs()];
+    const receivedMs = world.time.monotonic();
+    const leaderEpochs = epochs();
     const results = new Map(
       fetched === undefined
         ? response.responses[0]?.partitions.map((each) => [each.partitionIndex, each.errorCode] as const)

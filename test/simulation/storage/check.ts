@@ -207,7 +207,8 @@ export class Checker {
   async #read(place: PartitionLedger, isolation: Isolation, { starts, ends }: Bounds): Promise<Served> {
     const { topic, partition } = place;
     const name = partitionName(place);
-    const [start, end] = [starts.get(name)!, ends.get(name)!];
+    const start = starts.get(name)!;
+    const end = ends.get(name)!;
     const served: Served = { start, end, offsets: new Map(), corrupt: new Set() };
     const byTimestamp = new Map(place.records.map((record) => [record.timestamp, record]));
     const fetcher = new Fetcher(this.#client);

@@ -346,7 +346,9 @@ export async function runDiskErrors(seed: number, stride = STRIDE): Promise<Faul
   const random = seededRandom(seed);
   let errors = 0;
   for (const [at, { operation, path, restart, index: target }] of operations.entries()) {
-    const [dice, code, isKilled] = [random.float(), random.float() < 0.5 ? 'EIO' : 'ENOSPC', random.float() < 0.5];
+    const dice = random.float();
+    const code = random.float() < 0.5 ? 'EIO' : 'ENOSPC';
+    const isKilled = random.float() < 0.5;
     if (dice * stride >= 1) continue;
     await findings.note(`${at} ${operation} ${path}`, async () => {
       const bench = await continueFrom(restart);
@@ -466,13 +468,15 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
   for (const place of existingPartitions(bench.ledger)) {
     for (const _ of [1, 2]) await bench.perform('a produce ends', bench.workload.produce(place));
   }
-  const [kill, reboot] = [bench.capture(), bench.capture()];
+  const kill = bench.capture();
+  const reboot = bench.capture();
   reboot.disk.remount();
   await bench.stop();
   const shutdown = bench.capture();
   const findings = new Findings();
   const { isDurable } = bench.features;
-  let [count, checked] = [0, 0];
+  let count = 0;
+  let checked = 0;
   for (const [how, state] of Object.entries({ kill, reboot, shutdown, duplicate: shutdown, future: shutdown })) {
     const copy = how === 'duplicate' || how === 'future' ? how : undefined;
     for (const { partition, path, isActive, batchCount } of segmentFiles(state.disk)) {

@@ -107,7 +107,8 @@ async function plantForeignCheckpoint({ world, disk, directory, model }: Stopped
   if (last === undefined) return;
   const other = world.pick(['topic', 'partition', 'last batch'])!;
   world.tell(`leave a checkpoint with another ${other} in ${directory}`);
-  const [baseOffset, empty] = [baseOffsetOf(path), Buffer.alloc(0)];
+  const baseOffset = baseOffsetOf(path);
+  const empty = Buffer.alloc(0);
   const checkpoint = encodeCheckpoint({
     topicId: other === 'topic' ? world.random.bytes(16).toString('base64url') : model.topicId,
     partition: other === 'partition' ? 1 : 0,

@@ -263,7 +263,8 @@ async function damageAll(world: Outage): Promise<void> {
 
 export async function runOutage(seed: number): Promise<FaultCounts> {
   const world = new Outage(seed);
-  const [isDurable, hasElr] = [seed % 2 === 0, seed % 8 !== 1];
+  const isDurable = seed % 2 === 0;
+  const hasElr = seed % 8 !== 1;
   await world.begin(isDurable, hasElr);
   await world.produce(world.count(5, 9));
   await (seed % 8 === 3 ? damageAll(world) : damageOne(world, isDurable, hasElr));

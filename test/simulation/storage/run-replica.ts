@@ -515,7 +515,9 @@ class Replica extends World {
   /** Deletes the oldest segment files under the running log, which must survive whatever it does next. */
   async #deleteByHand(): Promise<void> {
     if (this.#logs.futures.get(PLACE) !== undefined || this.#config.tiering !== null) return;
-    const [model, log, { disk }] = [this.#model, this.#log, this.#machine];
+    const model = this.#model;
+    const log = this.#log;
+    const { disk } = this.#machine;
     await this.#sleep(STALL_MS);
     const offset = this.pick(baseOffsetsIn(disk, log.directory).slice(1));
     if (offset === undefined) return;

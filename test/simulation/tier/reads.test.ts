@@ -10,7 +10,10 @@ import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
-const [MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD] = [-3, -4, -5, -6];
+const MAX_TIMESTAMP = -3;
+const EARLIEST_LOCAL = -4;
+const LATEST_TIERED = -5;
+const EARLIEST_PENDING_UPLOAD = -6;
 
 it('sealed segments move to the store, and are found by offset and timestamp, even after a restart', async () => {
   const world = await TieredCluster.start();

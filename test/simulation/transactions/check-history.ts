@@ -73,7 +73,8 @@ export function deduplicatedWrites(finalReads: readonly Read[], transactions: re
   return [...written.values()].flatMap(({ write: { partition, offset, value, sentAt }, transaction }) => {
     const stored = written.get(contents.get(partition)?.get(offset) ?? '');
     if (stored === undefined || stored.write.sentAt >= sentAt) return [];
-    const [[id, producer], [storedId, storedProducer]] = [producerOf(transaction), producerOf(stored.transaction)];
+    const [id, producer] = producerOf(transaction);
+    const [storedId, storedProducer] = producerOf(stored.transaction);
     return id === storedId && producer !== storedProducer ? [{ partition, offset, value }] : [];
   });
 }

@@ -68,7 +68,8 @@ export async function partitionsAndEnds({ ask, start, settled }: Context) {
  */
 async function batchedAdds(ask: Ask, start: Context['start']) {
   for (const version of [4, 5]) {
-    const [one, other] = [await start(`batched-${version}`), await start(`batched-other-${version}`)];
+    const one = await start(`batched-${version}`);
+    const other = await start(`batched-other-${version}`);
     const transaction = ({ identity }: RawProducer, more?: Transaction) => ({
       ...identity,
       verifyOnly: false,

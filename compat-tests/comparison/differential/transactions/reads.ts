@@ -40,7 +40,8 @@ export async function reads({ ask, request, start, settled }: Context) {
       }
     }
   };
-  const [one, other] = [await start('reads-1'), await start('reads-2')];
+  const one = await start('reads-1');
+  const other = await start('reads-2');
   const write = (producer: RawProducer, values: string[]) => producer.send('read', 0, values, { timestamp: NOW });
   await write(one, ['a', 'b', 'c']);
   await look('one open');

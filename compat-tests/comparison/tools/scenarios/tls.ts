@@ -19,7 +19,8 @@ export function tlsScenarios(): void {
       writeFileSync(path, key + cert);
       return { path, serial: new X509Certificate(cert).serialNumber };
     };
-    const [first, second] = [await store('first.pem', 'broker'), await store('second.pem', 'broker')];
+    const first = await store('first.pem', 'broker');
+    const second = await store('second.pem', 'broker');
     const other = await store('other.pem', 'another broker');
     writeFileSync(join(home, 'none.pem'), 'no certificate');
     const port = await freePort();

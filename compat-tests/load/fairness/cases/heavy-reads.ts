@@ -150,7 +150,8 @@ const ways: Record<string, Read> = {
     }),
   WebSocket: ({ url }, topic) => overWebSocket(`${url}/topics/${topic}/consume/ws?offset=earliest&format=json`),
   async 'REST Proxy'({ url }, topic) {
-    const [type, instance] = ['application/vnd.kafka.v2+json', `${url}/consumers/rest/instances/one`];
+    const type = 'application/vnd.kafka.v2+json';
+    const instance = `${url}/consumers/rest/instances/one`;
     await post(
       `${url}/consumers/rest`,
       { name: 'one', format: 'json', 'auto.offset.reset': 'earliest' },

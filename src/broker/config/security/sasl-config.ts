@@ -132,7 +132,8 @@ function usersOf(
     const users = [...jaas].filter(([option]) => option.startsWith(USER_PREFIX));
     return new Map(users.map(([option, password]) => [option.slice(USER_PREFIX.length), password]));
   }
-  const [name, password] = [jaas.get('username'), jaas.get('password')];
+  const name = jaas.get('username');
+  const password = jaas.get('password');
   const isUser = isForControllers && name !== undefined && password !== undefined && !jaas.has('tokenauth');
   return new Map(isUser ? [[name, password]] : []);
 }

@@ -140,7 +140,8 @@ function bitnamiKey(variable: string): string {
 const WITHOUT_SAMSA = /^(?:http|access\.control)\./;
 
 function samsaKey(variable: string): string {
-  const [key, whole] = [dotted(variable.replace('SAMSA_', '')), dotted(variable)];
+  const key = dotted(variable.replace('SAMSA_', ''));
+  const whole = dotted(variable);
   return findBrokerKey(whole) === undefined && WITHOUT_SAMSA.test(key) ? key : whole;
 }
 

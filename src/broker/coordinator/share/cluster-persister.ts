@@ -256,7 +256,8 @@ export class ClusterPersister implements Persister {
 function mergeCalls(first: StateCall, second: StateCall): StateCall | null {
   if (first.kind === 'readSummary') return first;
   if (first.kind !== 'write' || second.kind !== 'write') return null;
-  const [a, b] = [first.fields, second.fields];
+  const a = first.fields;
+  const b = second.fields;
   if (a.stateEpoch !== b.stateEpoch || a.leaderEpoch !== b.leaderEpoch) return null;
   return { kind: 'write', fields: { ...a, ...furthest(a, b), stateBatches: [...a.stateBatches, ...b.stateBatches] } };
 }

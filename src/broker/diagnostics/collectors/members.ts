@@ -237,7 +237,8 @@ export class MemberCollector {
       const earlier = this.#starts.get(key);
       // kafkajs recovers from OFFSET_OUT_OF_RANGE by committing a negative offset and looking it up again.
       if (earlier?.member === member && earlier.offset >= 0 && offset < 0) continue;
-      let [rejoins, restarts] = [0, 0];
+      let rejoins = 0;
+      let restarts = 0;
       if (earlier?.offset === offset) {
         const { end } = earlier.member;
         // An application that never commits and shuts down cleanly may intend to read everything again.

@@ -122,7 +122,8 @@ export class ReadCollector {
 
   listedOffsets({ request, response }: ExchangeOf<typeof LIST_OFFSETS>, link: Link): void {
     for (const [at, { name, partitions = [] }] of (response?.topics ?? []).entries()) {
-      const [topic, wanted] = [topicOf(this.#ports.image(), name), request.topics[at]];
+      const topic = topicOf(this.#ports.image(), name);
+      const wanted = request.topics[at];
       if (topic === undefined || wanted === undefined || wanted.name !== name) continue;
       for (const [index, { partitionIndex = 0, offset = -1 }] of partitions.entries()) {
         const asked = wanted.partitions[index];

@@ -156,7 +156,8 @@ export class WriteCollector {
     { client }: Link,
     atMs: number,
   ): void {
-    const [bytes, maxBytes] = [records.length, log.config.maxMessageBytes];
+    const bytes = records.length;
+    const maxBytes = log.config.maxMessageBytes;
     const error = errorName(result?.errorCode ?? (bytes > maxBytes ? ErrorCode.MESSAGE_TOO_LARGE : ErrorCode.NONE));
     if (!REJECTIONS.has(error)) return;
     const batch = new BatchView(records);
@@ -178,7 +179,8 @@ export class WriteCollector {
     if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS) return;
     // CONCURRENT_TRANSACTIONS means that the open transaction is being aborted, which already fences its producer.
     if (response?.errorCode && response.errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS) return;
-    const [producer, earlier] = [this.#producerOf(link), this.#owners.get(transactionalId)?.producer];
+    const producer = this.#producerOf(link);
+    const earlier = this.#owners.get(transactionalId)?.producer;
     if (earlier !== producer) this.#owners.set(transactionalId, { producer, tookOver: earlier?.isConnected === true });
   }
 

@@ -28,7 +28,8 @@ export const keySplit: Detector = ({ keys, partitionCount }) => {
 type Producer = ReturnType<typeof combined>;
 
 function describe(topic: string, usual: Producer, other: Producer, keyHash: number): Found {
-  const [here, there] = [usual.keys.get(keyHash)!, other.keys.get(keyHash)!];
+  const here = usual.keys.get(keyHash)!;
+  const there = other.keys.get(keyHash)!;
   const status = other.partitioners.length > 0 ? 'warning' : 'note';
   const text = `${nameOf(usual.client)} sends a key of ${topic} to partition ${here.partition}, and ${nameOf(other.client)} sends the same key to partition ${there.partition}. Records with that key can be consumed out of order.`;
   const advice = `Use the same partitioner in all producers. To hash keys as Java and kafkajs do, ${termsOf(other.client).murmur2} in ${nameOf(other.client)}. See one of its records with: ${showRecord({ topic, partition: there.partition }, there.offset)}`;

@@ -33,7 +33,8 @@ function ofGroup({ groupId, members, partitions }: GroupView, evidence: Evidence
   }
   let missingLeft = MAX_MISSING_PER_GROUP;
   return [...subscribers].flatMap(([topic, client]) => {
-    const [use, other] = [{ client, topic, groupId }, similar.get(topic)];
+    const use = { client, topic, groupId };
+    const other = similar.get(topic);
     const exists = partitionCount(topic) !== undefined;
     if (other === undefined) return !exists && missingLeft-- > 0 ? missing(use, evidence) : [];
     if (subscribers.has(other)) return [];

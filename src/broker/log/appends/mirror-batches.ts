@@ -34,7 +34,8 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
     throw new KafkaError('POLICY_VIOLATION', `${name} is not a mirror partition, or has been promoted`);
   }
   const found = validateForFollower(records, name);
-  let [offset, bytes] = [nextOffset, 0];
+  let offset = nextOffset;
+  let bytes = 0;
   for (const batch of found) {
     if (batch.baseOffset !== offset || batch.nextOffset <= offset) {
       const message = `cannot mirror offsets ${batch.baseOffset} to ${batch.lastOffset} into ${name}: expected offset ${offset}`;

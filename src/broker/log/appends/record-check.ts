@@ -103,7 +103,8 @@ function timestampFault(batch: BatchView, { timestamp: sent, index }: RecordCurs
     if (!isStamped) return undefined;
     return 'Invalid timestamp type. Producer should not set timestamp type to LogAppendTime.';
   }
-  const [earliest, latest] = [nowMs - beforeMs, nowMs + afterMs];
+  const earliest = nowMs - beforeMs;
+  const latest = nowMs + afterMs;
   if (timestamp >= earliest && timestamp <= latest) return undefined;
   return `Timestamp ${timestamp} of message with offset ${index} is out of range. The timestamp should be within [${earliest}, ${latest}]`;
 }

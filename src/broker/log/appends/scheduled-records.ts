@@ -70,7 +70,9 @@ export function splitScheduled(
   /** Slices of consecutive records: `kept` stays in the batch, and `taken` goes to the scheduler. */
   const kept: Buffer[] = [];
   const taken: Buffer[] = [];
-  let [keptFrom, takenFrom, count] = [0, 0, 0];
+  let keptFrom = 0;
+  let takenFrom = 0;
+  let count = 0;
   let keptMaxTimestamp: number | bigint = -1;
   let objects = 0;
   for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {

@@ -336,7 +336,8 @@ async function inheritStart({ log, home }: HeldLog, replaced: Log): Promise<void
 
 /** Whether `log` was written later than `other`. A log that retention has emptied has offsets but no leader epoch. */
 function isLater(log: Log, other: Log): boolean {
-  const [epoch, otherEpoch] = [log.latestEpoch(), other.latestEpoch()];
+  const epoch = log.latestEpoch();
+  const otherEpoch = other.latestEpoch();
   if (epoch !== undefined && otherEpoch !== undefined) return epoch > otherEpoch;
   return (log.logEndOffset - other.logEndOffset || log.logStartOffset - other.logStartOffset) > 0;
 }

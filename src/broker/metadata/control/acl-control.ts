@@ -120,7 +120,8 @@ function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly Acl
     }
     return (value: string | null) => (value === null ? all : (index.get(textKey(value)) ?? []));
   };
-  const [withPrincipal, withName] = [indexBy('principal'), indexBy('resourceName')];
+  const withPrincipal = indexBy('principal');
+  const withName = indexBy('resourceName');
   return ({ principal, resourceName, patternType }) => {
     const ofPrincipal = withPrincipal(principal);
     const ofName = withName(patternType === PatternType.MATCH ? null : resourceName);

@@ -19,7 +19,8 @@ export function checkMirrorTransition(topic: string, before: Configs | null, aft
 }
 
 function transitionFault(before: Configs | null, after: Configs): string | undefined {
-  const [from, to] = [before && mirrorTopicState(before), mirrorTopicState(after)];
+  const from = before && mirrorTopicState(before);
+  const to = mirrorTopicState(after);
   if (to === null) {
     if (from?.isStopping === false) {
       return `is mirrored by ${from.mirror}; use \`samsa mirror promote\` to make it writable`;

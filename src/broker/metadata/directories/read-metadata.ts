@@ -37,7 +37,8 @@ export function readMetadata(
   names.sort();
   const loader = new MetadataLoader({ clusterId, logger: silentLogger, onFailure() {} });
   const history = new VoterHistory([]);
-  let [nextOffset, timestamp] = [0, 0];
+  let nextOffset = 0;
+  let timestamp = 0;
   const snapshot = names.findLast((name) => /^\d{20}-\d{10}\.checkpoint$/.test(name));
   if (snapshot !== undefined) {
     const content = readCheckpoint(fs, directory, snapshot)!;

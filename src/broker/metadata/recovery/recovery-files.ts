@@ -86,7 +86,8 @@ export async function copyOriginals(
   clusterId: string,
   advance?: (bytes: number) => void,
 ): Promise<void> {
-  const [directory, copy] = [join(node.metadataLogDir, METADATA_DIRECTORY), metadataCopy(node, clusterId)];
+  const directory = join(node.metadataLogDir, METADATA_DIRECTORY);
+  const copy = metadataCopy(node, clusterId);
   await fs.makeDirectory(copy);
   for (const name of filesIn(fs, directory)) {
     const bytes = fs.startup.readFile(join(directory, name))!;

@@ -55,7 +55,8 @@ export class MetadataCredentials implements ScramCredentials {
     const { tokenSecret } = this.#options;
     const token = this.#token(tokenId);
     if (token === undefined || tokenSecret === null) return undefined;
-    const [own, shown] = [tokenHmac(tokenSecret, tokenId), Buffer.from(hmac, 'base64')];
+    const own = tokenHmac(tokenSecret, tokenId);
+    const shown = Buffer.from(hmac, 'base64');
     if (own.length !== shown.length || !timingSafeEqual(own, shown)) return undefined;
     return { owner: splitPrincipal(token.owner).name, expiresAtMs: token.expirationTimestamp };
   }

@@ -52,7 +52,8 @@ export class TcpProxy {
     this.accepted++;
     const upstream = connect({ ...this.#target, noDelay: true });
     this.#upstreams.set(client, upstream);
-    const [requests, responses] = [this.#gate('request', client), this.#gate('response', client)];
+    const requests = this.#gate('request', client);
+    const responses = this.#gate('response', client);
     client.pipe(requests).pipe(upstream).pipe(responses).pipe(client);
     upstream.on('error', () => client.destroy());
     // Nothing reads from the client any more, so its own close would go unnoticed behind unread data.

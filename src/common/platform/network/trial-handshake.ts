@@ -25,7 +25,8 @@ export async function trialHandshake(
     maxVersion,
     clientAuth: 'requested',
   });
-  const [up, down] = [new PassThrough(), new PassThrough()];
+  const up = new PassThrough();
+  const down = new PassThrough();
   const server = createServer(options);
   const socket = Duplex.from({ readable: down, writable: up });
   const client = connect({ ...options, socket, checkServerIdentity: () => undefined });

@@ -103,7 +103,8 @@ export class SimulatedNetwork {
 
   /** Breaks every connection between two hosts: both ends get ECONNRESET. */
   reset(one: string, other: string): void {
-    const [a, b] = [this.host(one), this.host(other)];
+    const a = this.host(one);
+    const b = this.host(other);
     for (const socket of [...a.socketsTo(b.address), ...b.socketsTo(a.address)]) {
       socket.destroy(networkError('ECONNRESET', 'read', socket.remoteAddress, socket.remotePort));
     }

@@ -17,7 +17,8 @@ export function parseOffsets(text: string): Map<number, number> {
   const offsets = new Map<number, number>();
   for (const entry of text.split(',')) {
     const match = ENTRY.exec(entry);
-    const [partition, offset] = [Number(match?.[1]), Number(match?.[2])];
+    const partition = Number(match?.[1]);
+    const offset = Number(match?.[2]);
     if (match === null || !Number.isSafeInteger(offset) || offsets.has(partition)) {
       throw new KafkaError(
         'INVALID_REQUEST',

@@ -36,7 +36,8 @@ export function* parseKeepingText(json: string, isKept: IsKept, limits?: JsonLim
   const root: unknown = JSON.parse(skeleton.json);
   let chars = 0;
   for (const [index, { path, text }] of skeleton.kept.entries()) {
-    const [parent, key] = [path.slice(0, -1).reduce(childOf, root), path.at(-1)!];
+    const parent = path.slice(0, -1).reduce(childOf, root);
+    const key = path.at(-1)!;
     // The index is missing if a later duplicate of a property has replaced it.
     if (childOf(parent, key) === index) Reflect.set(Object(parent), key, new JsonText(text));
     chars += text.length;
@@ -73,7 +74,11 @@ function* skeletonOf(
   const path: (string | number)[] = [];
   const names = new Set<string>();
   const kept: Skeleton['kept'][number][] = [];
-  let [skeleton, depth, values, copied, stepEnd] = ['', 0, 0, 0, CHARS_PER_STEP];
+  let skeleton = '';
+  let depth = 0;
+  let values = 0;
+  let copied = 0;
+  let stepEnd = CHARS_PER_STEP;
   /** The depth of the current kept value, or -1. */
   let keptDepth = rootDepth;
 

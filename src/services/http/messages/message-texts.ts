@@ -85,7 +85,8 @@ export const messageText = conversion(
 
 function withBytes<Input extends WithMessage>(input: Input, change: (bytes: Buffer) => Buffer): Input {
   const { message } = input;
-  const [key, value] = [message.key && change(message.key), message.value && change(message.value)];
+  const key = message.key && change(message.key);
+  const value = message.value && change(message.value);
   const headers = message.headers.map((each) => ({ key: each.key, value: each.value && change(each.value) }));
   return { ...input, message: { ...message, key, value, headers } };
 }

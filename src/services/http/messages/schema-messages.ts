@@ -33,7 +33,8 @@ export function decoding(
   { keepsStored = false } = {},
 ): MessageReader {
   if (context.config.schemaRegistry === 'off') return reader;
-  const [client, owner] = [context.clientOf(request), context.poolClientOf(request)];
+  const client = context.clientOf(request);
+  const owner = context.poolClientOf(request);
   return {
     get offsets() {
       return reader.offsets;
@@ -48,7 +49,8 @@ export function decoding(
       const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
       const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
       if (!messages.some(mayHaveSchema)) return messages;
-      const [memory, bytes] = [context.admitted(request), messages.reduce((sum, each) => sum + keptBytes(each), 0)];
+      const memory = context.admitted(request);
+      const bytes = messages.reduce((sum, each) => sum + keptBytes(each), 0);
       if (!memory.grow(bytes)) {
         reader.unread(messages);
         throw new NoMemory();

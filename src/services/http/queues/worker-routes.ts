@@ -51,7 +51,8 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     request: FastifyRequest<QueueRoute & { Body: FromSchema<typeof extension> }>,
     act: (lock: Lock) => Promise<{ readonly lockMs?: number }>,
   ): Promise<Results> {
-    const [owner, given] = [ownerOf(request), request.body.receipts];
+    const owner = ownerOf(request);
+    const given = request.body.receipts;
     const errors: KafkaError[] = [];
     const attempt = async (receipt: string): Promise<Result> => {
       try {
@@ -97,7 +98,8 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       // its slot.
       if (waitMs > 0 && reply.raw.socket !== null) context.admitted(request).last();
       const deliveries = await consumers.receive(callerOf(request, context), subscription, { max, waitMs, signal });
-      const [owner, { random }] = [ownerOf(request), client.cluster.ports];
+      const owner = ownerOf(request);
+      const { random } = client.cluster.ports;
       const body = await listAsJson(
         deliveries,
         (each) =>

@@ -206,7 +206,8 @@ async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]): P
   return places.map((partitions) => {
     const names = partitions.map(partitionName);
     const total = (values: ReadonlyMap<string, number>) => sumOf(names.map((name) => values.get(name)));
-    const [first, written] = [total(earliest), total(latest)];
+    const first = total(earliest);
+    const written = total(latest);
     return {
       messages: first === null || written === null ? null : written - first,
       written,

@@ -133,7 +133,8 @@ function isWebSocket({ method, headers }: IncomingMessage): boolean {
 function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
   const lines = [`${method} ${url} HTTP/${httpVersion}`];
   for (let at = 0; at < rawHeaders.length; at += 2) {
-    const [name, value] = [rawHeaders[at]!, rawHeaders[at + 1]!];
+    const name = rawHeaders[at]!;
+    const value = rawHeaders[at + 1]!;
     if (OF_UPGRADES.has(name.toLowerCase())) continue;
     lines.push(`${name}: ${name.toLowerCase() === 'connection' ? withoutUpgrade(value) : value}`);
   }

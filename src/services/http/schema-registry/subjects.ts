@@ -36,7 +36,8 @@ export function subjectRoutes(routes: Routes): void {
   );
   routes.add('GET /subjects/:subject/metadata', async (call) => {
     const state = await call.read();
-    const [keys, values] = [call.queries('key'), call.queries('value')];
+    const keys = call.queries('key');
+    const values = call.queries('value');
     const matches = ({ metadata }: SchemaVersion) =>
       keys.every((key, at) => metadata?.properties?.[key] === values[at]);
     const versions = versionsOf(state, call.subjectIn(state), call.flag('deleted'));
@@ -54,7 +55,8 @@ export function subjectRoutes(routes: Routes): void {
 function versionRoutes(routes: Routes): void {
   routes.add('GET /subjects/:subject/versions', async (call) => {
     const state = await call.read();
-    const [isOnlyDeleted, isNegative] = [call.flag('deletedOnly'), call.flag('deletedAsNegative')];
+    const isOnlyDeleted = call.flag('deletedOnly');
+    const isNegative = call.flag('deletedAsNegative');
     const all = versionsOf(state, call.subjectIn(state), call.flag('deleted') || isOnlyDeleted || isNegative);
     return call.page(all, ({ version, deleted }) => {
       if (deleted) return isNegative ? -version : version;

@@ -69,7 +69,9 @@ export async function search(
   await examine([]);
   const found: ConsumedMessage[] = [];
   let searched = 0;
-  let [readBytes, foundBytes, foundKeptBytes] = [0, 0, 0];
+  let readBytes = 0;
+  let foundBytes = 0;
+  let foundKeptBytes = 0;
   const startMs = clock.monotonic();
   const leftMs = (ms: number): number => Math.max(0, startMs + ms - clock.monotonic());
   const isOver = (): boolean => readBytes >= MAX_BYTES || leftMs(Math.max(MAX_MS, maxWaitMs)) === 0;

@@ -144,7 +144,8 @@ export class SchemaStore {
 
   /** Returns the end offset, and discards the in-memory copy if it does not match the topic. */
   async #checkedEnd(cluster: Cluster, topicId: string): Promise<number> {
-    const [known, knownOffset] = [this.#copy, this.#copy?.offset ?? 0];
+    const known = this.#copy;
+    const knownOffset = this.#copy?.offset ?? 0;
     // Use ListOffsets to get the end offset. Unlike Fetch, it returns an error rather than a stale offset while a new
     // leader's high watermark is catching up (KIP-207).
     const end = await this.#offset(cluster, LATEST_TIMESTAMP);

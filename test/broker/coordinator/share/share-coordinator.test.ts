@@ -129,7 +129,8 @@ it('reads return only committed state, and a lost write is rolled back', async (
   await coordinator.initialize(busy, 1, 0);
   await acknowledge(1);
   writer.holdsAppends = true;
-  const [written, read] = [errorOf(acknowledge(2)), errorOf(coordinator.read(busy, 0))];
+  const written = errorOf(acknowledge(2));
+  const read = errorOf(coordinator.read(busy, 0));
   await settled();
   writer.failNext(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'another broker leads'));
   expect([await written, await read]).toEqual(['NOT_COORDINATOR', 'NOT_COORDINATOR']);

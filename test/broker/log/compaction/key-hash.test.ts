@@ -29,7 +29,8 @@ describe('KeyHash', () => {
     VECTORS.forEach((vector, bytes) => {
       expect(hex(same.of(counting(bytes)))).toBe(vector + vector);
     });
-    const [one, other] = [new KeyHash(Int32Array.of(...KEY, 1, 2)), new KeyHash(Int32Array.of(1, 2, ...KEY))];
+    const one = new KeyHash(Int32Array.of(...KEY, 1, 2));
+    const other = new KeyHash(Int32Array.of(1, 2, ...KEY));
     const key = counting(9);
     expect(hex(one.of(key)).slice(0, 16)).toBe(VECTORS[9]);
     expect(hex(other.of(key)).slice(16)).toBe(VECTORS[9]);

@@ -56,7 +56,8 @@ it('sends the producers once, in slices, and keeps the last batch of each', asyn
       await addSegments(log, segments, PRODUCERS);
       await addSegments(log, 1);
     });
-  const [few, many] = [await run(1), await run(10)];
+  const few = await run(1);
+  const many = await run(10);
   expect(many.total).toBeLessThan(1.2 * few.total);
   expect(many.largest).toBeLessThan(64 * 1024);
   expect(many.lines.slice(0, PRODUCERS)).toEqual(IDS.map((id) => `${id}-${id} by ${id} []`));
@@ -72,7 +73,8 @@ it('sends an aborted transaction once, however many segments it spans, and remov
       await addSegments(log, 1, PRODUCERS, true);
       await log.appendAsFollower(Buffer.concat([PRODUCERS, ...IDS].map((id, at) => abort(log.logEndOffset + at, id))));
     });
-  const [few, many] = [await run(1), await run(10)];
+  const few = await run(1);
+  const many = await run(10);
   expect(many.total).toBeLessThan(1.2 * few.total);
   expect(many.largest).toBeLessThan(65 * 1024);
   expect(many.lines.filter((line) => line.includes('k=v'))).toHaveLength(1);

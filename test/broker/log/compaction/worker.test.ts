@@ -63,7 +63,8 @@ class MortalExecutor implements Executor {
 describe('compaction in a worker thread', () => {
   it('produces the same bytes as compaction on the event loop', { tags: 'both' }, async () => {
     for (const seed of seeds(2, 15)) {
-      const [here, there] = [await filled(seed), await filled(seed)];
+      const here = await filled(seed);
+      const there = await filled(seed);
       const mapBytes = seed % 3 === 0 ? 24 * 12 : 1024 ** 2;
       const expected = await compact(here.log, here.clock, { mapBytes });
       const found = await compact(there.log, there.clock, { mapBytes, executor });

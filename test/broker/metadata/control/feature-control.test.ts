@@ -6,7 +6,8 @@ import { updateFeatures } from '../../../../src/broker/metadata/control/feature-
 import { METADATA_VERSION, supportedFeatures } from '../../../../src/broker/metadata/features.ts';
 import { TestCluster, uuid } from './test-cluster.ts';
 
-const [OLD, NEW] = [30, 33];
+const OLD = 30;
+const NEW = 33;
 const STATIC_QUORUM = { nodeId: 1, kraftVersion: 0, staticVoterIds: [1, 2], minInsyncReplicas: 1 };
 
 function supporting(maxSupportedVersion: number) {

@@ -226,7 +226,8 @@ export class SimulatedLog implements RaftLog {
   }
 
   async flush(): Promise<void> {
-    const [endOffset, truncations] = [this.logEndOffset, this.#truncations];
+    const endOffset = this.logEndOffset;
+    const truncations = this.#truncations;
     await this.#disk.wait(4);
     if (this.#disk.liesAboutFlushes || this.#life !== this.#disk.life) return;
     // A flush does not make a later truncation durable. Deleting old segments in the meantime does not affect it.

@@ -12,7 +12,8 @@ import { seededRandom } from '../../../../src/common/platform/random.ts';
 /** Creates a password checker whose only user is carol, with the password `right`. */
 function withCarol(): PasswordLogins {
   const mechanism = scramMechanism('SCRAM-SHA-256');
-  const [salt, iterations] = [Buffer.from('salt'), 4096];
+  const salt = Buffer.from('salt');
+  const iterations = 4096;
   const keys = serverKeysOf(mechanism, saltPassword(mechanism, 'right', salt, iterations));
   const carol = { user: 'carol', mechanism: mechanism.type, salt, iterations, ...keys };
   const image = { ...emptyImage('cluster'), scramCredentials: new Map([[scramKey(mechanism.type, 'carol'), carol]]) };

@@ -21,7 +21,8 @@ const MAX_URGENT_WORK = 20_000;
 /** Returns the assignor that most members prefer, or the default assignor if no member has a preference. */
 export function preferredAssignor(state: GroupState, members: Iterable<ConsumerMember>): string {
   const votes = new Map<string, number>();
-  let [preferred, maxVotes] = [state.config.consumerAssignors[0]!, 0];
+  let preferred = state.config.consumerAssignors[0]!;
+  let maxVotes = 0;
   for (const { subscription } of members) {
     const { serverAssignor: name } = subscription;
     // Ignore unknown assignors. The member's preference may have been stored by a previous coordinator that supported

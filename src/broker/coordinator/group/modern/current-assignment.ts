@@ -119,7 +119,8 @@ export function towardsTarget(member: ReconciledMember): CurrentAssignment {
   const revoking = new Map<string, ReadonlyMap<number, number>>();
   for (const [topicId, owned] of current.assigned) {
     const wanted = new Set(topicIds.has(topicId) ? target.get(topicId) : []);
-    const [kept, lost] = [new Map<number, number>(), new Map<number, number>()];
+    const kept = new Map<number, number>();
+    const lost = new Map<number, number>();
     for (const [partition, epoch] of owned) (wanted.has(partition) ? kept : lost).set(partition, epoch);
     if (kept.size > 0) assigned.set(topicId, kept);
     if (lost.size > 0) revoking.set(topicId, lost);

@@ -9,7 +9,8 @@ import type { GroupState, GroupWrite } from '../group-state.ts';
 
 const RENEWALS_PER_RETENTION = 10;
 /** Limits one step to 2,000 records, or fewer if they have long group IDs or metadata. */
-const [STEP_CHARS, RECORD_CHARS] = [512_000, 256];
+const STEP_CHARS = 512_000;
+const RECORD_CHARS = 256;
 
 export function isMirrorTopic(state: GroupState, topic: string): boolean {
   return state.image().configs(ConfigResourceType.TOPIC, topic).has(MIRROR_TOPIC_KEYS.name);

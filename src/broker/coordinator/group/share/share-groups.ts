@@ -162,7 +162,8 @@ export class ShareGroups {
     const done = new Map<string, number[]>();
     const topics = Array.from(startOffsets, async ([topicId, offsets]) => {
       const errors = await errorsOf(offsets.keys(), async (partition) => {
-        const [key, startOffset] = [{ groupId, topicId, partition }, offsets.get(partition)!];
+        const key = { groupId, topicId, partition };
+        const startOffset = offsets.get(partition)!;
         // If consumption has advanced since an earlier initialization attempt, keep that state. This can happen because
         // a partition leader serves share fetches even before the partition is assigned (ADR 0053).
         if (attempted?.has(topicId) && isBeyond(await persister.readSummary(key), startOffset)) return;

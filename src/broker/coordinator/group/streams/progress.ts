@@ -191,7 +191,8 @@ function withDemoted({ current: { assigned }, target, targetEpoch, isFree }: Rec
   for (const [key, partitions] of target) {
     if (roleOf(key) === 'activeTasks') continue;
     const otherCopy = withRole(key, roleOf(key) === 'standbyTasks' ? 'warmupTasks' : 'standbyTasks');
-    const [active, copies] = [assigned.get(withRole(key, 'activeTasks')), assigned.get(otherCopy)];
+    const active = assigned.get(withRole(key, 'activeTasks'));
+    const copies = assigned.get(otherCopy);
     for (const partition of partitions) {
       if (assigned.get(key)?.has(partition) || !(active?.has(partition) || copies?.has(partition))) continue;
       if (!isFree(key, partition)) continue;

@@ -99,7 +99,8 @@ export function checkReportedTasks(request: StreamsHeartbeat, { problem, subtopo
  * @throws INVALID_REQUEST if there are too many offsets
  */
 export function countOffsets({ taskOffsets, taskEndOffsets }: StreamsHeartbeat): number {
-  const [offsets, endOffsets] = [taskOffsets?.length ?? 0, taskEndOffsets?.length ?? 0];
+  const offsets = taskOffsets?.length ?? 0;
+  const endOffsets = taskEndOffsets?.length ?? 0;
   if (Math.max(offsets, endOffsets) > MAX_TASKS) {
     throw invalidRequest(`Task offsets contain more than ${MAX_TASKS} entries.`);
   }

@@ -51,7 +51,8 @@ export const recordText = conversion<{ readonly message: ConsumedMessage; readon
   'rest-proxy-record',
   ({ message, format }) => {
     const { topic, partition, offset } = message;
-    const [key, value] = [decode(message.key, format), decode(message.value, format)];
+    const key = decode(message.key, format);
+    const value = decode(message.value, format);
     if (key === undefined || value === undefined) return key === undefined ? 'key' : 'value';
     return { topic, key, value, partition, offset };
   },

@@ -165,7 +165,8 @@ export class TypeReader {
   }
 
   #name(json: JsonMap, outer: string): Named {
-    const [given, space] = [json.get('name'), json.get('namespace')];
+    const given = json.get('name');
+    const space = json.get('namespace');
     if (typeof given !== 'string') throw invalidSchema('a record, enum or fixed type needs a "name"');
     const fullName = fullNameOf(given, typeof space === 'string' ? space : outer);
     const dot = fullName.lastIndexOf('.');

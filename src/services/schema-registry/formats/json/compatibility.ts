@@ -25,7 +25,8 @@ function compare(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] 
   if (reader.kind === 'any' || writer.kind === 'never') return [];
   if (reader.isCombination && writer.isCombination) return combinationProblems(pairs, reader, writer);
   if (reader.kind === writer.kind) return [...limitProblems(reader, writer), ...ownProblems(pairs, reader, writer)];
-  const [readerParts, writerParts] = [reader.parts, writer.parts];
+  const readerParts = reader.parts;
+  const writerParts = writer.parts;
   if (reader.kind !== 'allOf' || readerParts.length === 1) {
     for (const part of readerParts) if (pairs.fits(part, writer)) return [];
   }
@@ -40,7 +41,8 @@ function compare(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] 
 
 function limitProblems(reader: Shape, writer: Shape): Incompatibility[] {
   return (LIMITS[reader.kind] ?? []).flatMap((keyword) => {
-    const [limit, before] = [numberOf(reader.json.get(keyword)), numberOf(writer.json.get(keyword))];
+    const limit = numberOf(reader.json.get(keyword));
+    const before = numberOf(writer.json.get(keyword));
     const isUpper = /max/i.test(keyword);
     if (limit === undefined || (before !== undefined && (isUpper ? before <= limit : before >= limit))) return [];
     const change = before === undefined ? 'ADDED' : isUpper ? 'DECREASED' : 'INCREASED';

@@ -13,11 +13,14 @@ const OPEN_HINT = '; new properties can be added to a schema that has "additiona
 
 export function objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const problems: Incompatibility[] = [];
-  const [properties, before] = [reader.members('properties'), writer.members('properties')];
-  const [required, wasRequired] = [namesIn(reader.json.get('required')), namesIn(writer.json.get('required'))];
+  const properties = reader.members('properties');
+  const before = writer.members('properties');
+  const required = namesIn(reader.json.get('required'));
+  const wasRequired = namesIn(writer.json.get('required'));
   for (const name of new Set([...before.keys(), ...properties.keys()])) {
     const path = `/properties/${name}`;
-    const [now, then] = [properties.get(name), before.get(name)];
+    const now = properties.get(name);
+    const then = before.get(name);
     const isNeeded = required.has(name) && now !== undefined && !hasDefault(reader, now);
     if (now !== undefined && then !== undefined) {
       problems.push(...pairs.of(reader.inner(now), writer.inner(then), path));
@@ -38,18 +41,21 @@ export function objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Inco
     }
   }
   for (const keyword of ['additionalProperties', 'unevaluatedProperties']) {
-    const [now, then] = [reader.inner(reader.json.get(keyword)), writer.inner(writer.json.get(keyword))];
+    const now = reader.inner(reader.json.get(keyword));
+    const then = writer.inner(writer.json.get(keyword));
     problems.push(...restProblems(pairs, keyword, now, then));
   }
   return [...problems, ...dependencyProblems(pairs, reader, writer)];
 }
 
 export function arrayProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
-  const [now, then] = [itemsOf(reader), itemsOf(writer)];
+  const now = itemsOf(reader);
+  const then = itemsOf(writer);
   const problems = pairs.of(now.all, then.all, '/items');
   for (let at = 0; at < Math.max(now.listed.length, then.listed.length); at++) {
     const path = `/items/${at}`;
-    const [item, before] = [reader.inner(now.listed[at]), writer.inner(then.listed[at])];
+    const item = reader.inner(now.listed[at]);
+    const before = writer.inner(then.listed[at]);
     if (at >= now.listed.length) problems.push(...removed(pairs, 'ITEM', path, now.rest, before));
     else if (at >= then.listed.length) problems.push(...added(pairs, 'ITEM', path, item, then.rest));
     else problems.push(...pairs.of(item, before, path));
@@ -67,7 +73,8 @@ export function arrayProblems(pairs: Pairs, reader: Shape, writer: Shape): Incom
 /** Draft 2020-12 renamed `items` to `prefixItems`, and `additionalItems` to `items`. */
 function itemsOf(array: Shape) {
   const { json } = array;
-  const [prefix, items] = [json.get('prefixItems'), json.get('items')];
+  const prefix = json.get('prefixItems');
+  const items = json.get('items');
   const listed = Array.isArray(prefix) ? prefix : Array.isArray(items) ? items : [];
   const additional = array.inner(prefix === undefined ? json.get('additionalItems') : items);
   const unevaluated = array.inner(json.get('unevaluatedItems'));
@@ -123,8 +130,10 @@ function dependencyProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompa
   for (const kind of ['ARRAY', 'SCHEMA']) {
     const before = dependenciesOf(writer, kind === 'ARRAY');
     for (const [name, now] of dependenciesOf(reader, kind === 'ARRAY')) {
-      const [then, path] = [before.get(name), `/dependencies/${name}`];
-      const [names, namesBefore] = [namesIn(now), namesIn(then)];
+      const then = before.get(name);
+      const path = `/dependencies/${name}`;
+      const names = namesIn(now);
+      const namesBefore = namesIn(then);
       const why = `${name} has more dependencies in {reader} than in {writer}`;
       if (then === undefined) problems.push(problem(`DEPENDENCY_${kind}_ADDED`, path, why));
       else if (kind === 'SCHEMA') problems.push(...pairs.of(reader.inner(now), writer.inner(then), path));

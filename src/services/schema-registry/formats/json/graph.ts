@@ -108,7 +108,8 @@ export class SchemaGraph {
     if (typeof tree === 'boolean') return tree;
     if (!(tree instanceof Map)) throw invalidSchema('a schema must be an object, true or false');
     if (this.#bases.has(tree)) return tree;
-    const [id, anchor] = [tree.get('$id') ?? tree.get('id'), tree.get('$anchor') ?? tree.get('$dynamicAnchor')];
+    const id = tree.get('$id') ?? tree.get('id');
+    const anchor = tree.get('$anchor') ?? tree.get('$dynamicAnchor');
     const url = typeof id === 'string' ? urlOf(id, outer) : undefined;
     const base = url?.split('#', 1)[0] ?? outer;
     if (url !== undefined && !this.#named.has(url)) this.#named.set(url, tree);

@@ -73,7 +73,8 @@ function repeated(inner: Part, quantifier: string): Part {
   const [symbol, lower = symbol === '+' ? 1 : 0, comma, upper] = QUANTIFIER.exec(quantifier) ?? [];
   const max = Number(symbol === '?' ? 1 : comma === '' ? lower : upper || Number.POSITIVE_INFINITY);
   return (starts, text) => {
-    let [frontier, count] = [starts, 0];
+    let frontier = starts;
+    let count = 0;
     for (; count < Number(lower) && frontier.size > 0; count++) frontier = inner(frontier, text);
     const ends = new Set(frontier);
     for (; count < max && frontier.size > 0; count++) {

@@ -42,7 +42,8 @@ export function protobufProblems(reader: Linked, writer: Linked): Incompatibilit
 }
 
 function compare(messages: Messages, reader: Declaration, writer: Declaration): Incompatibility[] {
-  const [now, before] = [membersOf(reader), membersOf(writer)];
+  const now = membersOf(reader);
+  const before = membersOf(writer);
   const problems = mergedOneofs(now, before);
   // Find the oneofs that still exist in the reader schema. Removing an entire oneof is a compatible change, so only
   // these need to be checked.
@@ -93,7 +94,8 @@ function fieldProblems(messages: Messages, read: Member, written: Member, path: 
   if (type?.message === undefined || before === undefined) {
     const [group, groupBefore] = [read, written].map(({ field }) => GROUPS.find((each) => each.test(field.type ?? '')));
     if (group !== groupBefore) return changed('FIELD_SCALAR_KIND_CHANGED');
-    const [label, labelBefore] = [writtenLabel(read), writtenLabel(written)];
+    const label = writtenLabel(read);
+    const labelBefore = writtenLabel(written);
     const isSame = label === undefined || labelBefore === undefined || label === labelBefore;
     return isSame || group?.test('STRING') === true ? [] : changed('FIELD_NUMERIC_LABEL_CHANGED', 'label');
   }

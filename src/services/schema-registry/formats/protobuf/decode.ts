@@ -47,7 +47,8 @@ export function* wireFields(bytes: Buffer): Generator<WireField> {
   while (reader.pos < reader.len) {
     const start = reader.pos;
     const tag = reader.tag();
-    const [number, wireType] = [tag >>> 3, tag & 7];
+    const number = tag >>> 3;
+    const wireType = tag & 7;
     const afterTag = reader.pos;
     if (wireType === WireType.LEN) reader.uint32();
     const from = reader.pos;

@@ -265,6 +265,7 @@ function enumNumber(type: protobuf.Enum, value: JsonTree): number | undefined {
 function bytesOf(value: JsonTree): Buffer | undefined {
   if (typeof value !== 'string') return undefined;
   const bytes = Buffer.from(value, 'base64');
-  const [canonical, given] = [bytes.toString('base64'), value.replaceAll('-', '+').replaceAll('_', '/')];
+  const canonical = bytes.toString('base64');
+  const given = value.replaceAll('-', '+').replaceAll('_', '/');
   return given === canonical || given === canonical.replaceAll('=', '') ? bytes : undefined;
 }

@@ -129,7 +129,8 @@ export class Linker {
     const all = this.declarations;
     for (const [scope, { nestedType = [], enumType = [] }] of scopesIn(file)) {
       for (const [at, { name }] of [...nestedType, ...enumType].entries()) {
-        const [fullName, message] = [`${scope}.${name}`, nestedType[at]];
+        const fullName = `${scope}.${name}`;
+        const message = nestedType[at];
         if (all.has(fullName)) throw invalidSchema(`${fullName.slice(1)} is declared twice`);
         all.set(fullName, { fullName, file, message, enum: enumType[at - nestedType.length], all });
       }

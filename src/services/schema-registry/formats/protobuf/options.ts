@@ -102,7 +102,8 @@ export class OptionCodec {
     while (reader.pos < reader.len) {
       checkDepth(depth);
       const tag = reader.uint32();
-      const [number, wireType] = [tag >>> 3, tag & 7];
+      const number = tag >>> 3;
+      const wireType = tag & 7;
       if (wireType === END_GROUP) break;
       const member = this.#membersOf(type).get(number);
       if (member?.type?.message !== undefined && (wireType === LEN || wireType === START_GROUP)) {

@@ -93,7 +93,9 @@ function statementsOf(tokens: Tokens) {
 
 function statementText(tokens: Tokens, table: Option[][]): string {
   const first = tokens.next;
-  let [depth, previous, text] = [0, ';', ''];
+  let depth = 0;
+  let previous = ';';
+  let text = '';
   do {
     const token = tokens.take();
     text += tokens.flush();

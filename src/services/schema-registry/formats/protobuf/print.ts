@@ -16,7 +16,8 @@ import { escaped, type Option, type OptionValue } from './tokens.ts';
 
 export function printFile(file: FileDescriptor): string {
   const { syntax = 'proto2', edition, dependency = [] } = file;
-  const [isPublic, isWeak] = [new Set(file.publicDependency), new Set(file.weakDependency)];
+  const isPublic = new Set(file.publicDependency);
+  const isWeak = new Set(file.weakDependency);
   const modifier = (at: number): string => (isPublic.has(at) ? 'public ' : isWeak.has(at) ? 'weak ' : '');
   const head = [
     edition === undefined ? `syntax = "${syntax}";` : `edition = "${String(edition).replace('EDITION_', '')}";`,

@@ -108,7 +108,8 @@ class ProtobufSchema implements ParsedSchema {
     const reader = protobuf.Reader.create(bytes);
     const next = (): number => (reader.pos < reader.len ? reader.sint32() : -1);
     const count = next();
-    let [name, messages] = [scope, this.file.messageType];
+    let name = scope;
+    let messages = this.file.messageType;
     for (let level = 0; level < count; level++) {
       const message = messages?.[next()];
       if (message === undefined) return whole;

@@ -17,7 +17,9 @@ interface TextType {
 }
 
 /** Timestamps cover the years 1 to 9999; durations are limited to 10,000 years. */
-const [MIN_TIMESTAMP_S, MAX_TIMESTAMP_S, MAX_DURATION_S] = [-62_135_596_800, 253_402_300_799, 315_576_000_000];
+const MIN_TIMESTAMP_S = -62_135_596_800;
+const MAX_TIMESTAMP_S = 253_402_300_799;
+const MAX_DURATION_S = 315_576_000_000;
 
 /** Formats nanoseconds as a fraction of a second with 0, 3, 6 or 9 digits. */
 const fractionOf = (nanos: number): string => `.${String(nanos).padStart(9, '0')}`.replace(/\.?(000)+$/, '');
