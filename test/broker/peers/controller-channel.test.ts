@@ -133,7 +133,7 @@ describe("a broker's request to the controller", () => {
 
 describe('a forwarded client request', () => {
   const request = { topicNames: ['a'], timeoutMs: 1000 };
-  const context = { apiVersion: 1, correlationId: 5, clientId: 'test' };
+  const context = { apiVersion: 1, correlationId: 5, clientId: 'test', clientListener: 'PLAINTEXT' };
   const zoe = { type: 'User', name: 'Zoë', tokenAuthenticated: true };
   const api = [deleteTopicsRequest, deleteTopicsResponse] as const;
 
@@ -158,6 +158,8 @@ describe('a forwarded client request', () => {
         ),
         requestPrincipal: Buffer.from('00000555736572055a6fc3ab0100', 'hex'),
         clientHostAddress: Buffer.from(address, 'hex'),
+        // Samsa's tagged field, which Apache Kafka ignores.
+        clientListener: 'PLAINTEXT',
       },
     ]);
   });
