@@ -1,8 +1,3 @@
-/**
- * Generates the source code of a message's encoder and decoder for one version. Each struct, array and nullable field
- * gets its own function, so that V8 can inline them.
- */
-
 import { hasIds, hasLimits, maxLengthOf } from './request-limits.ts';
 import {
   type Field,
@@ -57,6 +52,10 @@ const MINIMUM_BYTES: Record<ScalarKind, number> = {
 /** An incremental encoder yields once after every `STEP_MASK + 1` array elements. */
 const STEP_MASK = 63;
 
+/**
+ * Generates the source code of a message's encoder and decoder for one version. Each struct, array and nullable field
+ * gets its own function, so that V8 can inline them.
+ */
 class SourceGenerator {
   readonly functions: string[] = [];
   readonly flexible: boolean;
@@ -352,6 +351,7 @@ ${known.join('\n')}
     const compact = this.#compact(field);
     const nullable = isNullable(field, this.#version);
     const rejectNull = `if (v === null) throw new EncodeError('${path} must not be null in version ${this.#version}');`;
+
     switch (field.kind) {
       case 'array': {
         const { element } = field;

@@ -107,6 +107,8 @@ export function buildFiltered(
   };
   const sizeOf = (cursor: RecordCursor, delta: number | bigint): number =>
     1 + varlongSize(delta) + cursor.end - cursor.offsetDeltaAt;
+
+  // Measure the records first, because their size determines whether the timestamps can be rebased.
   let base: number | bigint | null = options.deleteHorizonMs ?? null;
   let maxTimestamp: number | bigint = NO_TIMESTAMP;
   let count = 0;
@@ -118,8 +120,10 @@ export function buildFiltered(
     bytes += varintSize(size) + size;
     count++;
   });
+
   const fits = bytes <= Math.max(maxBytes, body.length);
   if (!fits && count === batch.count) return batch.bytes();
+
   const baseTimestamp = fits ? base! : batch.exactBaseTimestamp;
   const writer = new Writer(fits ? bytes : body.length);
   forEachKept((cursor, timestamp) => {
@@ -132,6 +136,7 @@ export function buildFiltered(
     writer.copy(body, fits ? cursor.offsetDeltaAt : cursor.start, cursor.end);
   });
   onCopied();
+
   const { lastOffsetDelta, deleteHorizonMs } = batch;
   const written = { buffers: writer.buffers(), count, lastOffsetDelta, baseTimestamp, maxTimestamp };
   return sealed(Buffer.concat(partsOf(written, fits ? options : { ...options, deleteHorizonMs })));

@@ -98,11 +98,13 @@ function readMessage(bytes: Buffer): ReadMessage {
   if (smallest === undefined || bytes.length < LOG_OVERHEAD_BYTES + smallest) {
     throw invalid(offset, `has an invalid magic (${magic}) or size (${bytes.length} bytes)`);
   }
+
   const reader = new Reader(bytes, MAGIC + 1);
   const attributes = reader.int8();
   const timestampAt = reader.position;
   const timestamp = magic === 1 ? readInt64(bytes, timestampAt) : NO_TIMESTAMP;
   if (magic === 1) reader.slice(8);
+
   try {
     const key = nullableBytes(reader);
     const value = nullableBytes(reader);

@@ -57,6 +57,7 @@ function readRecord(reader: Reader, base: RecordBase): Record {
       `invalid record size ${size} before byte ${reader.position}: ${reader.remaining} bytes remain`,
     );
   }
+
   const end = reader.position + size;
   reader.int8(); // Skip the record attributes, which Kafka does not use.
   const delta = readTimestampDelta(reader);
@@ -68,6 +69,7 @@ function readRecord(reader: Reader, base: RecordBase): Record {
   if (reader.position !== end) {
     throw new DecodeError(`record of ${size} bytes has ${size + reader.position - end} bytes of fields`);
   }
+
   let { timestamp, exactTimestamp } = base;
   if (!base.fixedTimestamp) {
     if (typeof delta === 'number' && exactTimestamp === null) timestamp += delta;
@@ -79,6 +81,7 @@ function readRecord(reader: Reader, base: RecordBase): Record {
       exactTimestamp = Number.isSafeInteger(timestamp) ? null : exact;
     }
   }
+
   const record = {
     offset: base.offset + offsetDelta,
     timestamp,

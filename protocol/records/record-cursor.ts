@@ -1,11 +1,11 @@
-/**
- * Iterates over the records in a magic 2 batch without allocating an object per record. It validates sizes and lengths
- * like `readRecords`, but is several times faster.
- */
 import { isUtf8 } from 'node:buffer';
 import { KafkaError } from '../errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView, type RecordHeader } from './batch.ts';
 
+/**
+ * Iterates over the records in a magic 2 batch without allocating an object per record. It validates sizes and lengths
+ * like `readRecords`, but is several times faster.
+ */
 export class RecordCursor {
   /** The current record's index in the batch; −1 before the first `next`. */
   index = -1;
@@ -56,6 +56,7 @@ export class RecordCursor {
       if (this.end !== this.#limit) throw this.#fault(`${this.#limit - this.end} bytes follow the last record`);
       return false;
     }
+
     // It is harmless if this code reads a few bytes past the end of the record, because the record's bounds are checked
     // before its fields are used. This is the hot path for Produce requests, so the common case of a one-byte varint is
     // handled inline.
@@ -69,6 +70,7 @@ export class RecordCursor {
     const end = at + size;
     if (isNegative(field) || end > this.#limit) throw this.#fault('it does not fit into the batch');
     this.end = end;
+
     at++; // Skip the record attributes, which Kafka does not use.
     field = bytes[at++]!;
     if (field < 0x80) this.timestampDelta = signed(field);
@@ -76,12 +78,14 @@ export class RecordCursor {
       this.timestampDelta = varlong(bytes, at - 1);
       at = skipVarint(bytes, at);
     }
+
     field = bytes[at++]!;
     if (field >= 0x80) {
       field = this.#finishVarint(field, at);
       at = this.#varintEnd;
     }
     this.offsetDelta = signed(field);
+
     field = bytes[at++]!;
     if (field >= 0x80) {
       field = this.#finishVarint(field, at);
@@ -91,6 +95,7 @@ export class RecordCursor {
     this.hasKey = !isNegative(field);
     if (this.hasKey) at += field >>> 1;
     if (at >= end) throw this.#fault('its key does not fit');
+
     field = bytes[at++]!;
     if (field >= 0x80) {
       field = this.#finishVarint(field, at);
@@ -98,6 +103,7 @@ export class RecordCursor {
     }
     if (!isNegative(field)) at += field >>> 1;
     if (at >= end) throw this.#fault('its value does not fit');
+
     this.#headersAt = at;
     at = bytes[at] === 0 ? at + 1 : skipHeaders(bytes, at, end);
     if (at !== end) throw this.#fault(`its fields do not match its declared size of ${size} bytes`);

@@ -37,6 +37,7 @@ export function isCorruption(error: unknown): boolean {
 export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: number): Generator<BatchView> {
   const all = batches(bytes);
   let offset = fromOffset;
+
   /**
    * Returns the next batch. If that batch is corrupt, returns a description of the problem instead. Returns undefined
    * if there are no more batches.
@@ -51,9 +52,11 @@ export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: n
       throw error;
     }
   };
+
   let batch = take();
   while (batch !== undefined) {
     if (typeof batch === 'string') throw new CorruptBatchError(partition, offset, batch);
+
     let next = take();
     // Never read the base offset of a legacy message, because that can require decompressing it.
     if (typeof next === 'object' && next.magic >= 2 && next.baseOffset < batch.nextOffset) {
@@ -64,6 +67,7 @@ export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: n
       }
       next = `unexpected base offset ${next.baseOffset}`;
     }
+
     yield batch;
     offset = Math.max(offset, batch.nextOffset);
     batch = next;

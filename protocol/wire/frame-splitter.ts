@@ -155,16 +155,19 @@ export class FrameSplitter {
       this.#sizeSoFar = 0;
       this.#sizeBytes = 0;
     }
+
     if (size < 0 || size > this.maxFrameBytes) {
       const fault = size < 0 ? `frame of negative size ${size}` : `frame of ${size} bytes`;
       this.#failure = new DecodeError(size < 0 ? fault : `${fault} exceeds the limit of ${this.maxFrameBytes}`);
       return at;
     }
+
     const arrived = end - at;
     if (size <= arrived && size < MIN_DIRECT_READ_BYTES) {
       this.#frames.push(copyOf(bytes, at, at + size));
       return at + size;
     }
+
     this.#frame = this.#memory.take(Math.min(size, Math.max(this.#growthFactor * arrived, MIN_DIRECT_READ_BYTES)));
     this.#frameBytes = size;
     return at;

@@ -57,6 +57,7 @@ export async function previewBalance(
 ): Promise<Preview> {
   const layout = await sampleLayout(cluster, sampleMs, signal);
   const { moves } = await planned(cluster, planBalance(layout));
+
   const findings: Finding[] = [];
   const warn = (text: string, advice: string): void => void findings.push({ status: 'warning', text, advice });
   const waiting = layout.partitions.filter(
@@ -66,6 +67,7 @@ export async function previewBalance(
     const text = `skipped ${count(waiting.length, 'partition')} with a reassignment in progress or replicas out of sync`;
     warn(text, 'Run `samsa cluster` for details.');
   }
+
   for (const { id, state, isClosed, availableBytes } of layout.brokers) {
     if (state !== 'up') continue;
     if (isClosed === true) {
@@ -77,6 +79,7 @@ export async function previewBalance(
       warn(`broker ${id} receives no replicas because it is low on disk space`, 'Enlarge the disk, or delete records.');
     }
   }
+
   const copied = new Set(moves.filter(({ bytes }) => bytes > 0).map(partitionName));
   const busy = layout.partitions.find(
     (each) => copied.has(partitionName(each)) && each.traffic * each.replicas.length > bytesPerSecond,
@@ -87,6 +90,7 @@ export async function previewBalance(
       'Raise the throttle.',
     );
   }
+
   return { layout, moves, findings };
 }
 

@@ -25,20 +25,24 @@ export async function lastCopyCheck(
   const ask = async (id: number) => (await apart.retrying(() => readReport(apart, id, 'missingHeads'))) ?? [];
   const responses = await fromBrokers(apart, { timeoutMs: TIMEOUT_MS, brokers }, ask).finally(() => apart.close());
   const reports = new Map(responses.map(({ id, report }) => [id, report]));
+
   return (move, leader, isr) => {
     const { topic, partition, from, to } = move;
     const missingBelow = (id: number): number =>
       reports.get(id)?.find((each) => each.topic === topic && each.partition === partition)?.firstOffset ?? 0;
+
     // A new replica gets the records that the leader has.
     const sources = to.map((id) => (from.includes(id) ? id : leader));
     const inSync = sources.filter((id) => isr.includes(id));
     const kept = inSync.length > 0 ? inSync : sources;
     const removed = removedBy(move).filter((id) => !kept.includes(id));
     if (removed.length === 0) return undefined;
+
     const [best] = kept.filter((id) => reports.get(id) !== null).sort((a, b) => missingBelow(a) - missingBelow(b));
     if (best === undefined) {
       return `broker ${kept[0]} did not report whether it has all records. Check that it responds, and that you have DescribeConfigs on the cluster`;
     }
+
     const better = removed.find((id) => missingBelow(id) < missingBelow(best));
     if (better === undefined) return undefined;
     return `broker ${best} lacks the records below offset ${missingBelow(best)}, and broker ${better} may have the only copy. Keep that replica, or delete those records first`;

@@ -31,6 +31,7 @@ export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<L
     const { topics } = await cluster.metadata(null);
     const live = brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId]));
     const logDirs = await Promise.all(live.map(async (id) => describeLogDirs(await cluster.broker(id))));
+
     const sizes = logDirs.map(sizesIn);
     const targets = new Map(ongoing.map((each) => [partitionName(each), each.target]));
     const partitions = topics.flatMap((described) => {
@@ -46,6 +47,7 @@ export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<L
       );
     });
     partitions.sort(comparePartitions);
+
     // Include brokers that were unregistered while they still had replicas.
     const ids = new Set([
       ...brokers.map(({ brokerId }) => brokerId),

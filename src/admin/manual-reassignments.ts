@@ -42,10 +42,12 @@ export async function planManualReassignments(
   const { brokers, partitions } = await readLayout(cluster);
   const present = new Map(partitions.map((each) => [partitionName(each), each]));
   const isLive = (id: number): boolean => brokers.some((broker) => broker.id === id && broker.state === 'up');
+
   const seen = new Set<string>();
   const moves = assignments.flatMap(({ topic, partition, replicas: to }): Transfer[] => {
     const name = partitionName({ topic, partition });
     const invalid = (why: string) => new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} cannot move: ${why}`);
+
     const now = present.get(name);
     if (now === undefined && !partitions.some((each) => each.topic === topic)) throw unknownTopic(topic);
     if (now === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`);
@@ -54,8 +56,10 @@ export async function planManualReassignments(
     if (to.length === 0 || new Set(to).size < to.length) {
       throw invalid('the replica list must be non-empty and free of duplicates');
     }
+
     const from = now.replicas;
     if (to.join() === from.join()) return [];
+
     const added = to.filter((id) => !from.includes(id));
     const absent = added.find((id) => !isLive(id));
     if (absent !== undefined) throw invalid(`the cluster has no live broker ${absent}`);
@@ -63,8 +67,10 @@ export async function planManualReassignments(
     if (added.length === 0 && !to.some((id) => now.isr.includes(id))) {
       throw invalid('none of these replicas is in sync');
     }
+
     return [{ topic, partition, from, to, bytes: now.bytes * added.length }];
   });
+
   const lossBy = await lastCopyCheck(cluster, moves, isLive);
   for (const move of moves) {
     const name = partitionName(move);
@@ -72,6 +78,7 @@ export async function planManualReassignments(
     const why = lossBy(move, leader, isr);
     if (why !== undefined) throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} cannot move: ${why}`);
   }
+
   return { moves, logDirs: await planLogDirReassignments(cluster, assignments) };
 }
 
@@ -150,6 +157,7 @@ async function planLogDirReassignments(cluster: Cluster, assignments: readonly A
     if (paths.length !== replicas.length) {
       throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} needs as many log_dirs as replicas`);
     }
+
     for (const [at, path] of paths.entries()) {
       if (path === 'any') continue;
       const broker = replicas[at]!;
@@ -160,6 +168,7 @@ async function planLogDirReassignments(cluster: Cluster, assignments: readonly A
           dirs.map((dir) => ({ dir, replicas: sizesIn([dir]) })),
         );
       }
+
       const dirs = known.get(broker)!;
       const wanted = dirs.find(({ dir }) => dir.logDir === path);
       if (wanted === undefined) {
@@ -172,6 +181,7 @@ async function planLogDirReassignments(cluster: Cluster, assignments: readonly A
       if (!wanted.replicas.has(name)) moves.push({ topic, partition, broker, path });
     }
   }
+
   return moves;
 }
 

@@ -81,6 +81,7 @@ export async function executeReassignments(
     cluster.retrying(() =>
       removeReassignmentThrottles(cluster, sparesOthers === true ? { moves, bytesPerSecond } : undefined),
     );
+
   const done: Transfer[] = [];
   const dropped: Dropped[] = [];
   let batch: readonly Transfer[] = [];
@@ -91,12 +92,15 @@ export async function executeReassignments(
       if (dueMs > clock.monotonic()) await sleep(cluster.ports.clock, dueMs - clock.monotonic(), signal);
       signal.throwIfAborted();
       dueMs = clock.monotonic() + (1000 * next.length) / smallMovesPerSecond(bytesPerSecond);
+
       const outdated = await cluster.retrying(() => outdatedOf(cluster, next));
       dropped.push(...outdated);
       batch = next.filter((move) => !outdated.some((each) => each.move === move));
+
       await cluster.retrying(() => throttleReassignments(cluster, batch, bytesPerSecond, sparesOthers));
       const targets = batch.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
       await cluster.retrying(() => alterReassignments(cluster, targets, mayResize));
+
       const onArrival = (arrived: readonly Transfer[]): void => {
         done.push(...arrived);
         onProgress([...done]);
@@ -112,6 +116,7 @@ export async function executeReassignments(
     }
     throw failure;
   }
+
   await unthrottle();
   if (dropped.length > 0) throw new DroppedReassignmentsError(dropped);
 }
@@ -234,6 +239,7 @@ async function awaitBatch(
   const left = new Set(batch);
   /** For each move, the time of the most recent check at which nothing was blocking it. */
   const lastUnblockedMs = new Map(batch.map((move) => [move, clock.monotonic()]));
+
   for (let inspectedMs = clock.monotonic(); ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
     const ended = [...left].filter((move) => !ongoing.has(partitionName(move)));
@@ -243,15 +249,18 @@ async function awaitBatch(
       onProgress(ended);
     }
     if (left.size === 0) return dropped;
+
     if (clock.monotonic() - inspectedMs < INSPECT_MS) continue;
     const { copiedBytes, hindered } = await cluster.retrying(() => inspect(cluster, [...left]));
     inspectedMs = clock.monotonic();
     onCopying?.(copiedBytes);
+
     for (const move of left) if (!hindered.some((each) => each.move === move)) lastUnblockedMs.set(move, inspectedMs);
     const hopeless = hindered.filter(
       ({ move, isFinal }) => isFinal || inspectedMs - lastUnblockedMs.get(move)! > BROKER_TIMEOUT_MS,
     );
     if (hopeless.length === 0) continue;
+
     await cancelOwnReassignments(
       cluster,
       hopeless.map(({ move }) => move),
@@ -274,6 +283,7 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
   const [{ logDirs }, tiers] = await Promise.all([asked, tierReports(apart, receivers)]).finally(() => apart.close());
   const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
   const full = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs.filter(isNearlyFull))]));
+
   let copiedBytes = 0;
   const hindered = moves.flatMap((move) => {
     const name = partitionName(move);
@@ -283,10 +293,12 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
       move.bytes,
       added.reduce((sum, id) => sum + (sizes.get(id)?.get(name) ?? 0), 0),
     );
+
     const filled = added.find((id) => full.get(id)?.has(name));
     if (filled !== undefined) return [{ move, why: `the disk of broker ${filled} is full`, isFinal: true }];
     const down = added.find((id) => !isLive(id) || now?.offlineReplicas.includes(id));
     if (down !== undefined) return [{ move, why: `broker ${down} is down`, isFinal: false }];
+
     for (const { id, report } of tiers) {
       // A new replica of a tiered partition stays empty until it has loaded its state from remote storage.
       const isEmpty = added.includes(id) && (sizes.get(id)?.get(name) ?? 0) === 0;
@@ -295,6 +307,7 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
     }
     return now?.leaderId === -1 ? [{ move, why: 'it has no leader', isFinal: false }] : [];
   });
+
   return { copiedBytes, hindered };
 }
 

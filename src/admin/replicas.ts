@@ -77,6 +77,7 @@ export function replicasFor(
   const counts = new Map(brokers.map(({ nodeId }) => [nodeId, 0]));
   const count = (id: number): void => void counts.set(id, (counts.get(id) ?? 0) + 1);
   for (const id of kept.flat()) count(id);
+
   const rackOf = new Map(brokers.map(({ nodeId, rack }) => [nodeId, rack]));
   for (const replicas of kept) {
     while (replicas.length < factor) {
@@ -91,10 +92,12 @@ export function replicasFor(
         const message = `replication factor ${factor} requires ${factor} brokers; ${brokers.length} are live${but}`;
         throw new KafkaError('INVALID_REPLICATION_FACTOR', message);
       }
+
       replicas.push(next.nodeId);
       count(next.nodeId);
     }
   }
+
   const isGrowing = partitions.some((replicas) => replicas.length < factor);
   return isGrowing ? withSpreadLeaders(kept) : kept;
 }

@@ -127,6 +127,7 @@ export async function changeTopics(
     request.replicationFactor !== undefined &&
     (await awaitEarlierReassignments(cluster, options, ({ topic }) => names.has(topic)));
   const { topics, moves, minIsrs } = hasWaited ? await planTopicChanges(cluster, request) : planned;
+
   const lowered = new Map([...minIsrs].filter(([, { before, during }]) => during < before));
   let lacking: string[];
   try {
@@ -135,6 +136,7 @@ export async function changeTopics(
     // throttles left behind by a command that was killed.
     if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
     lacking = await topicsLackingReplicas(cluster, minIsrs);
+
     for (const { topic, partitions, configs } of topics) {
       options.signal.throwIfAborted();
       const minIsr = lowered.get(topic);
@@ -146,6 +148,7 @@ export async function changeTopics(
       const safe = [...configs, ...restored].filter(({ name }) => name !== MIN_ISR || !isLacking);
       await writeConfigs(cluster, topic, safe).catch(unlessDeleted);
       lowered.delete(topic);
+
       if (partitions !== null) await addPartitions(cluster, topic, partitions.to).catch(unlessDeleted);
     }
   } catch (failure) {
@@ -154,6 +157,7 @@ export async function changeTopics(
     }
     throw failure;
   }
+
   if (lacking.length === 0) return;
   const advice = 'Retry the change once their replicas are in sync.';
   const message = `${MIN_ISR} of ${lacking.join(', ')} was not raised, because producers would fail. ${advice}`;
@@ -205,6 +209,7 @@ async function configsFor(cluster: Cluster, topic: string, request: TopicChangeR
   const { replicationFactor: factor } = request;
   const wanted = new Map(Object.entries(request.configs));
   if (factor === undefined && wanted.size === 0) return { configs: [] };
+
   const resource = { type: ConfigResourceType.TOPIC, name: topic };
   const described = await cluster.retrying(
     () => describeConfigs(cluster, resource, { keys: [MIN_ISR, ...wanted.keys()] }),
@@ -213,6 +218,7 @@ async function configsFor(cluster: Cluster, topic: string, request: TopicChangeR
   const ownValue = (key: string): string | null =>
     described.find(({ name, configSource }) => name === key && configSource === ConfigSource.TOPIC_CONFIG)?.value ??
     null;
+
   const { value, synonyms = [] } = described.find(({ name }) => name === MIN_ISR) ?? {};
   const before = Number(value ?? 1);
   if (factor !== undefined && !wanted.has(MIN_ISR)) {
@@ -220,11 +226,13 @@ async function configsFor(cluster: Cluster, topic: string, request: TopicChangeR
     const following = followingMinIsr(before, factor, isShrinking);
     if (following !== before) wanted.set(MIN_ISR, `${following}`);
   }
+
   const inherited = synonyms.find(({ source }) => source !== ConfigSource.TOPIC_CONFIG)?.value ?? 1;
   const after = wanted.has(MIN_ISR) ? Number(wanted.get(MIN_ISR) ?? inherited) : before;
   // A leader caps `min.insync.replicas` at the partition's replica count, and that count includes new replicas that are
   // not yet in sync.
   const during = sizes.reduce((min, size) => Math.min(min, size), Math.min(before, after));
+
   const configs = [...wanted].map(([name, to]) => ({ name, from: ownValue(name), to }));
   return {
     configs: configs.filter(({ from, to }) => from !== to),

@@ -1,13 +1,3 @@
-/**
- * Tests an application: establishes the reference, makes one run per fault, and collects the results. Terms used in
- * this folder:
- *
- * - The reference is what the application does and writes in runs without faults.
- * - A trial is one fault at one moment, such as SIGKILL after the first offset commit.
- * - A wave is a part of the input that is released at once. A driven request is one execution of the `--drive` command.
- * - An item is one unit of output: a record, a database row or an API call.
- * - A difference from the reference is excused if it does not count as a bug.
- */
 import { count } from '../common/collections/wording.ts';
 import { inShard, plan, replay, type Trial } from './faults/plan.ts';
 import { type Setup, splitScope } from './options.ts';
@@ -39,6 +29,16 @@ export type Results = Omit<Report, 'status' | 'error'>;
 
 export const NO_RESULTS: Results = { properties: [], warnings: [], excused: [], notTested: [], runs: [] };
 
+/**
+ * Tests an application: establishes the reference, makes one run per fault, and collects the results. Terms used in
+ * this folder:
+ *
+ * - The reference is what the application does and writes in runs without faults.
+ * - A trial is one fault at one moment, such as SIGKILL after the first offset commit.
+ * - A wave is a part of the input that is released at once. A driven request is one execution of the `--drive` command.
+ * - An item is one unit of output: a record, a database row or an API call.
+ * - A difference from the reference is excused if it does not count as a bug.
+ */
 export class Campaign {
   readonly #setup: Setup;
   readonly #host: CampaignHost;

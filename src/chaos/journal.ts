@@ -1,4 +1,3 @@
-/** Everything that happens in one run, by time: input, requests, faults, and the log of every instance. */
 import { stripVTControlCharacters } from 'node:util';
 import type { Clock } from '../common/platform/clock.ts';
 import { printableLine } from '../common/platform/printable.ts';
@@ -7,6 +6,7 @@ import { printableLine } from '../common/platform/printable.ts';
 const MAX_LINES_PER_SOURCE = 20_000;
 const MAX_LINE_LENGTH = 2000;
 
+/** Everything that happens in one run, by time: input, requests, faults, and the log of every instance. */
 export class Journal {
   readonly #clock: Clock;
   readonly #entries: { timeMs: number; source: string; text: string }[] = [];

@@ -1,7 +1,3 @@
-/**
- * A broker in test mode, which `samsa chaos` reaches only through the control interface
- * (docs/guides/testing/test-mode.md).
- */
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -14,6 +10,10 @@ interface ReadyLine {
   readonly schemaRegistryUrl: string | null;
 }
 
+/**
+ * A broker in test mode, which `samsa chaos` reaches only through the control interface
+ * (docs/guides/testing/test-mode.md).
+ */
 export class TestBroker {
   readonly ready: ReadyLine;
   /** Unlike the default agent and `HttpClient`, this one never uses a proxy. */

@@ -108,15 +108,18 @@ class Recovery {
         this.#stall = `the application dropped out of its group ${MAX_EVICTIONS} times without a commit`;
         return false;
       }
+
       // An application that is still making progress may just be slow, so this is not reported as a bug.
       if (ending === 'busy' && !this.#hasBadRecord) {
         throw new UntestableError('the application was still busy when it ran out of time; raise --timeout', run.log);
       }
       if (ending === 'done' || (ending === 'exited' && (await this.#hasCompleted()))) return true;
+
       const isStalled = ending === 'stalled' || ending === 'busy';
       const event = await this.#describe(ending);
       const isRetryLoop = isStalled && run.timing.retriedCall !== undefined;
       await run.act(event, isRetryLoop ? 'retry-loop' : undefined);
+
       const backoff = RESTART_BACKOFF[restarts];
       // A stalled application is restarted once, so that its output can still be judged.
       const givesUp =
@@ -127,6 +130,7 @@ class Recovery {
         this.#log ??= run.log;
       } else if (!run.notes.includes(event)) run.notes.push(event);
       if (givesUp) return false;
+
       run.timing.status = `the next restart (after ${seconds(backoff * run.timing.timeoutMs)})`;
       await sleep(clock, backoff * run.timing.timeoutMs, signal);
       await run.restart();

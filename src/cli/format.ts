@@ -154,6 +154,7 @@ async function withLockedDirectories<T>(config: StorageConfig, work: () => Promi
   const fs = new NodeFileSystem();
   const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
   refuseForeignContent(fs, paths);
+
   const isThere = await Promise.all(paths.map((path) => fs.exists(path)));
   // Lock the existing directories first, so that no new directory is created if one of them turns out to be in use.
   const there = await lockDirectories(
@@ -161,6 +162,7 @@ async function withLockedDirectories<T>(config: StorageConfig, work: () => Promi
     fs,
     silentLogger,
   );
+
   try {
     const missing = paths.filter((_, at) => !isThere[at]);
     const made = await lockDirectories(missing, fs, silentLogger);
@@ -211,6 +213,7 @@ export function info(options: StorageOptions): Promise<number> {
     const config = configOf(options);
     const fs = new NodeFileSystem();
     const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
+
     const problems: string[] = [];
     const found: [string, MetaProperties][] = [];
     for (const path of paths) {
@@ -221,6 +224,7 @@ export function info(options: StorageOptions): Promise<number> {
         else found.push([path, properties]);
       }
     }
+
     const write = (text: string): unknown => options.stdout.write(`${text}\n`);
     write(paths.length === 1 ? 'Found log directory:' : 'Found log directories:');
     for (const path of paths) write(`  ${path}`);
@@ -229,6 +233,7 @@ export function info(options: StorageOptions): Promise<number> {
       const id = directoryId === undefined ? '' : ` directory.id=${directoryId}`;
       write(`Found metadata in ${path}: cluster.id=${clusterId} node.id=${nodeId}${id} version=1`);
     }
+
     for (const [path, { nodeId, clusterId }] of found) {
       if (nodeId !== config.nodeId) {
         problems.push(`${path} belongs to node ${nodeId}, and this is node ${config.nodeId}`);
@@ -237,6 +242,7 @@ export function info(options: StorageOptions): Promise<number> {
         problems.push(`${path} belongs to a different cluster, ${clusterId}`);
       }
     }
+
     if (problems.length > 0) write(problems.length === 1 ? 'Found problem:' : 'Found problems:');
     for (const problem of problems) write(`  ${problem}`);
     return problems.length === 0 ? ExitCode.OK : ExitCode.FAILED;
@@ -287,6 +293,7 @@ async function initialQuorum(config: StorageConfig, given: FormatArguments): Pro
     throw new ConfigError('--standalone, --initial-controllers and --no-initial-controllers are mutually exclusive.');
   }
   if (standalone && !config.roles.controller) throw new ConfigError('You cannot use --standalone on a broker node.');
+
   if (isStatic) return { kind: 'static' };
   if (initialControllers === false || (!config.roles.controller && !flag)) return { kind: 'join' };
   if (!flag && (await otherControllers(config, config.controllerEndpoints, nodeNetwork)).length > 0) {
@@ -297,6 +304,7 @@ async function initialQuorum(config: StorageConfig, given: FormatArguments): Pro
     );
   }
   if (typeof initialControllers !== 'string') return { kind: 'standalone' };
+
   const { name } = controllerEndpoint(config);
   const voters = initialControllers.split(',').map((text) => {
     const match = /^(\d+)@(.+):(\d+):([\w-]{22})$/.exec(text.trim());
@@ -333,6 +341,7 @@ export function parseScramArgument(text: string): ScramUpsertion {
       "--add-scram is invalid. Expected 'SCRAM-SHA-256=[name=alice,password=alice-secret]' or SCRAM-SHA-512.",
     );
   }
+
   const members = new Map<string, string>();
   let end = 0;
   for (const [whole, key, quoted, plain] of match[2]!.matchAll(/([a-z]+)=(?:"([^"]*)"|(?!")([^,]*))(?:,|$)/gy)) {
@@ -344,6 +353,7 @@ export function parseScramArgument(text: string): ScramUpsertion {
       '--add-scram: expected key=value,key=value; quote values that contain a comma: password="a,b"',
     );
   }
+
   const name = members.get('name');
   const password = members.get('password');
   const saltedText = members.get('saltedpassword');
@@ -355,12 +365,14 @@ export function parseScramArgument(text: string): ScramUpsertion {
   if (saltedText !== undefined && saltText === undefined) {
     throw new ConfigError("--add-scram: You must supply 'salt' with 'saltedpassword' to add-scram");
   }
+
   const iterations = Number(members.get('iterations') ?? 4096);
   if (!Number.isInteger(iterations) || iterations < mechanism.minIterations) {
     throw new ConfigError(
       `--add-scram: The 'iterations' value must be >= ${mechanism.minIterations} for add-scram using ${match[1]}`,
     );
   }
+
   const salt = saltText === undefined ? randomBytes(SALT_BYTES) : Buffer.from(saltText, 'base64');
   const saltedPassword =
     saltedText === undefined ? saltPassword(mechanism, password!, salt, iterations) : Buffer.from(saltedText, 'base64');

@@ -85,6 +85,7 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
     .showHelpAfterError('See --help for usage.')
     .exitOverride();
   addStartCommand(program);
+
   const [name = ''] = args;
   if (name !== 'start') {
     addFileCommands(program);
@@ -94,6 +95,7 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
       process.exitCode = exitCode;
     };
     addClientCommands(program, { environment: processEnvironment, done });
+
     // Add shell completion last, because it covers only the commands that have been registered so far. The generated
     // shell script calls `samsa complete`.
     if (COMPLETION_COMMANDS.includes(name)) {
@@ -106,6 +108,7 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
         .argument('<shell>', 'zsh, bash, fish or powershell');
     }
   }
+
   if (name !== 'start' || args.some((arg) => PROGRAM_OPTIONS.includes(arg))) {
     (await import('./help.ts')).addHelp(program);
   }
@@ -152,9 +155,11 @@ function addStartCommand(program: CommandType): void {
       const { stdout, stderr } = process;
       // A closed terminal or a full disk must not crash the broker.
       for (const stream of [stdout, stderr]) stream.on('error', () => {});
+
       const { init, brokers, supervised: isSupervised = false } = options;
       const common = { file, ...sourcesOf(options), init, startedMs, stdout, stderr, signals: process };
       if (options.clusterId !== undefined) common.env.CLUSTER_ID = options.clusterId;
+
       const { control, parentPid, storage, losesWrites, fromEnv } = options;
       if (options.test === true) {
         if (options.dataDir !== undefined) {
@@ -162,6 +167,7 @@ function addStartCommand(program: CommandType): void {
             'error: test mode discards its data, so it takes no --data-dir; for files on disk, use --storage temporary',
           );
         }
+
         const { runTestMode } = await import('./test-mode/test-mode.ts');
         process.exit(
           await runTestMode({
@@ -177,19 +183,23 @@ function addStartCommand(program: CommandType): void {
           }),
         );
       }
+
       if ((control ?? parentPid ?? storage ?? losesWrites) !== undefined) {
         command.error('error: the options of test mode need --test');
       }
+
       if (brokers !== undefined) {
         const { startNodes } = await import('./nodes/start-nodes.ts');
         const { host, join } = options;
         process.exit(await startNodes({ ...common, brokers, host, join, onReady: whenReady }));
       }
+
       const { start } = await import('./start.ts');
       // Shut down if the supervisor requests it or dies; see `startNode`.
       // As with a real signal, the process just exits if startup has not installed its handler yet.
       const stop = () => process.emit('SIGTERM') || process.exit(ExitCode.FAILED);
       if (isSupervised) process.once('message', stop).once('disconnect', stop);
+
       const exitCode = await start({
         ...common,
         isSupervised,
@@ -199,6 +209,7 @@ function addStartCommand(program: CommandType): void {
           await tuneEngine();
         },
       });
+
       // Exit explicitly. Shutdown is complete and the log output has been flushed, so leftover handles must not keep
       // the process alive.
       process.exit(exitCode);

@@ -1,7 +1,3 @@
-/**
- * A progress bar that shows the rate and the remaining time. It is written to standard error so that it does not mix
- * with the command's output.
- */
 import { roughly } from '../common/config/units.ts';
 import type { Clock } from '../common/platform/clock.ts';
 
@@ -27,6 +23,10 @@ const TERMINAL_INTERVAL_MS = 200;
  */
 const LOG_INTERVAL_MS = 10_000;
 
+/**
+ * A progress bar that shows the rate and the remaining time. It is written to standard error so that it does not mix
+ * with the command's output.
+ */
 export class ProgressBar {
   readonly #stream: ProgressStream;
   readonly #clock: Pick<Clock, 'monotonic'>;

@@ -175,11 +175,13 @@ async function runNode(
     const { checkForNodes } = await import('./nodes/node-directories.ts');
     checkForNodes(config);
   }
+
   const options = { config, logger, onFatal, signal, watchesLoop: true };
   const tracing = await openTelemetry();
   const broker = config.roles.broker
     ? await (await import('../broker/node/broker.ts')).Broker.start({ ...options, tracing })
     : await (await import('../broker/node/controller-node.ts')).ControllerNode.start(options);
+
   // Only brokers apply the init file; a controller-only node ignores it.
   if (init !== undefined && 'localClient' in broker) {
     // More brokers are expected only if a controller listener is configured, because no other broker can join without
@@ -197,12 +199,14 @@ async function runNode(
       throw failure;
     }
   }
+
   const running = {
     boundListeners: broker.boundListeners,
     stop: () => broker.stop(),
     whyNotReady: () => broker.whyNotReady(),
   };
   if (config.httpListeners.length + config.schemaRegistryListeners.length === 0) return running;
+
   return {
     ...running,
     async startHttp() {

@@ -1,8 +1,3 @@
-/**
- * Takes connected consumers through a reset (ADR 0145). A consumer keeps its position in memory, and learns that its
- * group is gone only from its next heartbeat. Until then it would read the new topic from the old position.
- */
-
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import type { PartitionSummary } from '../../protocol/samsa/diagnostics.ts';
 import { RETRY_TOPIC_PREFIX } from '../../protocol/samsa/scheduling.ts';
@@ -92,6 +87,10 @@ export interface ResetSteps {
   seed(): Promise<void>;
 }
 
+/**
+ * Takes connected consumers through a reset (ADR 0145). A consumer keeps its position in memory, and learns that its
+ * group is gone only from its next heartbeat. Until then it would read the new topic from the old position.
+ */
 export class ConnectedConsumers {
   readonly #clock: Clock;
   readonly #connections = new Map<object, Connection>();

@@ -22,6 +22,7 @@ export async function deferHttp(
 ): Promise<ServedHttp> {
   let started: Promise<HttpServer | undefined> | undefined;
   let isClosed = false;
+
   const port = await nodeNetwork.listen({
     host: endpoint.host,
     port: endpoint.port,
@@ -37,10 +38,12 @@ export async function deferHttp(
     },
     onError: (reason) => logger.warn({}, `an HTTP connection was rejected: ${reason.message}`),
   });
+
   const close = async (how: 'stop' | 'abandon'): Promise<void> => {
     isClosed = true;
     await Promise.all([port.close(), started?.then((server) => server?.[how]())]);
   };
+
   const bound = [{ ...endpoint, port: port.port }];
   return {
     listeners: isRegistry ? [] : bound,

@@ -458,8 +458,10 @@ export abstract class EmbeddedClient {
     const given = typeof options === 'number' ? { timeout: options } : options;
     rejectUnknown('waitFor', given, WAIT_OPTIONS);
     const { timeout = this.waitTimeoutMs, interval = WAIT_INTERVAL_MS } = given;
+
     let changed = new Signal();
     const stopWatching = this.onChange(() => changed.raise());
+
     const late = new Signal();
     const timers = [this.wallClock.after(timeout, late.raise)];
     const unfinished = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
@@ -467,21 +469,25 @@ export abstract class EmbeddedClient {
     const isOver = late.raised.then(() => {
       throw failure;
     });
+
     try {
       for (;;) {
         // Create the signal first, so that a change during the callback triggers another call.
         changed = new Signal();
         const outcome = await Promise.race([outcomeOf(callback), isOver]);
         if ('value' in outcome && outcome.value !== false) return outcome.value;
+
         // This call throws if the broker or cluster has been closed in the meantime.
         this.openLink();
         failure =
           'failure' in outcome
             ? outcome.failure
             : new Error(`the callback still returned false after ${timeout} ms: ${callback}`);
+
         timers[1] = this.wallClock.after(interval, changed.raise);
         await Promise.race([changed.raised, isOver]);
         timers[1].cancel();
+
         // Run the callback at most once per event loop turn.
         await Promise.race([nextTurn(this.wallClock), isOver]);
       }

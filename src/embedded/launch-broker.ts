@@ -72,10 +72,12 @@ const MEMORY_CONFIGS = {
 
 export async function launchBroker(options: StartBrokerOptions & InternalOptions): Promise<EmbeddedBroker> {
   provideAsyncDispose();
+
   const { storage = 'memory', port = 0, configs = {}, logger = silentLogger, defersHttp = false } = options;
   const topics = newTopics(options.topics ?? {});
   const init = await loadInit(options.init, options.env);
   const setup = await setUpStorage(storage);
+
   const wallClock = new SystemClock();
   const clock = new AdjustableClock(wallClock);
   let ports: StoragePorts = {};
@@ -88,6 +90,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
     created: new CreatedTopics(),
     clock: wallClock,
   };
+
   const launchAt = (addresses: Settings): Promise<LaunchedBroker> => {
     ports = setup.ports(clock);
     return launch({
@@ -113,9 +116,11 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       ...ports,
     });
   };
+
   try {
     const launched = await launchAt({});
     if (!setup.isInMemory) ignoreInGit([setup.directory]);
+
     // Only an in-memory broker can be replaced with a new one after its disk has failed.
     const relaunch = setup.isInMemory ? launchAt : null;
     return new EmbeddedBroker({

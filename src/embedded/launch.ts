@@ -90,11 +90,13 @@ export async function launch({
     ...(clusterId === undefined ? {} : { env: { CLUSTER_ID: clusterId } }),
   });
   for (const warning of warnings) ports.logger.warn({}, warning);
+
   let failure: BrokerFailedError | undefined;
   let resolveFailed: (failure: BrokerFailedError) => void = () => {};
   const failed = new Promise<BrokerFailedError>((resolve) => {
     resolveFailed = resolve;
   });
+
   const broker = await Broker.start({
     config,
     tracing: await openTelemetry(),
@@ -112,11 +114,13 @@ export async function launch({
     },
     ...ports,
   });
+
   try {
     const client = broker.localClient({ clientId: OWN_CLIENT_ID, maxRecordBytes: Number.POSITIVE_INFINITY });
     const initOptions = { clientId: OWN_CLIENT_ID, listenerName: config.interBrokerListenerName };
     await init?.apply(broker, initOptions);
     await createMissingTopics(client, topics);
+
     const http = await serveHttpLazily({ config, broker, clock: ports.clock }, defersHttp);
     return {
       broker,

@@ -29,17 +29,20 @@ export async function encodeMessages(
   if (settings.text('schema.registry') === 'off') {
     throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
   }
+
   const registry = new SchemaRegistry(settings.text('schema.registry.topic')!, timeBudget, sandbox);
   const choose = async (part: MessagePart): Promise<SchemaChoice | undefined> => {
     const given = options[`${part}Schema`];
     if (given === undefined) return undefined;
     if (typeof given !== 'object' || given === null) throw new TypeError(`${part}Schema must be an object`);
     rejectUnknown(`${part}Schema`, given, SCHEMA_OPTIONS);
+
     const { schema, schemaType = 'AVRO', subject = `${topic}-${part}`, ...choice } = given;
     if (schema === undefined) return { ...choice, subject };
     if ((choice.id ?? choice.version) !== undefined) {
       throw new TypeError(`${part}Schema has a schema to register, so it cannot also have an id or version`);
     }
+
     const content = { schemaType, schema: typeof schema === 'string' ? schema : JSON.stringify(schema) };
     const request = { ...content, subject, references: [], owner: OWNER, force: false, normalize: false };
     const { version } = await registry.register(cluster, request).catch((cause: unknown) => {
@@ -48,12 +51,14 @@ export async function encodeMessages(
     });
     return { ...choice, subject, version };
   };
+
   const choices = { keySchema: await choose('key'), valueSchema: await choose('value') };
   const asJson = messages.map((message) => ({
     ...message,
     ...(choices.keySchema && { key: jsonOf(message.key) }),
     ...(choices.valueSchema && { value: jsonOf(message.value) }),
   }));
+
   const values = await SchemaValues.read(registry, cluster, { owner: OWNER });
   const where = (at: number): string => (messages.length > 1 ? `messages[${at}].` : '');
   return values.encodeAll(asJson, choices, { maxBytes: 2 ** 31, where });

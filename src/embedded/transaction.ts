@@ -25,6 +25,7 @@ export interface Transaction {
   commitOffsets(groupId: string, offsets: readonly CommittedOffset[], member?: Committer): Promise<void>;
 }
 
+/** Adapts a client transaction to the embedded API's `Transaction` interface. */
 export class EmbeddedTransaction implements Transaction {
   readonly #transaction: ClientTransaction;
 

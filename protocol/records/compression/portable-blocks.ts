@@ -137,16 +137,19 @@ export function compressSnappyBlock(data: Buffer): Buffer {
  */
 export function decompressSnappyBlock(block: Buffer, size: number): Buffer {
   const output = Buffer.allocUnsafe(size);
+  // Skip the preamble, which is the uncompressed length as a varint.
   let at = block.findIndex((byte) => byte < 0x80) + 1;
   let to = 0;
   const read = (bytes: number): number => {
     at += bytes;
     return block.readUIntLE(at - bytes, bytes);
   };
+
   while (at < block.length) {
     const tag = read(1);
     const distanceBytes = DISTANCE_BYTES[tag & 3]!;
     let length = (tag >> 2) + 1;
+
     if (distanceBytes === 0) {
       if (length > MAX_SHORT_LITERAL_BYTES) length = read(length - MAX_SHORT_LITERAL_BYTES) + 1;
       if (length > block.length - at || length > size - to) throw new RangeError('a literal is too long');
@@ -154,14 +157,17 @@ export function decompressSnappyBlock(block: Buffer, size: number): Buffer {
       at += length;
       continue;
     }
+
     let distance = read(distanceBytes);
     if (distanceBytes === 1) {
       length = ((tag >> 2) & 7) + MIN_MATCH_BYTES;
       distance |= (tag >> 5) << 8;
     }
     if (distance === 0 || distance > to || length > size - to) throw new RangeError('a copy is out of bounds');
+    // Copy byte by byte, because a match may overlap its own output.
     for (const end = to + length; to < end; to++) output[to] = output[to - distance]!;
   }
+
   if (to !== size) throw new RangeError(`the block has ${to} bytes, but declares ${size}`);
   return output;
 }

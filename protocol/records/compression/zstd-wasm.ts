@@ -64,15 +64,18 @@ export function wasmZstd(): Zstd {
   ): Buffer {
     loaded ??= load();
     const module = loaded;
+
     const from = module._malloc(data.length);
     const to = module._malloc(capacity);
     try {
       if (from === 0 || to === 0) {
         throw new RangeError(`zstd cannot allocate ${data.length} input and ${capacity} output bytes`);
       }
+
       module.HEAPU8.set(data, from);
       const size = run(module, to, from);
       if (module._ZSTD_isError(size) !== 0) throw fail(size);
+
       const output = outputBuffer(size, isTemporary);
       output.set(module.HEAPU8.subarray(to, to + size));
       return output;

@@ -86,6 +86,7 @@ function hasZstd(zlib: object): zlib is ZlibWithZstd {
 export function nodeZstd(): Zstd | undefined {
   const zlib: object = process.getBuiltinModule('node:zlib');
   if (!hasZstd(zlib)) return undefined;
+
   return {
     compress: (data, level) =>
       zlib.zstdCompressSync(data, {
@@ -109,6 +110,7 @@ export function nodeZstd(): Zstd | undefined {
           throw corrupt('zstd', 'cannot be read', failure);
         }
       }
+
       if (left < 0) throw tooLarge('zstd', maxBytes);
       return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
     },

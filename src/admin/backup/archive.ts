@@ -1,14 +1,3 @@
-/**
- * The objects of a backup archive (ADR 0095). Segments and backups are written once and never changed, so an interrupted
- * run cannot damage an earlier backup. Metadata is gzipped JSON, which gives it a checksum.
- *
- *     index.json.gz              the cluster ID, and the backups that should exist
- *     backups/ID.json.gz         one complete backup: its metadata and the segments that it needs
- *     checkpoint.json.gz         the progress of an unfinished backup
- *     pruning.json.gz            the segments that are being deleted
- *     segments/TOPIC-ID/N/….log  record batches, named as in tiered storage
- */
-
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Acl } from '../../../protocol/acls.ts';
@@ -123,6 +112,7 @@ export class BackupError extends Error {
   override readonly name = 'BackupError';
 }
 
+/** Thrown if an object in the store is missing or corrupt. */
 export class DamagedObject extends BackupError {
   readonly key: string;
   readonly fault: string;
@@ -230,6 +220,16 @@ export function damage(failure: unknown): DamagedObject {
   throw failure;
 }
 
+/**
+ * The objects of a backup archive (ADR 0095). Segments and backups are written once and never changed, so an interrupted
+ * run cannot damage an earlier backup. Metadata is gzipped JSON, which gives it a checksum.
+ *
+ *     index.json.gz              the cluster ID, and the backups that should exist
+ *     backups/ID.json.gz         one complete backup: its metadata and the segments that it needs
+ *     checkpoint.json.gz         the progress of an unfinished backup
+ *     pruning.json.gz            the segments that are being deleted
+ *     segments/TOPIC-ID/N/….log  record batches, named as in tiered storage
+ */
 export class Archive {
   readonly store: Store;
   readonly #maxMetadataBytes: number;

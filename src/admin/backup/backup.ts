@@ -466,10 +466,12 @@ async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promi
   const all = topics
     .toSorted((a, b) => urgency(b) - urgency(a))
     .flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
+
   const starts = await offsetsUnlessDeleted(cluster, all, EARLIEST_TIMESTAMP);
   const cuts = await offsetsUnlessDeleted(cluster, all, LATEST_TIMESTAMP);
   await awaitCommitMarkers(cluster);
   const ends = await offsetsUnlessDeleted(cluster, all, LATEST_TIMESTAMP);
+
   // Read these end offsets last, so that the backup includes the transaction states, deliveries and schemas for all of
   // the other archived records.
   const last = all.filter(
@@ -477,6 +479,7 @@ async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promi
       topic === TRANSACTION_STATE_TOPIC || topic === SCHEDULED_MESSAGES_TOPIC || definition.role === 'schemas',
   );
   for (const [name, offset] of await offsetsUnlessDeleted(cluster, last, LATEST_TIMESTAMP)) ends.set(name, offset);
+
   const isUnknown = (each: TopicIdPartition) => [starts, cuts, ends].some((found) => !found.has(partitionName(each)));
   const deleted = new Set(all.filter(isUnknown).map(({ topicId }) => topicId));
   return all
@@ -528,6 +531,7 @@ async function findArchivedLogs(
   const stored = await archive.usableSegments();
   const truncated: string[] = [];
   const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
+
   const isCurrent = async (job: Job, log: ArchivedLog, sinceMs: number): Promise<boolean> => {
     const configs = [job.definition.configs, previousTopics.get(job.topicId)?.configs ?? {}];
     const isDiverged = await hasDiverged(cluster, job, log).catch(async (failure: unknown) => {
@@ -536,10 +540,12 @@ async function findArchivedLogs(
       return false;
     });
     if (!isDiverged) return !configs.some((each) => mayMissTombstones(each, timeMs - sinceMs));
+
     warn(`${partitionName(job)} has lost records since they were backed up, so it is copied again`);
     if (log === previousTopics.get(job.topicId)?.partitions[job.partition]) truncated.push(partitionName(job));
     return false;
   };
+
   const isStored = (job: Job, { segments }: ArchivedLog): boolean => {
     const lost = segments.find((each) => stored.get(segmentKey(job, each))?.sizeBytes !== each.sizeBytes);
     if (lost !== undefined) {
@@ -547,6 +553,7 @@ async function findArchivedLogs(
     }
     return lost === undefined;
   };
+
   const hasNewTopics = jobs.some(({ topicId }) => !previousTopics.has(topicId));
   await inParallel(jobs, PARALLEL_CHECKS, async (job) => {
     const before = previousTopics.get(job.topicId)?.partitions[job.partition];
@@ -555,6 +562,7 @@ async function findArchivedLogs(
     const isWidened = isScheduler && previous?.isSelection === true && hasNewTopics;
     const isContinuation =
       before !== undefined && !isWidened && (await isCurrent(job, before, backupTimeMs(previous!.id)));
+
     const resumed = isScheduler && !resumesScheduler ? undefined : checkpoint.logs[partitionKey(job)];
     // The segments of an interrupted backup may build on those of the previous backup, which may since have become too
     // old to reuse.
@@ -562,10 +570,12 @@ async function findArchivedLogs(
       resumed !== undefined &&
       (isContinuation || !resumed.isContinuation) &&
       (await isCurrent(job, resumed, checkpoint.startedMs));
+
     const candidate = isResumed ? resumed : isContinuation && !checkpoint.isFull ? before : undefined;
     const log = candidate && startingAt({ ...candidate, isContinuation }, job.startOffset);
     job.log = log !== undefined && isStored(job, log) ? log : emptyLog(job.startOffset, isContinuation);
   });
+
   return truncated.sort();
 }
 
@@ -579,6 +589,7 @@ async function copyLogs(
 ) {
   const { clock } = cluster.ports;
   const { segmentBytes = SEGMENT_BYTES } = options;
+
   const logs = { ...checkpoint.logs };
   const saves = new Mutex();
   let savedMs = clock.monotonic();
@@ -586,10 +597,12 @@ async function copyLogs(
     saves
       .run(() => archive.writeCheckpoint({ ...checkpoint, logs }))
       .catch((failure: Error) => warn(`progress could not be saved: ${failure.message}`));
+
   const unreadable = new Set<Topic>();
   const topicIds = new Set(jobs.map(({ topicId }) => topicId));
   const redact = options.topics?.length ? (batch: BatchView) => withMessagesOf(topicIds, batch) : undefined;
   const total = jobs.reduce((sum, { endOffset, log }) => sum + endOffset - log.endOffset, 0);
+
   try {
     const copiedBytes = await transferEach(
       jobs,
@@ -602,6 +615,7 @@ async function copyLogs(
           savedMs = clock.monotonic();
           void save();
         };
+
         try {
           const rewrite = job.topic === SCHEDULED_MESSAGES_TOPIC ? redact : undefined;
           job.log = await copyLog(job, job.log, {
@@ -628,6 +642,7 @@ async function copyLogs(
         }
       },
     );
+
     await saves.settled();
     return { copiedBytes, unreadable };
   } catch (failure) {

@@ -141,12 +141,14 @@ export function* aclsToRestore(
     return !isWhole && governed.has(name) ? [] : [{ ...acl, resourceName: name }];
   });
   yield* acls;
+
   const before = topicRules(archived);
   const now = topicRules(existing);
   const after = topicRules([...existing, ...acls]);
   const keys = new Map<Acl, string>();
   const ruleKey = (acl: Acl) =>
     getOrInsert(keys, acl, () => aclKey({ ...acl, resourceName: '', patternType: PatternType.LITERAL }));
+
   for (const [from, to] of names) {
     const inEffect = new Set(after(to).map(ruleKey));
     for (const acl of (surviving.has(from) ? now : before)(from)) {

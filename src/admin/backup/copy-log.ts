@@ -79,6 +79,7 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
   const { topic, topicId, partition } = range;
   const name = partitionName(range);
   const truncated = () => new BackupError(`${name} was truncated during the backup; run the backup again`);
+
   let { endOffset: offset, leaderEpoch } = log;
   let parts: Buffer[] = [];
   let bytes = 0;
@@ -95,10 +96,13 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
       advance(Math.min(startOffset, range.endOffset) - from, 0);
       return copyLog(range, emptyLog(startOffset, log.isContinuation), ports);
     }
+
+    // After a leader change, check that the new leader still has the records that were already copied.
     if (leaderEpoch >= 0 && batches[0]!.partitionLeaderEpoch !== leaderEpoch) {
       const end = await endOfEpoch(cluster, range, leaderEpoch);
       if (end >= 0 && end < from) throw truncated();
     }
+
     const before = bytes;
     let count = 0;
     for (const batch of batches.filter(({ baseOffset }) => baseOffset < range.endOffset)) {
@@ -107,14 +111,17 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
       count += batch.count;
       leaderEpoch = batch.partitionLeaderEpoch;
     }
+
     offset = Math.min(batches.at(-1)!.nextOffset, range.endOffset);
     if (count < offset - from) ports.onGap();
     advance(offset - from, bytes - before);
     if (bytes === 0 || (bytes < segmentBytes && offset < range.endOffset)) continue;
+
     const content = { startOffset: log.endOffset, nextOffset: offset, bytes: Buffer.concat(parts, bytes) };
     [parts, bytes] = [[], 0];
     const refusal = refusalOf(content.bytes);
     if (refusal !== undefined) ports.onRefusal(refusal);
+
     const { clock, random } = cluster.ports;
     const segment = await archive.writeSegment({ topic, topicId, partition }, content, {
       nowMs: clock.now(),
@@ -124,6 +131,7 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
     log = { ...log, endOffset: offset, leaderEpoch, segments: [...log.segments, segment] };
     ports.onSegment(log);
   }
+
   // If compaction has removed the last records of the range, the last archived epoch may end before the range does.
   return offset === log.endOffset ? log : { ...log, endOffset: offset, leaderEpoch: -1 };
 }

@@ -49,6 +49,7 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
       scans.set(partition, found);
     });
   };
+
   await scan('verifying', partitions, new Map());
   const limits = options.hasUnevenEnds ? completeUntil([...scans.values()]) : new Map<IntegerKey, Limit>();
   if (limits.size > 0) {
@@ -61,6 +62,7 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
         'Restore unrelated topics separately with --topics, or add --partial-transactions',
     );
   }
+
   const byProducer = new Map<IntegerKey, ProducerScan[]>();
   for (const { producers } of scans.values()) {
     for (const [id, each] of producers) getOrInsert(byProducer, id, () => []).push(each);
@@ -72,6 +74,7 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
         'timestamps, because the source does not have that part of __transaction_state',
     );
   }
+
   for (const { source, producers } of scans.values()) {
     if (source.requestedEnd === undefined || ![...producers.keys()].some((id) => byProducer.get(id)!.length > 1)) {
       continue;
@@ -80,6 +83,7 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
       `${partitionName(source)} is cut at an offset, so transactions that span partitions may be incomplete`,
     );
   }
+
   return { scans, warnings };
 }
 
@@ -124,12 +128,14 @@ async function completeTransactions(
     // need further checks.
     if (last !== undefined && partitions.length > 1) lastMarkers.set(id, last);
   }
+
   const ambiguous = [...lastMarkers]
     .filter(([id, last]) =>
       producers.get(id)!.some(({ after }) => after.some((each) => byEpoch(each, last) === undefined)),
     )
     .map(([id, last]) => [id, last.timestampMs] as const);
   const ends = await transactionEnds(options.transactionLog, new Map(ambiguous), options);
+
   const estimated = new Set<IntegerKey>();
   for (const [id, last] of lastMarkers) {
     const endMs = ends.get(id);
@@ -141,6 +147,7 @@ async function completeTransactions(
       estimated.add(id);
       return marker.timestampMs - last.timestampMs < last.timestampMs - (previous?.timestampMs ?? 0);
     };
+
     for (const producer of producers.get(id)!) {
       let previous = producer.before;
       for (const marker of producer.after) {
@@ -150,6 +157,7 @@ async function completeTransactions(
       }
     }
   }
+
   return Array.from(estimated, Number);
 }
 

@@ -42,6 +42,7 @@ export async function findDelayedMessages(
       if (source.endsEarly) endingEarly.set(partitionKey({ topicId, partition }), copy);
     }
   }
+
   const found: { readonly log: SchedulerLog; readonly copies: Copies; readonly offsets: Float64Array }[] = [];
   const counted = new Map<number, Float64Array>();
   let count = 0;
@@ -62,15 +63,18 @@ export async function findDelayedMessages(
         scans.get(partition)!.select(batch) !== undefined &&
         (batch.isTransactional || batch.baseOffset < partition.cutOffset),
     };
+
     const offsets = await findPending(log, copies);
     found.push({ log, copies, offsets });
     if (partition.endsEarly && offsets.length > 0 && endingEarly.size < all.size) account.warn(OUTDATED);
+
     // A message that is pending in both logs is sent twice, but stored once.
     const known = counted.get(partition.partition) ?? [];
     const isNew = (offset: number) => known[countWhile(known.length, (index) => known[index]! < offset)] !== offset;
     count += offsets.filter(isNew).length;
     counted.set(partition.partition, offsets);
   }
+
   return {
     count,
     async copyTo(cluster) {

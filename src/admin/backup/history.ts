@@ -30,18 +30,21 @@ export async function transactionEnds(
 ): Promise<Map<IntegerKey, number>> {
   const ends = new Map<IntegerKey, number>();
   if (timesMs.size === 0) return ends;
+
   await replay(log, 'reading transaction history', options, () => {
     /**
      * The producers that committed or aborted a transaction before their cut time. The set is cleared whenever the scan
      * reaches a gap left by compaction.
      */
     const followed = new IntegerSet();
+
     const add = (batch: BatchView, isAfterGap: boolean): void => {
       if (isAfterGap) followed.clear();
       for (const { key, value } of batch.isControl ? [] : records(batch)) {
         const state =
           isOfType(key, transactionLogKey) && value !== null ? decode(transactionLogValue, value) : undefined;
         if (state === undefined || !DECIDED_STATES.includes(state.transactionStatus)) continue;
+
         const { producerId, transactionStartTimestampMs: startMs, transactionLastUpdateTimestampMs: decidedMs } = state;
         const timeMs = timesMs.get(integerKey(producerId));
         if (timeMs === undefined) continue;
@@ -57,11 +60,13 @@ export async function transactionEnds(
         }
       }
     };
+
     const finish = (): void => {
       for (const producerId of followed) ends.set(integerKey(producerId), Number.POSITIVE_INFINITY);
     };
     return { add, finish };
   });
+
   return ends;
 }
 
@@ -98,6 +103,7 @@ export async function offsetHistory(
   const offsets = new Map<string, GroupOffset | null>();
   let isComplete = scans.length > 0;
   const scanOf = new Map(scans.map((scan) => [scan.source, scan]));
+
   await replay([...scanOf.keys()], 'reading group history', options, (partition) => {
     const pending = new Map<IntegerKey, Record[]>();
     /**
@@ -111,12 +117,14 @@ export async function offsetHistory(
     let lastGap = -1;
     let isPast = false;
     let hasNewGap = false;
+
     const apply = ({ key, value, timestamp, offset: position }: Record): void => {
       if (!isOfType(key, offsetCommitKey)) return;
       const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
       // Skip very long names, which Samsa does not accept and which cause hash collisions (ADR 0075).
       if (place.group.length + place.topic.length > MAX_KEY_LENGTH) return;
       if (position < earlierEnd && recreated.has(place.topic)) return;
+
       const found = value === null ? null : decode(offsetCommitValue, value);
       const name = offsetKey(place);
       const { topicId, deletedAfterMs = Number.POSITIVE_INFINITY } = topics.get(place.topic) ?? {};
@@ -125,17 +133,21 @@ export async function offsetHistory(
       // The commit belongs to another topic of this name. Older Kafka releases do not store the ID.
       if (found && found.topicId !== ZERO_UUID && topicId !== undefined && found.topicId !== topicId) return;
       if (found === undefined || deleted.has(name) || position < (positions.get(name) ?? 0)) return;
+
       positions.set(name, position);
       offsets.set(name, found && { ...place, offset: found.offset, metadata: found.metadata, isShareGroup: false });
     };
+
     const add = (stored: BatchView, isAfterGap: boolean): void => {
       if (isAfterGap) isComplete = false;
       hasNewGap ||= isAfterGap && stored.nextOffset > partition.earlierOffset;
       if (isAfterGap && !isPast && nextOffset < partition.cutOffset) lastGap = stored.baseOffset;
       ({ nextOffset } = stored);
+
       const batch = scanOf.get(partition)!.select(stored);
       isPast ||= batch === undefined && !stored.isTransactional && stored.count > 0;
       if (batch === undefined) return;
+
       const found = [...records(batch)];
       if (batch.isControl) {
         if (controlType(found[0]!) === 'commit') pending.get(integerKey(batch.producerId))?.forEach(apply);
@@ -148,12 +160,14 @@ export async function offsetHistory(
         found.forEach(apply);
       }
     };
+
     const finish = (): void => {
       if (!isPast && nextOffset < partition.cutOffset) [isComplete, lastGap] = [false, partition.cutOffset];
       for (const [name, position] of positions) if (position < lastGap) uncertain.add(name);
     };
     return { add, finish };
   });
+
   return { offsets, isComplete, uncertain };
 }
 

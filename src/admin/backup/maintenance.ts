@@ -110,6 +110,7 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
   const topicIds = new Set<string>();
   const warnings: string[] = [];
   const lastOmittedIn = new Map<string, string>();
+
   for (const id of ids) {
     options.signal.throwIfAborted();
     const backup = await archive.readBackup(id).catch(damage);
@@ -118,14 +119,17 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
       previous = undefined;
       continue;
     }
+
     for (const { sentence } of missedOffsets(previous, backup)) warnings.push(`backup ${id}: ${sentence}`);
     for (const sentence of backup.omissions) lastOmittedIn.set(sentence, id);
     if (backup.delayedMessages) lastOmittedIn.set('pending delayed messages are not backed up', id);
+
     previous = backup;
     for (const { topicId } of backup.topics) topicIds.add(topicId);
     for (const [key, segment] of segmentsOf(backup)) if (!segments.has(key)) segments.set(key, segment);
   }
   for (const [sentence, id] of lastOmittedIn) warnings.push(`backup ${id}: ${sentence}`);
+
   const total = totalBytes(segments.values());
   const affected = new Map<string, string[]>();
   await transferEach(
@@ -143,12 +147,14 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
       advance(segment.sizeBytes);
     },
   );
+
   // Read the backups again to find the affected ones. Listing them for every segment would take quadratic memory.
   for (const id of affected.size === 0 ? [] : ids) {
     options.signal.throwIfAborted();
     const backup = await archive.readBackup(id).catch(damage);
     for (const key of backup instanceof DamagedObject ? [] : segmentsOf(backup).keys()) affected.get(key)?.push(id);
   }
+
   const result: Verification = { backups: ids, segments: segments.size, bytes: total, damaged, warnings };
   return { result, segments, topicIds };
 }
@@ -201,17 +207,20 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     throw new BackupError(`${damagedIndex.message}. Take a backup to replace it, then prune`);
   }
   if (clusterId === undefined || ids.length === 0) throw new BackupError(`${store.name} has no complete backup`);
+
   const { keep, keepSinceMs } = options;
   const firstNeeded =
     keepSinceMs === undefined ? ids.length : ids.findLastIndex((id) => backupTimeMs(id) <= keepSinceMs);
   const count = Math.max(0, Math.min(ids.length - Math.max(keep, 1), firstNeeded));
   const deleted = ids.slice(0, count);
   const kept = ids.slice(count);
+
   const { result, segments, topicIds } = await verifyBackups(archive, kept, options);
   for (const { key, fault } of result.damaged) {
     const advice = 'Run samsa backup --full, and keep only the backups from then on';
     throw new BackupError(`nothing was pruned, because ${key} in ${store.name} ${fault}. ${advice}`);
   }
+
   // Keep segments that are newer than the latest backup, because they may belong to a backup that is still running or
   // will be resumed.
   const latestMs = backupTimeMs(ids.at(-1)!);
@@ -221,9 +230,11 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
   for (const [key, partial] of await archive.listSegments('unfinished')) {
     if (!segments.has(key) && partial.createdMs < latestMs - ABANDONED_MS) unneeded.set(key, partial);
   }
+
   // Repeat the warnings of the kept backups, because the deleted ones may hold what those lack.
   const warnings =
     deleted.length === 0 ? [] : [...(await lastCopies(archive, deleted, kept[0]!, topicIds)), ...result.warnings];
+
   if (options.dryRun !== true) {
     // The order of the following steps ensures that no backup is left without its segments, even if pruning is
     // interrupted or a backup runs concurrently.
@@ -234,13 +245,16 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     for (const id of remaining.filter((each) => !keptIds.has(each))) {
       for (const key of segmentsOf(await archive.readBackup(id)).keys()) unneeded.delete(key);
     }
+
     // Do not add backups that appeared while pruning was running to the index, because they may still be rolled back.
     await archive.writeIndex({ clusterId, backups: remaining.filter((id) => keptIds.has(id)) });
     for (const id of deleted) await archive.deleteBackup(id);
+
     // Check the index again, because a concurrent backup may have written the IDs of the deleted backups back into it.
     const indexed = (await archive.contents()).ids;
     const existing = indexed.filter((id) => !deletedIds.has(id));
     if (existing.length < indexed.length) await archive.writeIndex({ clusterId, backups: existing });
+
     await transferEach(
       [...unneeded],
       { ...options, label: 'deleting', total: totalBytes(unneeded.values()) },
@@ -251,6 +265,7 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     );
     await archive.endPruning();
   }
+
   return { kept, deleted, deletedSegments: unneeded.size, freedBytes: totalBytes(unneeded.values()), warnings };
 }
 

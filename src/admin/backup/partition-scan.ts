@@ -1,5 +1,3 @@
-/** Locates the restore's point in time within one partition, and then selects the batches that precede it. */
-
 import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -38,6 +36,7 @@ export class ProducerScan {
 
 const MAX_MARKERS_AFTER = 64;
 
+/** Locates the restore's point in time within one partition, and then selects the batches that precede it. */
 export class PartitionScan {
   readonly source: SourcePartition;
   readonly producers = new Map<IntegerKey, ProducerScan>();
@@ -79,8 +78,10 @@ export class PartitionScan {
     }
     this.#nextOffset = Math.max(this.#nextOffset, batch.nextOffset);
     if (isEmpty(batch)) return;
+
     this.firstTimestampMs ??= batch.maxTimestamp;
     this.#lastBatchMs = batch.maxTimestamp;
+
     const { requestedEnd } = this.source;
     if (!batch.isTransactional) {
       if (requestedEnd === undefined) this.#addPlain(batch);
@@ -89,12 +90,14 @@ export class PartitionScan {
       if (batch.producerId >= 0) sequences.set(integerKey(batch.producerId), batch.baseSequence);
       return;
     }
+
     const { producerId, producerEpoch: epoch, maxTimestamp: timestampMs, baseOffset: offset } = batch;
     const producer = getOrInsert(this.producers, integerKey(producerId), () => new ProducerScan());
     if (!batch.isControl) {
       producer.open = { epoch, timestampMs, appendedAfterMs: this.completeUntilMs };
       return;
     }
+
     const marker = { offset, timestampMs, epoch, data: producer.open };
     producer.open = undefined;
     this.#lastMarkerMs = timestampMs;
@@ -102,12 +105,14 @@ export class PartitionScan {
       if (offset < Math.min(requestedEnd, this.source.cutOffset)) producer.keptThrough = offset;
       return;
     }
+
     const isEarlier = offset < this.source.earlierOffset;
     if (isEarlier || (offset < this.source.cutOffset && timestampMs <= this.#timeMs(producerId))) {
       Object.assign(producer, { before: marker, after: [], keptThrough: offset });
     } else if (producer.after.length < MAX_MARKERS_AFTER) {
       producer.after.push(marker);
     }
+
     // The broker's timestamps take precedence over those set by producers.
     this.#isPast = !isEarlier && timestampMs > this.#timeMs();
     if (this.#isPast) return;

@@ -153,11 +153,13 @@ async function scanLogs({ source, targets, options, account }: Planning, logs: L
   });
   if (hasUnevenEnds) checkPartitionCounts(cut, options);
   cut.warnings.forEach(account.omit);
+
   const scanOf = (partition: SourcePartition): PartitionScan => cut.scans.get(partition)!;
   const endOf = (partition: SourcePartition): number =>
     options.atMs === undefined && partition.requestedEnd === undefined
       ? partition.endOffset
       : scanOf(partition).endOffset;
+
   for (const { source: partition, cutOff, plainEnd } of data.map(scanOf).filter((scan) => scan.cutOff.count > 0)) {
     const name = partitionName(partition);
     account.omit(
@@ -165,6 +167,7 @@ async function scanLogs({ source, targets, options, account }: Planning, logs: L
         `after it do not. To include them, add --end-offset ${name}=${cutOff.endOffset}`,
     );
   }
+
   const compacted = targets.flatMap(({ source }) => (isCompacted(source.configs) ? source.partitions : []));
   // A record that compaction has removed is missed only if the restore ends before the record that replaced it.
   const thinned = [...compacted, ...schemas].filter(
@@ -176,6 +179,7 @@ async function scanLogs({ source, targets, options, account }: Planning, logs: L
         'written again after the restore point may be stale or missing. To get the keys as an earlier backup has them, use --backup alone',
     );
   }
+
   return { cut, endOf };
 }
 
@@ -230,10 +234,12 @@ function offsetsAtCut(
   const isNeeded = (each: GroupOffset): boolean => isRestored(each) && (each.isShareGroup || !history.isComplete);
   const earlier = earlierOffsets.filter(isNeeded).map((each) => [offsetKey(each), each] as const);
   const known = new Map([...earlier, ...history.offsets]);
+
   // Without a later backup, the snapshot is from just before the restore point.
   for (const [key, each] of laterOffsets === undefined ? earlier : []) {
     if (history.uncertain.has(key)) known.set(key, each);
   }
+
   const next = new Map(laterOffsets?.map((each) => [offsetKey(each), each.offset]));
   const deleted = new Set(topics.filter((each) => each.deletedAfterMs !== undefined).map(({ name }) => name));
   const stale = new Set<string>();
@@ -250,12 +256,14 @@ function offsetsAtCut(
       `the position of ${someOf(stale)} at that time is uncertain, because the backup lacks some commits. An earlier one is restored, which may ${risk} records`,
     );
   }
+
   const later = (laterOffsets ?? []).filter((each) => isNeeded(each) && !known.has(offsetKey(each)));
   for (const group of new Set(later.map((each) => each.group))) {
     warn(
       `the position of ${group} at that time is unknown, so a later position is restored, and the group skips the records in between`,
     );
   }
+
   const shareGroups = new Set([...earlierOffsets, ...later].flatMap((each) => (each.isShareGroup ? [each.group] : [])));
   return [...known.values(), ...later]
     .flatMap((each) => each ?? [])
@@ -282,6 +290,7 @@ async function planAcls(planning: Planning, state: RestoredState, offsets: reado
   const isRebuilt = isWhole && surviving.size === 0;
   // If a restored topic's name has been reused, the current ACLs belong to the new topic.
   for (const target of targets) if (!exists(target.source)) surviving.delete(target.source.name);
+
   const archived = [...aclsToRestore(state.acls, existing ?? [], names, surviving, isRebuilt)];
   if (existing === null) {
     if (archived.length > 0) {
@@ -289,6 +298,7 @@ async function planAcls(planning: Planning, state: RestoredState, offsets: reado
     }
     return [];
   }
+
   const newGroups = new Set(offsets.map(({ group }) => group));
   for (const { groupId } of state.acls.length > 0 ? await listGroups(cluster) : []) newGroups.delete(groupId);
   const confine = options.allAcls ? (acl: Acl) => [acl] : confinerTo(names.values(), newGroups);
@@ -300,6 +310,7 @@ async function planAcls(planning: Planning, state: RestoredState, offsets: reado
         'Review all ACLs with --dry-run --all-acls, and restore them with --all-acls',
     );
   }
+
   const acls = [...new Map(copies.flat().map((acl) => [aclKey(acl), acl])).values()];
   warnOfUnprotectedJobs(planning, state, [...existing, ...acls]);
   warnOfClusterGrants(account, existing, acls);

@@ -144,6 +144,7 @@ export async function backupSource(
       `${damagedIndex.message}, so a backup may be missing. Choose a backup explicitly, for example with --backup ${ids.at(-1)}`,
     );
   }
+
   const isAfter = (id: string): boolean => atMs !== undefined && backupTimeMs(id) > atMs;
   const first = await archive.readBackup(backupId ?? ids.find(isAfter) ?? ids.at(-1)!);
   // If a backup read its cut offsets around the point in time, they may be on either side of it.
@@ -151,9 +152,11 @@ export async function backupSource(
   const nextId = isDuring && backupId === undefined ? ids[ids.indexOf(first.id) + 1] : undefined;
   const backup = nextId === undefined ? first : await archive.readBackup(nextId);
   const { id } = backup;
+
   const previousId = atMs === undefined || backupId !== undefined ? undefined : ids[ids.indexOf(id) - 1];
   const previous = previousId === undefined ? undefined : await archive.readBackup(previousId);
   const earlier = isAfter(id) ? previous : backup;
+
   const warnings: string[] = [];
   if (atMs !== undefined && atMs > backupTimeMs(id)) {
     warnings.push(`backup ${id} was taken before the requested time, and has no later records`);
@@ -163,22 +166,26 @@ export async function backupSource(
   for (const each of new Set([earlier ?? backup, backup])) {
     for (const sentence of each.omissions) warnings.push(`backup ${each.id}: ${sentence}`);
   }
+
   const topics = mergeTopics(archive, backup, previous, isAfter(id)).map((topic) =>
     nextId === undefined
       ? topic
       : { ...topic, partitions: topic.partitions.map((each) => ({ ...each, earlierOffset: 0 })) },
   );
+
   const needsEarlier = topics.some(({ partitions }) => partitions.some(({ endsEarly }) => endsEarly));
   for (const { id: of, delayedMessages } of needsEarlier ? [previous!, backup] : [backup]) {
     if (delayedMessages > 0) {
       warnings.push(`backup ${of} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`);
     }
   }
+
   const scheduler = needsEarlier ? previous!.topics.find(({ name }) => name === SCHEDULED_MESSAGES_TOPIC) : undefined;
   const earlierSchedulerLog = (scheduler?.partitions ?? []).map(({ cutOffset }, partition) => ({
     ...partitionOf(archive, scheduler!, partition),
     earlierOffset: nextId === undefined ? cutOffset : 0,
   }));
+
   return {
     backupId: id,
     topics: atMs === undefined ? topics : await preferRecreated(topics, patterns, atMs, signal),
@@ -287,12 +294,14 @@ function mergeTopics(
   const topics = backup.topics.map((topic) => {
     const earlier = before.get(topic.topicId);
     before.delete(topic.topicId);
+
     const warnings: string[] = [];
     const partitions = topic.partitions.map((log, partition): SourcePartition => {
       const own = partitionOf(archive, topic, partition);
       const old = earlier?.partitions[partition];
       if (old === undefined || !log.isContinuation) return own;
       if (!isBetween) return { ...own, earlierOffset: old.cutOffset };
+
       const { segments, ...older } = partitionOf(archive, earlier!, partition);
       if (log.startOffset <= old.endOffset) {
         const added = own.segments.filter(({ nextOffset }) => nextOffset > old.endOffset);
@@ -304,6 +313,7 @@ function mergeTopics(
           segments: [...segments, ...added],
         };
       }
+
       const lost = deletedBefore('backed up', partitionName(own), old.endOffset, log.startOffset);
       const isEmpty = segments.length === 0;
       warnings.push(
@@ -313,8 +323,10 @@ function mergeTopics(
       );
       return isEmpty ? own : { ...older, segments, earlierOffset: old.cutOffset, endsEarly: true };
     });
+
     return { ...topic, configs: (isBetween && earlier?.configs) || topic.configs, partitions, damaged: [], warnings };
   });
+
   const deleted = [...(isBetween ? before.values() : [])].map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((_, partition) => ({

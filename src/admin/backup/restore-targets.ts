@@ -38,11 +38,13 @@ export function selectTargets(source: RestoreSource, options: RestoreOptions, { 
       `no topic in backup ${source.backupId} matches ${pattern}. If it was deleted earlier, add --at with a time before that`,
     );
   }
+
   const matching = data.filter((topic) => patterns.length === 0 || patterns.some((pattern) => selects(pattern, topic)));
   const byName = new Map(matching.map((topic) => [topic.name, topic]));
   for (const { name, topicId } of matching.filter((topic) => byName.get(topic.name) !== topic)) {
     warn(`the source has another topic named ${name}. To restore that one instead, use --topics ${topicId}`);
   }
+
   const systemTopics = new SystemTopics(options.schemasTopic ?? SCHEMAS_TOPIC);
   for (const name of byName.keys()) {
     if (systemTopics.has(name) && !renames.has(name)) {
@@ -57,13 +59,16 @@ export function selectTargets(source: RestoreSource, options: RestoreOptions, { 
       throw new BackupError(`${name} cannot be renamed, because it is not among the restored topics`);
     }
   }
+
   for (const key of configs.keys()) {
     if (!isPortableConfig(key)) throw new BackupError(`a restore cannot set ${key}; use samsa topic alter afterwards`);
   }
+
   const sorted = [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   const selected = withRequestedEnds(sorted, options.endOffsets ?? new Map());
   const others = new Set(data.map(({ name }) => name).filter((name) => !byName.has(name)));
   if (others.size > 0) note(`--topics does not select ${someOf(others)}`);
+
   const identity = identityOf(source, selected, options);
   const targets = selected.map((topic) => ({
     source: topic,
@@ -76,6 +81,7 @@ export function selectTargets(source: RestoreSource, options: RestoreOptions, { 
       replicationFactor: options.replicationFactor,
     },
   }));
+
   const logs = selected.flatMap(({ partitions }) => partitions);
   for (const { endOffset } of logs) checkOffset(endOffset);
   const names = new Set<string>();
@@ -87,6 +93,7 @@ export function selectTargets(source: RestoreSource, options: RestoreOptions, { 
     const adapted = adaptConfigs(topic.name, topic.configs);
     adapted.changes.forEach(omit);
   }
+
   return targets;
 }
 
@@ -130,10 +137,12 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
       `${name} is an unfinished restore of ${source}. Repeat that restore with the same --backup, --at and --topics, or delete the topic`,
     );
   }
+
   const unfinished = new Set(restores.map(({ name }) => name));
   // Promotion is the last step of a restore. If it had already begun, some of the topics may now be regular, writable
   // topics.
   const isPromoting = restores.some(({ isStopping }) => isStopping);
+
   const { topics } = await cluster.retrying(() => cluster.metadata([...sources.keys()]));
   const existing = topics.filter(({ name, errorCode }) => errorCode === ErrorCode.NONE && !unfinished.has(name!));
   const writable = existing.filter(({ name }) => !isPromoting && !mirrors.some((each) => each.name === name));
@@ -141,6 +150,7 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
     (await findUnused(cluster, writable)).map(({ name, partitions }) => [name!, partitions[0]!.replicaNodes.length]),
   );
   if (unused.size > 0) warn(`the restore replaces empty topics, and their configs: ${someOf(unused.keys())}`);
+
   const taken = existing.filter(({ name }) => !unused.has(name!));
   if (taken.length > 0 && !isPromoting) {
     throw new BackupError(
@@ -148,11 +158,13 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
         'Delete them, select others with --topics, or use --rename OLD=NEW',
     );
   }
+
   const absent = topics.filter(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const deleted = new Set(isPromoting ? absent.map(({ name }) => name!) : []);
   if (deleted.size > 0) {
     omit(`topics that were deleted since the earlier run need another restore, with --topics: ${someOf(deleted)}`);
   }
+
   const factor = targets[0]?.topic.replicationFactor;
   const others = topics.filter(
     ({ name, partitions }) =>
@@ -163,6 +175,7 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
       `--replication-factor does not apply to ${someOf(others.map(({ name }) => name!))}, which an earlier run has created`,
     );
   }
+
   return { unfinished, isPromoting, deleted, unused };
 }
 
@@ -178,6 +191,7 @@ export async function configureUnfinished(
   { warn, omit }: Account,
 ): Promise<Map<string, ReadonlyMap<string, string>>> {
   if (unfinished.size === 0) return new Map();
+
   const sources = new Map(targets.map(({ topic, source }) => [topic.name, source]));
   const effective = new Map<string, ReadonlyMap<string, string>>();
   const altered = [];
@@ -189,6 +203,7 @@ export async function configureUnfinished(
       warn(`-c does not apply to ${name}, which is already writable; use samsa topic alter`);
       continue;
     }
+
     const changes = wanted.map(([key, value]) => ({ name: key, value, configOperation: AlterConfigOp.SET }));
     const resource = { type: ConfigResourceType.TOPIC, name };
     await cluster.retrying(() => alterConfigs(cluster, resource, changes, { validateOnly: dryRun === true }));
@@ -196,6 +211,7 @@ export async function configureUnfinished(
       ...sources.get(name)!.partitions.map(({ partition, startOffset }) => ({ topic: name, partition, startOffset })),
     );
   }
+
   // Retention also applies to an unfinished topic, and a restore cannot put records back before the log start offset.
   const starts = await listOffsets(cluster, altered, EARLIEST_TIMESTAMP);
   const shortened = altered.filter((each) => starts.get(partitionName(each))! > each.startOffset).map(partitionName);
@@ -204,6 +220,7 @@ export async function configureUnfinished(
       `retention has already deleted records of ${someOf(shortened)}. To get them, delete the topic and restore it again with -c`,
     );
   }
+
   return effective;
 }
 

@@ -211,12 +211,14 @@ async function withoutLocalGroups(
   { note, omit }: Account,
 ): Promise<readonly GroupConfigs[]> {
   if (archived.length === 0) return [];
+
   const others = new Set(await otherTopics(cluster, targets));
   const local = await runningGroups(cluster);
   const unknown = new Set<string>();
   for (const { group } of await readGroupOffsets(cluster, others, undefined, (group) => unknown.add(group))) {
     local.add(group);
   }
+
   const hidden = await hiddenTopics(cluster);
   if (hidden.length > 0) for (const { groupId } of await listGroups(cluster)) unknown.add(groupId);
   const unchecked = archived.map(({ group }) => group).filter((group) => unknown.has(group) && !local.has(group));
@@ -225,10 +227,12 @@ async function withoutLocalGroups(
       `this user lacks Describe on some topics or groups, so existing groups keep their configs: ${someOf(unchecked)}`,
     );
   }
+
   const kept = archived.filter(({ group }) => local.has(group)).map(({ group }) => group);
   if (kept.length > 0) {
     note(`groups that are running or consume other topics of this cluster keep their configs: ${someOf(kept)}`);
   }
+
   const copied = archived
     .filter(({ group }) => !local.has(group) && !unknown.has(group))
     .map((each) => withKnownConfigs(each, omit));
@@ -247,6 +251,7 @@ async function restoreSchemas(
   const registry = source.topics.findLast(({ role }) => role === 'schemas');
   const backup = source.later ?? source.earlier;
   if (registry === undefined || backup === undefined) return 0;
+
   const names = new Set(targets.map((target) => target.source.name));
   const copy = (snapshot: RegistrySnapshot, mode: 'restore' | 'ids') =>
     copySchemas(cluster, schemasTopic ?? SCHEMAS_TOPIC, snapshot, {
@@ -255,6 +260,7 @@ async function restoreSchemas(
       selectsTopic: topics.length === 0 ? undefined : (topic) => names.has(topic),
       dryRun,
     });
+
   if (schemasTopic === null && dryRun !== true) {
     try {
       await copy(await readArchivedRegistry(registry.partitions[0]!, signal), 'ids');
@@ -264,6 +270,7 @@ async function restoreSchemas(
       account.warn(`the IDs of the archived schemas may be given to other schemas: ${Object(failure).message}`);
     }
   }
+
   if (archived === undefined) return 0;
   const { records, skipped, omission, notCopied } = await copy(archived, 'restore');
   notCopied.forEach(account.note);

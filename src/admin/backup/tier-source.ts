@@ -51,6 +51,7 @@ export async function tierSource(
   if (found.size === 0) {
     throw new BackupError(`${store.name} has neither backups nor tiered segments; check the prefix`);
   }
+
   const byTopic = groupBy([...found.values()], ({ topicId }) => topicId);
   if ([...byTopic.values()].reduce((sum, each) => sum + uploadedPartitions(each), 0) > MAX_PARTITIONS) {
     const { stem } = [...found.values()].reduce((a, b) => (b.partition > a.partition ? b : a));
@@ -58,6 +59,7 @@ export async function tierSource(
       `the object names in ${store.name} imply over ${MAX_PARTITIONS} partitions; remove stray objects such as ${stem}.log`,
     );
   }
+
   for (const [name, count] of partitionCounts) {
     // The bucket may hold several topics with this name if the topic was recreated, and their partition counts may
     // differ.
@@ -66,9 +68,11 @@ export async function tierSource(
     const least = counts.reduce((a, b) => Math.min(a, b));
     if (count < least) throw new BackupError(`${name} has at least ${least} partitions in ${store.name}, not ${count}`);
   }
+
   await inParallel([...found.values()], PARALLEL_READS, async (each) => {
     if (each.hasManifest) each.description = await readManifest(store, each, signal).catch(damage);
   });
+
   const uploadedMs = (segments: readonly Found[]) =>
     copiesIn(segments).reduce((newest, { eventTimestampMs }) => Math.max(newest, eventTimestampMs), 0);
   return {
@@ -114,6 +118,7 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
   const warnings: string[] = [];
   const count = Math.max(uploadedPartitions(segments), partitionCounts.get(topic) ?? 0);
   const byPartition = groupBy(segments, ({ partition }) => partition);
+
   const partitions = Array.from({ length: count }, (_, partition): SourcePartition => {
     const own = byPartition.get(partition) ?? [];
     const { spans, hasDiverged } = lineage(copiesIn(own));
@@ -123,9 +128,11 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
           'After more than one unclean election, the cluster may have had the others',
       );
     }
+
     const startOffset = spans[0]?.copy.startOffset ?? 0;
     const endOffset = spans.at(-1)?.nextOffset ?? 0;
     const byStart = groupBy(own, (each) => integerKey(each.startOffset));
+
     for (const [at, { copy }] of spans.entries()) {
       const from = spans[at - 1]?.nextOffset ?? startOffset;
       if (copy.startOffset <= from) continue;
@@ -137,16 +144,19 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
         new DamagedObject(store, key, `is missing: no segment has offsets ${from} to ${copy.startOffset - 1}`),
       );
     }
+
     for (const { stem, hasManifest, startOffset: offset } of own) {
       if (hasManifest || (offset >= startOffset && offset < endOffset)) continue;
       warnings.push(
         `${stem}.log is skipped, because ${stem}.rsm-manifest is missing; its upload or deletion was not finished`,
       );
     }
+
     const place = { topic, partition };
     const sources = spans.map(({ copy, nextOffset }) => segmentOf(store, copy, nextOffset, partitionName(place)));
     return { ...place, startOffset, cutOffset: endOffset, endOffset, earlierOffset: 0, segments: sources };
   });
+
   return {
     name: topic,
     topicId,
@@ -194,6 +204,7 @@ function lineage(copies: readonly Copy[]) {
 function segmentOf(store: Store, copy: Copy, nextOffset: number, partition: string): SourceSegment {
   const key = `${copy.stem}.log`;
   const corrupt = (fault: string, cause?: unknown) => new DamagedObject(store, key, `is corrupt: ${fault}`, { cause });
+
   async function* read(signal: AbortSignal): AsyncGenerator<Buffer> {
     let rest: Buffer = Buffer.alloc(0);
     let offset = copy.startOffset;
@@ -201,6 +212,7 @@ function segmentOf(store: Store, copy: Copy, nextOffset: number, partition: stri
     for await (const chunk of chunksOf(store, key, copy, signal)) {
       sizeBytes += chunk.length;
       const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+
       let end = 0;
       let wantedEnd = 0;
       try {
@@ -218,12 +230,15 @@ function segmentOf(store: Store, copy: Copy, nextOffset: number, partition: stri
       } catch (cause) {
         throw cause instanceof KafkaError ? corrupt(`the batch at offset ${offset} is invalid`, cause) : cause;
       }
+
       rest = bytes.subarray(end);
       yield bytes.subarray(0, wantedEnd);
     }
+
     if (sizeBytes !== copy.sizeBytes) throw corrupt(`it has ${sizeBytes} bytes instead of ${copy.sizeBytes}`);
     if (rest.length > 0) throw corrupt(`the batch at offset ${offset} is incomplete`);
   }
+
   return { nextOffset, sizeBytes: copy.sizeBytes, read };
 }
 

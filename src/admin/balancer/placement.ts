@@ -1,4 +1,3 @@
-/** The balancer's working copy of a layout, with the load of each broker. */
 import type { BrokerLayout, Layout, PartitionLayout, Reason } from './layout.ts';
 
 export interface Placed {
@@ -26,6 +25,7 @@ export interface Load {
   availableBytes: number;
 }
 
+/** The balancer's working copy of a layout, with the load of each broker. */
 export class Placement {
   readonly partitions: readonly Placed[];
   /** The load of each broker that is up and accepts new replicas, keyed by broker ID. */

@@ -1,5 +1,7 @@
-/** Every backup, restore, mirror and promotion ends with an account of what it did not copy, and why (ADR 0133). */
-
+/**
+ * Collects the final report of a backup, restore, mirror or promotion: its warnings, and what it did not copy and why
+ * (ADR 0133).
+ */
 export class Account {
   readonly #warnings = new Set<string>();
   readonly #notCopied = new Set<string>();

@@ -85,6 +85,7 @@ export async function withoutLocalDeadLetters(
   const named = groups.flatMap(({ configs }) => deadLetterTopicIn(configs) ?? []);
   const reserved = await topicsOfLocalQueues(cluster, named, localTopics, hiddenTopics);
   const local = new Set([...localTopics, ...hiddenTopics, ...reserved]);
+
   const result: GroupConfigs[] = [];
   for (const each of groups) {
     const {
@@ -96,6 +97,7 @@ export async function withoutLocalDeadLetters(
       result.push(each);
       continue;
     }
+
     const current = (await cluster.retrying(() => configsOfGroup(cluster, group)))[key];
     result.push({ group, configs: current === undefined ? others : { ...others, [key]: current } });
     if (current?.trim() === topic) continue;
@@ -104,6 +106,7 @@ export async function withoutLocalDeadLetters(
         `Set its ${key} with samsa config set group before it runs, or it may drop failed jobs`,
     );
   }
+
   return result;
 }
 

@@ -70,6 +70,7 @@ export async function readGroupOffsets(
   const topics = new Set(selected.keys());
   const isSelected = ({ topic, partition }: TopicPartition): boolean =>
     'get' in selected ? partition >= 0 && partition < (selected.get(topic) ?? 0) : selected.has(topic);
+
   // Remove duplicates, because two brokers may list the same group while its coordinator is moving.
   const types = new Map((await listGroups(cluster)).map(({ groupId, type }) => [groupId, type]));
   const found: GroupOffset[] = [];
@@ -79,6 +80,7 @@ export async function readGroupOffsets(
       const offsets = isShareGroup
         ? await queuePositions(cluster, group, topics, isSelected)
         : (await committedOffsets(cluster, group, null, { isStable: false })).values();
+
       for (const each of offsets) {
         const { topic, partition, offset, metadata } = each;
         const states = 'states' in each && each.states.length > 0 ? { states: each.states } : {};
@@ -97,6 +99,7 @@ export async function readGroupOffsets(
       else if (error !== 'GROUP_ID_NOT_FOUND') throw failure;
     }
   });
+
   return found;
 }
 

@@ -83,15 +83,18 @@ export async function findPending(log: SchedulerLog, copies: Copies, timeBudget?
   const uncommitted = new Map<IntegerKey, IntegerKey[]>();
   /** The offsets of the messages in `uncommitted`, unless they are cancelled. */
   const held = new Map<IntegerKey, number>();
+
   const addDelivery = (key: Buffer, value: Buffer): void => {
     const copy = copies.get(partitionKey(codec(deliveryKey, 0).decode(foreignReader(key))));
     if (copy === undefined) return;
     const { producerId, baseSequence, ids } = codec(deliveryValue, 0).decode(foreignReader(value));
     for (const id of ids) pending.doubt(integerKey(id), { producerId, baseSequence }, copy);
   };
+
   const idOf = (key: Buffer | null) => integerKey(codec(messageKey, 0).decode(foreignReader(key!)).id);
   const isChange = ({ key, value }: Record): boolean =>
     value === null ? pending.isUndelivered(idOf(key)) : copies.has(partitionKey(targetOf(value)));
+
   const addMessage = (batch: BatchView, { key, value, offset }: Record): void => {
     const id = idOf(key);
     if (value === null) {
@@ -103,6 +106,7 @@ export async function findPending(log: SchedulerLog, copies: Copies, timeBudget?
       held.set(id, offset);
     }
   };
+
   function* endTransaction(batch: BatchView, marker: Record): Generator<undefined, void> {
     const messages = uncommitted.get(integerKey(batch.producerId)) ?? [];
     uncommitted.delete(integerKey(batch.producerId));
@@ -113,6 +117,7 @@ export async function findPending(log: SchedulerLog, copies: Copies, timeBudget?
       yield;
     }
   }
+
   function* replay(chunk: readonly BatchView[]): Generator<undefined, void> {
     for (const batch of chunk) {
       yield;
@@ -131,8 +136,10 @@ export async function findPending(log: SchedulerLog, copies: Copies, timeBudget?
       }
     }
   }
+
   const slices = timeBudget?.slices();
   for await (const chunk of log.read()) await (slices?.begin().run(replay(chunk)) ?? runToEnd(replay(chunk)));
+
   const offsets = new Float64Array(pending.size);
   let length = 0;
   for (const { offset, delivery, copy } of pending) {
@@ -245,6 +252,7 @@ export async function copyPending(
     await cluster.retrying(() => sendMirrorOperation(cluster, place, 'schedule', buildBatch(records)));
     copied += records.length;
   };
+
   for await (const chunk of offsets.length === 0 ? [] : log.read()) {
     const requests = new Map<TopicPartition, { records: NewRecord[]; bytes: number }>();
     const slices = cluster.ports.timeBudget?.slices().begin();
@@ -253,10 +261,12 @@ export async function copyPending(
       const records = schedulerRecords(batch);
       while (offsets[next]! < batch.baseOffset) next++;
       if (batch.isControl || !(offsets[next]! < batch.nextOffset)) continue;
+
       for (const { offset, key, value } of records) {
         while (offsets[next]! < offset) next++;
         const place = offsets[next] === offset && value !== null && copies.get(partitionKey(targetOf(value)))?.place;
         if (!place) continue;
+
         const request = getOrInsert(requests, place, () => ({ records: [], bytes: 0 }));
         const bytes = OBJECT_BYTES * (1 + headerCountOf(value)) + (key?.length ?? 0) + value.length;
         // A large message is sent alone, because the destination applies its size limit to the whole request.
@@ -268,8 +278,10 @@ export async function copyPending(
         request.bytes += bytes;
       }
     }
+
     for (const [place, { records }] of requests) await send(place, records);
   }
+
   return copied;
 }
 

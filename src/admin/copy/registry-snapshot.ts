@@ -1,7 +1,3 @@
-/**
- * The current state of a schema registry, built from its topic. Copies compare states rather than histories, so the
- * result does not depend on which registry wrote the records, or on what compaction has removed (ADR 0132).
- */
 import { createHash } from 'node:crypto';
 import type { Record } from '../../../protocol/records/batch.ts';
 import { ORIGIN_HEADER } from '../../../protocol/samsa/mirror.ts';
@@ -38,6 +34,10 @@ type Fields = { readonly [field: string]: unknown };
 
 const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 
+/**
+ * The current state of a schema registry, built from its topic. Copies compare states rather than histories, so the
+ * result does not depend on which registry wrote the records, or on what compaction has removed (ADR 0132).
+ */
 export class RegistrySnapshot {
   /** By key, in the order of their first records. */
   readonly entries = new Map<string, Entry>();
@@ -59,12 +59,14 @@ export class RegistrySnapshot {
     const key = fieldsOf(keyText);
     const fields = fieldsOf(value ?? '{}');
     const { keytype: type, seq } = key;
+
     // Redpanda writes the expected offset in `seq`, and ignores a record that lost the race for it. A different offset
     // alone does not prove that, because the record may have been copied from another topic.
     if (value !== null && typeof seq === 'number') {
       if (seq === record.offset) this.#sequenced.add(seq);
       else if (this.#sequenced.has(seq)) return;
     }
+
     if (type === 'SCHEMA' || type === 'CONFIG' || type === 'MODE' || type === 'CONTEXT') {
       const origin = record.headers.find((header) => header.key === ORIGIN_HEADER)?.value?.toString();
       const entry = { ...parseEntry(type, key, value, fields), origin };
@@ -128,6 +130,7 @@ function parseEntry(type: Entry['type'], key: Fields, value: string | null, fiel
     const text = JSON.stringify({ keytype: type, tenant: 'default', context, magic: 0 });
     return { key: text, value, type, subject: null, context, isValid: typeof key.context === 'string' };
   }
+
   const { subject, context } = splitSubject(key.subject);
   const scope = subject ?? (context === '.' ? undefined : `:${context}:`);
   const { version } = key;
@@ -136,6 +139,7 @@ function parseEntry(type: Entry['type'], key: Fields, value: string | null, fiel
     subject: scope,
     ...(type === 'SCHEMA' ? { version, magic: 1 } : { magic: 0 }),
   });
+
   // The registry would take a second context in a subject for its only one, which could be that of the global settings.
   const isValid =
     text.length <= MAX_KEY_LENGTH &&
@@ -143,10 +147,12 @@ function parseEntry(type: Entry['type'], key: Fields, value: string | null, fiel
     excessOfRecord(subject ?? '', fields) === undefined;
   const entry = { key: text, value, type, subject, context, isValid };
   if (type !== 'SCHEMA' || value === null) return entry;
+
   const { id, schemaType, schema } = fields;
   const references = fields.references ?? [];
   const hasFields = isId(version) && isId(id) && typeof schema === 'string' && Array.isArray(references);
   if (!isValid || subject === null || !hasFields || !references.every(isReference)) return { ...entry, isValid: false };
+
   const content = [schemaType ?? 'AVRO', schema, references.map((each) => [each.name, each.subject, each.version])];
   const digest = createHash('sha256').update(JSON.stringify(content)).digest('base64');
   const referredSubjects = references.flatMap((each) => splitSubject(each.subject, context).subject ?? []);

@@ -71,6 +71,7 @@ export function readTopics(
       .filter(({ name }) => matches(name))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const topic of topics) throwIfFailed(topic, `topic ${topic.name}`);
+
     const configs = new Map<string, Record<string, string>>();
     for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
       const resources = topics
@@ -86,6 +87,7 @@ export function readTopics(
         configs.set(result.resourceName, valuesOf(copied));
       }
     }
+
     return topics.flatMap(({ name, topicId, partitions }) => {
       const found = configs.get(name);
       return found === undefined ? [] : [{ name, topicId, partitions: partitions.length, configs: found }];

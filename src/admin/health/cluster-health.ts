@@ -71,12 +71,14 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   const registered = new Set(response.brokers.map(({ brokerId }) => brokerId));
   // Use the same response as for the replicas. Otherwise a broker that has just stopped looks like one with a failed disk.
   const live = new Set(brokers.map(({ nodeId }) => nodeId));
+
   // Use separate connections: the DescribeQuorum response may never come, and would block all later responses.
   const apart = cluster.apart();
   const [quorum, { logDirs, unreachable }] = await Promise.all([
     quorumOrReason(apart, { registered, live }, timeoutMs).finally(() => apart.close()),
     queryLogDirs(cluster, live, { timeoutMs, withSizes: true }),
   ]);
+
   const isKnown = 'leaderId' in quorum;
   const controllers = new Map(isKnown ? [...quorum.voteless, ...quorum.voters].map((each) => [each.nodeId, each]) : []);
   const shareOf = shares(topics, logDirs);
@@ -96,6 +98,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
         logDirs: logDirs.get(id) ?? [],
       };
     });
+
   const hosts = new Map(nodes.flatMap(({ id, endpoint }) => (endpoint === null ? [] : [[id, endpoint.host] as const])));
   const staticVoters = new Set(
     isKnown ? quorum.voters.flatMap(({ nodeId, directoryId }) => (directoryId === ZERO_UUID ? [nodeId] : [])) : [],
@@ -107,11 +110,13 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   // during one.
   const isComplete = live.size === registered.size && control?.isActive !== false;
   const machines = { brokers: hosts, voters: isKnown ? quorum.voterHosts : new Map() };
+
   const [balancing, reported, backups] = await Promise.all(
     [autoBalanceFindings, reportedFindings, backupFindings].map((find) =>
       find(cluster, [...logDirs.keys()], timeoutMs),
     ),
   );
+
   const findings = byRootCause([
     ...nodes.flatMap(unreachableFinding),
     ...(isKnown ? quorumFindings({ ...quorum, nodeCount: nodes.length }) : [quorum]),
@@ -122,6 +127,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ...(await mirrorFindings(cluster, logDirs.keys(), timeoutMs)),
     ...[balancing!, reported!, backups!].flat(),
   ]);
+
   return {
     clusterId: response.clusterId,
     controllerId: isKnown && quorum.leaderId >= 0 ? quorum.leaderId : null,

@@ -33,6 +33,7 @@ export async function quorumOrReason(
 ): Promise<(Omit<QuorumHealth, 'nodeCount'> & Pick<Quorum, 'voterHosts'>) | Finding> {
   const late = new AbortController();
   const timer = cluster.ports.clock.after(timeoutMs, () => late.abort(new Error('no controller responded')));
+
   try {
     const { leaderId, currentVoters, observers, voterHosts } = await quorumOf(cluster, late.signal);
     const voters = currentVoters.map(replicaOf);
@@ -42,6 +43,7 @@ export async function quorumOrReason(
         voters.some((voter) => voter.nodeId === nodeId) ? 'controller' : roleOf(cluster, nodeId, brokers, late.signal),
       ),
     );
+
     const following = new Set([...voters, ...running].map(({ nodeId }) => nodeId));
     return {
       leaderId,

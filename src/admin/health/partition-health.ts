@@ -60,6 +60,7 @@ export function partitionFindings(
   const known = [...new Set([...registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)])].sort((a, b) => a - b);
   const down = known.filter((id) => !live.has(id));
   const isActive = controllers?.isActive !== false;
+
   const findings = [
     ...downBrokers(all, down, live, controllers),
     ...known.flatMap((id) => (live.has(id) ? missingReplicas(all, id) : [])),
@@ -80,6 +81,7 @@ export function partitionFindings(
       text: `all ${count(all.length, 'partition')} have a leader and all replicas in sync`,
     });
   }
+
   const canAlter = isActive && down.length === 0 && all.every(({ leaderId }) => leaderId >= 0);
   return byRootCause([...findings, ...fragileTopics(all, known.length, live, canAlter)]);
 }
@@ -250,16 +252,19 @@ function fragileTopics(
   const fix = (what: string, command: string): string =>
     canAlter ? `${what}: ${command}` : `${what} once the cluster has recovered.`;
   const lower = 'Add brokers and replicas, or lower the minimum';
+
   if (brokers < 2) {
     const limited = all.filter(({ minIsr, replicaNodes }) => replicaNodes.length < minIsr);
     const advise = ({ topic }: Partition): string => fix(lower, `samsa config set topic ${topic} ${MIN_ISR}=1`);
     return topicFinding(limited, `the replication factor is below ${MIN_ISR} for`, advise);
   }
+
   const served = all.filter(({ leaderId }) => leaderId >= 0);
   const isTooSmall = (partition: Partition): boolean => partition.replicaNodes.length <= needed(partition);
   const enough = ({ minIsr }: Partition): number => Math.max(replicationFactor(brokers), minIsr + 1);
   const tooSmall = served.filter(isTooSmall);
   const would = 'the loss of one broker would stop';
+
   return [
     ...topicFinding(
       tooSmall.filter((partition) => enough(partition) <= brokers),

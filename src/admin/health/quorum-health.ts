@@ -49,11 +49,13 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
     voteless.find((replica) => replica.nodeId === nodeId && replica.lastFetchMs > lastFetchMs);
   const replaced = voters.filter((voter) => voter.nodeId !== leaderId && successor(voter) !== undefined);
   const missing = silent.filter((voter) => !replaced.includes(voter));
+
   const spare = voters.length - replaced.length - missing.length - (Math.floor(voters.length / 2) + 1);
   const consequence =
     spare > 0
       ? `The cluster can lose ${spare} more.`
       : 'If another one stops, no topic can be created and no leader elected.';
+
   const findings: Finding[] = [];
   if (missing.length > 0) {
     const ids = missing.map(({ nodeId }) => nodeId).join(', ');
@@ -64,6 +66,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
       ...(missing.every(({ nodeId }) => down.has(nodeId)) && { cause: CAUSES.down, isConsequence: true }),
     });
   }
+
   for (const { nodeId } of replaced) {
     findings.push({
       status: 'warning',
@@ -71,6 +74,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
       advice: `Add it as a voter: samsa cluster controllers add ${nodeId}. Or ${JOIN}. ${consequence}`,
     });
   }
+
   for (const { nodeId } of voteless) {
     if (spares?.has(nodeId) || voters.some((voter) => voter.nodeId === nodeId)) continue;
     findings.push({
@@ -79,6 +83,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
       advice: `Add it as a voter: samsa cluster controllers add ${nodeId}. Or ${JOIN}. If it should not vote, set process.roles=broker.`,
     });
   }
+
   for (const id of hanging) {
     findings.push({
       status: 'warning',
@@ -88,6 +93,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
       cause: CAUSES.unresponsive(id),
     });
   }
+
   const isSmall = voters.length === 2 || (voters.length === 1 && nodeCount > 2);
   if (isSmall && missing.length + replaced.length === 0) {
     findings.push({
@@ -96,6 +102,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
       advice: `If ${voters.length === 2 ? 'either of them' : 'it'} stops, no topic can be created and no leader elected. Run ${nodeCount > 2 ? '' : 'either one or '}three controllers.`,
     });
   }
+
   return findings.length > 0 ? findings : [{ status: 'ok', text: `${count(voters.length, 'controller')} in sync` }];
 }
 

@@ -1,7 +1,3 @@
-/**
- * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0103).
- */
-
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -19,6 +15,9 @@ const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP,
 
 const FILTERS_PER_REQUEST = 500;
 
+/**
+ * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0103).
+ */
 export class AclSync {
   readonly #source: Cluster;
   readonly #destination: Cluster;
@@ -72,6 +71,7 @@ export class AclSync {
   async copy(resourceType: number, mirrored: readonly string[], isLocal: (name: string) => boolean) {
     const acls = this.#sourceAcls?.filter((acl) => acl.resourceType === resourceType);
     if (acls === undefined) return { applied: 0, claimed: [] };
+
     const local = this.#localAcls.filter((acl) => acl.resourceType === resourceType);
     const existing = new Set<string>();
     const previous: { readonly acl: Acl; readonly key: string }[] = [];
@@ -80,6 +80,7 @@ export class AclSync {
       existing.add(key);
       if (this.#ledger.has(key)) previous.push({ acl, key });
     });
+
     // Include previously mirrored resources, so that a group keeps its ACLs after its offsets have expired in the
     // source.
     const names = new Set([
@@ -87,6 +88,7 @@ export class AclSync {
       ...previous.filter(({ acl }) => !isPattern(acl)).map(({ acl }) => acl.resourceName),
     ]);
     const mayCopy = (acl: Acl): boolean => !isLocal(acl.resourceName) || existing.has(aclKey(acl));
+
     const copies: Acl[] = [];
     const withheldDenies = new Set<string>();
     const confine = confinerTo(names, names);
@@ -96,6 +98,7 @@ export class AclSync {
         else if (copy.permissionType === AclPermission.DENY) withheldDenies.add(copy.resourceName);
       }
     });
+
     const keys = await mapInSlices(this.#source, copies, aclKey);
     const kept = new Set(keys);
     // Keep a revoked DENY rule if another DENY on its resource is withheld, because that may be its replacement.
@@ -106,6 +109,7 @@ export class AclSync {
       await this.#delete(due.map(({ acl }) => acl));
       await this.#ledger.remove(due.map(({ key }) => key));
     };
+
     // In this order, a failure never leaves more access than the source grants.
     await revoke(AclPermission.ALLOW);
     const missing = copies.filter((_, at) => !existing.has(keys[at]!));
@@ -113,6 +117,7 @@ export class AclSync {
     await this.#ledger.add([...kept].filter((key) => !existing.has(key)));
     await addAcls(this.#destination, missing);
     await revoke(AclPermission.DENY);
+
     const claimed =
       this.#scope === 'all' ? [] : previous.filter(({ acl, key }) => kept.has(key) && isLocal(acl.resourceName));
     return { applied: kept.size, claimed: claimed.map(({ acl }) => acl.resourceName) };

@@ -110,6 +110,7 @@ export async function copyDelayedMessages(
   let copied = 0;
   let arrived = 0;
   let late = 0;
+
   const copies = new Map<string, CopyOfTarget>();
   for (const { name: topic, source: topicId, partitions } of topics) {
     for (let partition = 0; partition < partitions; partition++) {
@@ -124,6 +125,7 @@ export async function copyDelayedMessages(
       copies.set(partitionKey({ topicId, partition }), { place, has });
     }
   }
+
   const endOffsets = await schedulerEndOffsets(source);
   for (const [partition, cutOffset] of cutOffsets.entries()) {
     const place = { topic: SCHEDULED_MESSAGES_TOPIC, partition };
@@ -139,9 +141,11 @@ export async function copyDelayedMessages(
       isBeforeCut: ({ baseOffset }) => baseOffset < cutOffset,
       onLateChange: () => void late++,
     };
+
     const offsets = await findPending(log, copies, destination.ports.timeBudget);
     copied += await copyPending(destination, log, copies, offsets);
   }
+
   return { copied, arrived, late };
 }
 

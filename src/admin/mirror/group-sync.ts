@@ -132,18 +132,21 @@ async function deleteVanished(sync: GroupSync, offsets: readonly GroupOffset[], 
     present.add(ledgerItem(each));
     presentOffsets.add(offsetKey(each));
   });
+
   const unlisted: (readonly [item: string, copy: GroupOffset])[] = [];
   await mapInSlices(source, localOffsets, (each) => {
     const item = ledgerItem(each);
     const isListed = each.isShareGroup ? present.has(item) : presentOffsets.has(offsetKey(each));
     if (topics.has(each.topic) && !isListed && ledger.has(item)) unlisted.push([item, each]);
   });
+
   const used = await groupsUsedIn(destination, new Set(unlisted.map(([, { group }]) => group)));
   const deleted: string[] = [];
   try {
     for (const [item, copies] of groupByTopic(unlisted)) {
       const { group: groupId, topic, isShareGroup } = copies[0]!;
       if (used.has(groupId) || (await mayHaveOffsets(source, copies))) continue;
+
       const check = (response: { errorCode: number }): void => throwIfFailed(response, `group ${groupId}`);
       const partitions = copies.map(({ partition: partitionIndex }) => ({ partitionIndex }));
       await (isShareGroup
@@ -186,12 +189,14 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
   const hidden: string[] = [];
   // Classic groups have no configs, and clusters that have only classic groups reject the request.
   const listed = groups.size === 0 ? [] : (await listGroups(source)).filter(({ type }) => type !== 'classic');
+
   const attempt = (group: string, step: () => Promise<unknown>) =>
     step().catch((failure: unknown) => {
       if (isError(failure, 'GROUP_AUTHORIZATION_FAILED')) hidden.push(group);
       else if (!isError(failure, 'INVALID_CONFIG', 'INVALID_REQUEST')) throw failure;
       else notes.push(`the configs of group ${group} are not copied: ${failure.message}`);
     });
+
   // Read the source first, so that the local members and configs are still current when the changes are applied.
   for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id)))) {
     await attempt(group, async () => {
@@ -199,9 +204,11 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       found.push(withKnownConfigs({ group, configs }, (sentence) => notes.push(sentence)));
     });
   }
+
   const foreign = [...sync.localTopics].filter((topic) => !sync.ownTopics.has(topic));
   const wanted = await withoutLocalDeadLetters(destination, found, foreign, [], (sentence) => notes.push(sentence));
   const running = found.length === 0 ? new Set() : await runningGroups(destination);
+
   const changed = new Map<string, ConfigChange[]>();
   for (const { group, configs } of wanted) {
     await attempt(group, async () => {
@@ -209,12 +216,14 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       const different = Object.keys({ ...configs, ...local }).filter((name) => configs[name] !== local[name]);
       const mayAdd = (name: string) => local[name] === undefined && !running.has(group);
       const mayChange = (name: string) => !shared.has(group) && (mayAdd(name) || ledger.has(configItem(group, name)));
+
       const kept = different.filter((name) => !mayChange(name) && configs[name] !== undefined);
       if (kept.length > 0) {
         notes.push(
           `group ${group} has its own topics, members or configs in this cluster, so it does not get ${someOf(kept)}`,
         );
       }
+
       const changes = different.filter(mayChange).map((name) => ({
         name,
         value: configs[name] ?? null,
@@ -223,6 +232,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
       if (changes.length > 0) changed.set(group, changes);
     });
   }
+
   await ledger.add(configItems(changed));
   const deleted = new Map<string, ConfigChange[]>();
   try {
@@ -236,6 +246,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
   } finally {
     await ledger.remove(configItems(deleted));
   }
+
   if (hidden.length > 0) {
     notes.push(`group configs are not copied, because the source's user lacks DESCRIBE_CONFIGS on ${someOf(hidden)}`);
   }

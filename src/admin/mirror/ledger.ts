@@ -1,9 +1,3 @@
-/**
- * Lists the ACLs, group offsets and group configs that a mirror has created, so that it can tell them
- * from this cluster's own after a restart (ADR 0132). The list is stored as hashes in cluster-wide broker configs. An
- * entry is added before its item is created, and removed after the item is deleted. Each `add` or `remove` can rewrite
- * the whole list, so batch the items.
- */
 import { createHash } from 'node:crypto';
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -17,6 +11,12 @@ const HASH_CHARS = 12;
 /** A config value has at most 32,767 bytes. */
 const HASHES_PER_CONFIG = 2000;
 
+/**
+ * Lists the ACLs, group offsets and group configs that a mirror has created, so that it can tell them
+ * from this cluster's own after a restart (ADR 0132). The list is stored as hashes in cluster-wide broker configs. An
+ * entry is added before its item is created, and removed after the item is deleted. Each `add` or `remove` can rewrite
+ * the whole list, so batch the items.
+ */
 export class Ledger {
   readonly #cluster: Cluster;
   readonly #prefix: string;

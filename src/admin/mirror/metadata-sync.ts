@@ -1,5 +1,3 @@
-/** Copies everything but the records from a mirror's source: topics, configs, group offsets, ACLs and schemas. */
-
 import { ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -55,6 +53,7 @@ export interface SyncResult {
   readonly copied: { groups: number; acls: number; subjects: number };
 }
 
+/** Copies everything but the records from a mirror's source: topics, configs, group offsets, ACLs and schemas. */
 export class MetadataSync {
   readonly #options: MetadataSyncOptions;
   readonly #acls: AclSync;
@@ -89,6 +88,7 @@ export class MetadataSync {
         `ACLs from the source apply to names that this cluster now uses itself; review the ACLs of ${someOf(new Set(claimed))}`,
       );
     };
+
     const selects = selectsTopic(definition, this.#ownTopics());
     const mayCreate = selectsTopic(definition);
     const leftOut = new Set<string>();
@@ -98,6 +98,7 @@ export class MetadataSync {
       result,
     );
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
+
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
     const added = names(topics).filter((name) => localTopic(name) === undefined);
     await attempt('ACLs', this.#acls.read(result.notes));
@@ -106,6 +107,7 @@ export class MetadataSync {
     const isProtected = result.problems.length === 0;
     await copyAcls(ResourceType.TRANSACTIONAL_ID, [], () => true);
     await attempt('schemas', this.#syncSchemas(result));
+
     const slices = source.ports.timeBudget?.slices().begin();
     for (const topic of topics) {
       if (slices?.isOver) await slices.pause();
@@ -113,6 +115,7 @@ export class MetadataSync {
         await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
       }
     }
+
     const sync = {
       source,
       destination: this.#options.destination,
@@ -127,6 +130,7 @@ export class MetadataSync {
     const { groups = [], shared } = (await attempt('group offsets', syncGroups(sync))) ?? {};
     result.copied.groups = groups.length;
     await copyAcls(ResourceType.GROUP, groups, (group) => shared?.has(group) ?? true);
+
     const listed = new Set(names(topics));
     await attempt('deleted topics', this.#findDeleted(this.#ownTopics().filter((name) => !listed.has(name))));
     const deleted = [...this.#missingSinceMs.keys()].filter((name) => this.isDeleted(name));
@@ -141,6 +145,7 @@ export class MetadataSync {
         `the source has deleted ${count(deleted.length, 'topic')} that this cluster still has: ${deleted.join(', ')}`,
       );
     }
+
     return result;
   }
 

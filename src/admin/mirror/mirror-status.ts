@@ -97,6 +97,7 @@ function statusOf(
   const isComplete =
     isRunning &&
     sumOf(reports.map(({ partitions }) => partitions)) === sumOf(active.map(({ partitions }) => partitions));
+
   const reported = groupBy(
     reports.flatMap((report) => report.topics),
     ({ topic }) => topic,
@@ -110,6 +111,7 @@ function statusOf(
     const lag = isKnown ? sumOf(shares.map((each) => each.lag)) : null;
     return { topic, partitions, state, lag, problem, missed: gapsOf(stored) };
   });
+
   const sync = reports.find((report) => report.sync !== null)?.sync;
   // While a sync fails, the source may have topics, offsets and ACLs that the lag of the known partitions omits.
   const isSynced = sync?.problems.length === 0;
@@ -142,12 +144,14 @@ export async function mirrorFindings(
         topics: topics.map(({ topic }) => topic),
       };
     }
+
     const advice = `See \`samsa mirror status ${name}\`.`;
     const failed = topics.filter((each) => each.state === 'failed');
     if (failed.length > 0) {
       const text = `mirror ${name} has stopped copying ${count(failed.length, 'topic')}: ${failed[0]!.problem}`;
       return { status: 'problem', text, advice, topics: failed.map(({ topic }) => topic) };
     }
+
     if (state === 'paused') {
       return {
         status: 'warning',
@@ -155,10 +159,12 @@ export async function mirrorFindings(
         advice: `Start it again, or make the topics writable with \`samsa mirror promote ${name} --force\`.`,
       };
     }
+
     const [problem] = [...problems, ...topics.flatMap((each) => each.problem ?? [])];
     if (problem !== undefined) return { status: 'warning', text: `mirror ${name} is stalled: ${problem}`, advice };
     const [missed] = topics.flatMap((each) => each.missed ?? []);
     if (missed !== undefined) return { status: 'warning', text: `mirror ${name} is incomplete: ${missed}`, advice };
+
     const behind = lag === null ? 'the lag is not known yet' : `the lag is ${count(lag, 'record')}`;
     const from = source === null ? '' : ` from ${source}`;
     return { status: 'ok', text: `mirror ${name} is copying ${count(topics.length, 'topic')}${from}; ${behind}` };

@@ -169,6 +169,7 @@ export async function promoteTopics(
   const { SET, DELETE } = AlterConfigOp;
   const alter = (name: string, changes: readonly ConfigChange[]) =>
     cluster.retrying(() => alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, changes));
+
   const topics = await listMirrorTopics(cluster, names);
   for (const { name } of topics) {
     await alter(name, [{ name: MIRROR_TOPIC_KEYS.stopping, value: 'true', configOperation: SET }]).catch(
@@ -179,6 +180,7 @@ export async function promoteTopics(
       },
     );
   }
+
   const removals = Object.values(MIRROR_TOPIC_KEYS).map((name) => ({ name, value: null, configOperation: DELETE }));
   for (const { name: topic } of topics) {
     const { partitions } = await cluster.topic(topic);
@@ -187,6 +189,7 @@ export async function promoteTopics(
     });
   }
   await onStopped?.(topics);
+
   for (const { name } of topics) await alter(name, removals);
   await cluster.retrying(async () => {
     for (const { nodeId } of (await cluster.metadata([])).brokers) {

@@ -80,21 +80,25 @@ export async function startMirror(
   if (name === RESTORE_MIRROR) {
     throw new KafkaError('INVALID_REQUEST', `the mirror name ${name} is reserved for samsa restore; choose another`);
   }
+
   const config = sourceConfig(definition);
   await checkMirrorSupport(cluster);
   if ((await readMirrorFields(cluster)).get(name)?.has('definition') === true) {
     const advice = `To change it, run \`samsa mirror stop ${name}\` and start it again`;
     throw new KafkaError('INVALID_REQUEST', `mirror ${name} is already running. ${advice}`);
   }
+
   const { hasConfigDir, hasAuthorizer } = await readBrokerPolicy(cluster);
   if (!hasConfigDir && !hasAuthorizer) checkUnprivileged(config);
   // If the brokers have `samsa.mirror.config.dir` set, they use their own credentials for the source. The given
   // credentials are then used only to check the source, and are not stored.
   const { 'bootstrap.servers': servers = '', ...credentials } = definition.properties;
   const stored = hasConfigDir ? { ...definition, properties: { 'bootstrap.servers': servers } } : definition;
+
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
   const account = new Account();
   const topics = canCheck ? await checkSource(cluster, name, definition, source, account) : null;
+
   const selects = selectsTopic(definition);
   const kept = (topics ?? []).map((topic) => topic.name).filter((topic) => !selects(topic));
   if (kept.length > 0) {
@@ -102,6 +106,7 @@ export async function startMirror(
       `the mirror keeps copying ${someOf(kept)}, which it no longer selects; to drop a topic, delete it here`,
     );
   }
+
   for (const topic of topics ?? []) {
     adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(account.omit);
   }
@@ -109,6 +114,7 @@ export async function startMirror(
     (await delayedMessageWarnings(source, cluster, topics?.map((topic) => topic.name) ?? [])).forEach(account.warn);
   }
   neverMirrored(definition).forEach(account.note);
+
   // `coordinatorToken` expects the ID at the end.
   const text = JSON.stringify({ ...stored, id: randomUuid(cluster.ports.random) });
   const fields = { definition: text, promoting: null, stopping: null };
@@ -146,6 +152,7 @@ async function checkSource(
   const own = (await listMirrorTopics(cluster)).filter(({ mirror }) => mirror === name);
   const existing = new Set(own.map((topic) => topic.name));
   const topics = await readTopics(source, selectsTopic(definition, existing));
+
   const taken = new Set(local.topics.flatMap((topic) => topic.name ?? []));
   for (const topic of own) taken.delete(topic.name);
   const conflicts = topics.map((topic) => topic.name).filter((topic) => taken.has(topic));
@@ -155,19 +162,23 @@ async function checkSource(
       `a mirror never overwrites a topic, and this cluster already has ${conflicts.join(', ')}. Delete them, or leave them out with --exclude-topics`,
     );
   }
+
   const isNew = (topic: TopicDefinition) => !existing.has(topic.name);
   const names = topics.filter(isNew).map((topic) => topic.name);
   // The brokers repeat this check, and the status reports their result, so a user who cannot read the queues may go on.
   const withheld = await topicsOfLocalQueues(cluster, names, [...taken]).catch(() => new Set<string>());
   for (const topic of withheld) account.omit(`${topic} is not copied, because it would change a queue of this cluster`);
+
   const copied = topics.filter((topic) => !withheld.has(topic.name));
   await inParallel(copied.filter(isNew), PARALLEL_CHECKS, (topic) => checkCreation(cluster, name, topic));
+
   if (definition.schemasTopic !== null) {
     // The brokers repeat this check too, so a user who cannot read the registries may also go on.
     const sync = new SchemaSync(source, cluster, definition, SCHEMAS_TOPIC);
     const schemas = await sync.run(existing, { dryRun: true }).catch(() => undefined);
     if (schemas?.skipped !== undefined) account.omit(schemas.skipped);
   }
+
   return copied;
 }
 
@@ -242,6 +253,7 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
     const reason = 'an unfinished restore cannot be promoted, because it may have only part of a transaction';
     throw new KafkaError('INVALID_REQUEST', `${reason}. ${UNFINISHED_RESTORE_ADVICE}`);
   }
+
   const topics = new Set(status.topics.map(({ topic }) => topic));
   if (!force) checkCanCatchUp(status);
   options.onProgress?.(status);
@@ -249,12 +261,14 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
     const fields = force ? { stopping: 'true' } : { promoting: String(idleMs ?? true) };
     await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
   }
+
   const known = [
     ...(force ? [FORCED, ...shortfalls(status)] : []),
     ...status.notes,
     ...status.topics.flatMap(({ missed }) => missed ?? []),
   ];
   if (dryRun) return { topics: [...topics], copied: null, notCopied: [...known, ...neverMirrored()] };
+
   try {
     await untilRemoved(cluster, name, topics, options);
   } catch (failure) {
@@ -263,6 +277,7 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
     await setMirrorFields(cluster, name, { promoting: null });
     throw failure;
   }
+
   // The brokers do no work for a stopped mirror, so in a forced promotion this client promotes the topics itself.
   if (force) {
     await promoteTopics(cluster, [...topics]);

@@ -1,4 +1,3 @@
-/** Keeps this cluster's schema registry in step with that of a mirror's source (ADR 0132). */
 import type { Cluster } from '../../client/cluster.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { SchemaSelection } from '../copy/schema-selection.ts';
@@ -7,6 +6,7 @@ import { type MirrorDefinition, selectsTopic } from './definition.ts';
 
 type Outcome = Omit<SchemaSelection, 'records'>;
 
+/** Keeps this cluster's schema registry in step with that of a mirror's source (ADR 0132). */
 export class SchemaSync {
   readonly #source: Cluster;
   readonly #destination: Cluster;

@@ -75,12 +75,14 @@ export async function addController(
   const { currentVoters, observers, leaderId, nodes } = await cluster.retrying(() => quorumOf(cluster));
   const voters = currentVoters.map(replicaOf);
   const from = voters.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
+
   const earlier = voters.find(({ nodeId }) => nodeId === id);
   const [observer] = observers
     .map(replicaOf)
     .filter((each) => each.nodeId === id && !isSilent(each, voters) && each.lastFetchMs > (earlier?.lastFetchMs ?? -1))
     .sort((a, b) => b.lastFetchMs - a.lastFetchMs);
   if (earlier !== undefined && observer === undefined) return { node: id, from, to: from, isNeeded: false };
+
   if ((await membershipOf(cluster, leaderId)).vote?.isStatic) {
     throw refuse('the voters are static. Run `samsa cluster features upgrade kraft.version=1` first.');
   }
@@ -90,6 +92,7 @@ export async function addController(
   if (observer === undefined) {
     throw refuse('it is not fetching from the active controller. Start it and let it catch up.');
   }
+
   const [{ name } = { name: 'CONTROLLER' }] = nodes.find(({ nodeId }) => nodeId === leaderId)?.listeners ?? [];
   const advertised = await controllerListeners(cluster, id);
   if (advertised?.length === 0) throw refuse('it is only a broker. Restart it with process.roles=broker,controller.');
@@ -97,6 +100,7 @@ export async function addController(
   if (listeners === undefined || listeners.some(({ port }) => port === 0)) {
     throw refuse('its controller listener address is unknown. Specify it as host:port.');
   }
+
   // Check that the address does not belong to another node, because the active controller does not verify which node
   // responds there.
   for (const { host, port } of listeners) {
@@ -105,8 +109,10 @@ export async function addController(
       throw refuse(`${hostAndPort(host, port)} is the address of node ${owner}.`);
     }
   }
+
   const change = { node: id, from, to: [...new Set([...from, id])].sort((a, b) => a - b), isNeeded: true };
   if (dryRun) return change;
+
   if (earlier !== undefined) await removeVoter(cluster, id, earlier.directoryId);
   await cluster.retrying(async () => {
     const { clusterId } = await cluster.metadata([]);

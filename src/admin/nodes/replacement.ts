@@ -48,6 +48,7 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
   if (!isBroker && !isRunning && vote === null && own.length === 0) {
     throw new KafkaError('BROKER_ID_NOT_REGISTERED', `the cluster has no node ${id}`);
   }
+
   const leaderless = own.filter(({ leader }) => leader < 0);
   const shared = leaderless.filter(({ replicas }) => replicas.length > 1);
   if (!isRunning && shared.length > 0) {
@@ -59,6 +60,7 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
       `these partitions have no leader: ${namesOf(shared)}. ${danger} ${advice}`,
     );
   }
+
   const behind = own.filter((each) => isBehind(each, id));
   const lost: Finding = {
     status: 'warning',
@@ -143,17 +145,20 @@ async function awaitReplicas(
   const behind = async () => (await replicasOf(cluster, id)).filter((each) => isBehind(each, id));
   const all = await behind();
   if (all.length === 0) return;
+
   const moves = all.map((each) => ({
     ...each,
     from: each.replicas.filter((other) => other !== id),
     to: each.replicas,
   }));
   onEvent({ type: 'step', text: `node ${id} is copying ${count(all.length, 'replica')}` });
+
   try {
     await cluster.retrying(() => throttleReassignments(cluster, moves, bytesPerSecond, true));
     for (let left = all; left.length > 0; ) {
       await sleep(cluster.ports.clock, POLL_MS, signal);
       left = await behind();
+
       const sizes = sizesIn(await cluster.retrying(async () => describeLogDirs(await cluster.broker(id))));
       const missing = left.reduce(
         (sum, each) => sum + Math.max(0, each.bytes - (sizes.get(partitionName(each)) ?? 0)),

@@ -1,8 +1,3 @@
-/**
- * `samsa.auto.balance`: one broker in the cluster periodically does the equivalent of `samsa cluster balance`, and
- * replaces lost brokers. It acts as an ordinary client, using the inter-broker credentials (ADR 0062).
- */
-
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -49,6 +44,10 @@ interface Term {
   readonly ending: AbortController;
 }
 
+/**
+ * `samsa.auto.balance`: one broker in the cluster periodically does the equivalent of `samsa cluster balance`, and
+ * replaces lost brokers. It acts as an ordinary client, using the inter-broker credentials (ADR 0062).
+ */
 export class AutoBalancer {
   readonly #ports: BrokerPorts;
   readonly #metadata: MetadataNode;
@@ -147,6 +146,7 @@ export class AutoBalancer {
       await this.#executeReassignments(term, stored);
       return false;
     }
+
     const { samsaAutoBalanceIntervalMs: intervalMs, samsaAutoBalanceLostBrokerMs: lostMs } = this.#config;
     const down = this.#history.downMs();
     const lost = [...down].flatMap(([id, ms]) => (lostMs >= 0 && ms >= lostMs ? [id] : []));
@@ -156,22 +156,26 @@ export class AutoBalancer {
     const awaited = [...new Set([...down.keys(), ...stopping])].filter(
       (id) => !lost.includes(id) && hasReplicas(image, id),
     );
+
     if (awaited.length > 0) {
       const then = lostMs < 0 ? '' : ', or until samsa.auto.balance.lost.broker.ms has elapsed';
       this.#setStatus(`is waiting until ${brokersNamed(awaited)} ${awaited.length === 1 ? 'is' : 'are'} back${then}`);
       return false;
     }
     if (await this.#awaitsOthers(cluster, lost)) return false;
+
     // Remove any replication throttles left over from earlier batches. Otherwise later reassignments would assume that
     // an operator had set them, and would leave them in place.
     await removeLeftoverRates(cluster, image);
     const missed = lost.filter((id) => hasReplicas(image, id));
     const stuck = missed.length > 0 ? await this.#replace(term, missed) : 0;
     if (stuck === null) return false;
+
     if (this.#history.stableMs < intervalMs) {
       this.#setStatus('is waiting for brokers and other reassignments to be stable for samsa.auto.balance.interval.ms');
       return false;
     }
+
     const { disturbances } = this.#history;
     const idle = (text: string): void => {
       if (stuck === 0) {
@@ -184,6 +188,7 @@ export class AutoBalancer {
       }
     };
     if (this.#status?.status !== 'warning' && !this.#status?.text.includes(IDLE)) idle('is measuring traffic');
+
     const layout = await sampleLayout(cluster, intervalMs, ending.signal);
     const resting = this.#history.resting(this.#config.samsaAutoBalanceRestMs);
     const partitions = layout.partitions.map((each) => ({ ...each, isResting: resting.has(partitionName(each)) }));
@@ -192,6 +197,7 @@ export class AutoBalancer {
     const moves = plan.moves.filter(
       ({ from, to }) => this.#config.autoLeaderRebalanceEnable || from.join() !== to.join(),
     );
+
     if (moves.length === 0) idle(IDLE);
     await this.#move(term, layout, moves, 'balance', () => this.#history.disturbances === disturbances);
     return true;
@@ -256,6 +262,7 @@ export class AutoBalancer {
       term.ending.signal.throwIfAborted();
       const next = moves.slice(at, at + BATCH_SIZE[kind]);
       while (JSON.stringify(next).length > MAX_BATCH_CHARACTERS) next.pop();
+
       const why = [...new Set(moves.slice(at).map(({ reason }) => REASONS[reason]))].join(', ');
       this.#setStatus(
         `has ${count(moves.length - at, 'reassignment')} remaining: ${kind === 'repair' ? 'a broker is lost' : why}`,
@@ -265,6 +272,7 @@ export class AutoBalancer {
         const fields = { partition: partitionName(move), from, to, bytes, why: REASONS[reason] };
         this.#logger.info(fields, 'automatic balancing is reassigning a partition');
       }
+
       // Add the partitions' write traffic to the throttle rate. Replication to in-sync replicas also counts against the
       // throttle, so without this the new replicas might never catch up.
       const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);

@@ -1,13 +1,13 @@
-/**
- * Tracks when brokers and partitions last changed. Every broker keeps this history, so that any of them can take over
- * automatic balancing at any time.
- */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { isReassigning } from '../metadata/control/reassignment.ts';
 import type { MetadataDelta, MetadataImage } from '../metadata/image/image.ts';
 import { batchIn } from './stored-batch.ts';
 
+/**
+ * Tracks when brokers and partitions last changed. Every broker keeps this history, so that any of them can take over
+ * automatic balancing at any time.
+ */
 export class ClusterHistory {
   /**
    * The number of events so far that invalidate a balancing plan: changes to brokers, and reassignments that the

@@ -28,17 +28,21 @@ export function buildBrokerConfig(settings: Settings, clusterId: string | null, 
   const plain = plainFields(settings);
   checkLimits(plain, settings);
   checkLocalRetention(settings, topicTexts(settings));
+
   const logDirs = logDirectories(settings);
   const ownDir = settings.text('metadata.log.dir');
   const metadataLogDir = ownDir ? resolve(ownDir) : logDirs[0]!;
+
   const quorum = quorumConfig(settings);
   const listeners = buildListeners(settings, quorum, hostname, authenticates);
   requireNodeId(quorum, settings);
+
   const httpListeners = parseHttpListeners(splitList(settings.text('http.listeners') ?? ''));
   const registryEntries = splitList(settings.text('schema.registry.listeners') ?? '');
   const hasRegistry = quorum.roles.broker && plain.schemaRegistry !== 'off';
   const schemaRegistryListeners = hasRegistry ? parseHttpListeners(registryEntries, 'schema.registry.listeners') : [];
   const servesHttp = httpListeners.length + schemaRegistryListeners.length > 0;
+
   const structured: StructuredFields = {
     ...quorum,
     ...listeners,

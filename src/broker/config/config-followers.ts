@@ -11,6 +11,7 @@ export interface ConfigFollower {
   altered(settings: Settings): void;
 }
 
+/** Lets the components that depend on dynamic configs validate new settings, and notifies them of changes. */
 export class ConfigFollowers {
   readonly #followers = new Set<ConfigFollower>();
 

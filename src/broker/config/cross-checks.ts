@@ -19,6 +19,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
   checkTimes(settings);
   checkAssignors(settings);
   checkShareLimits(settings);
+
   const { queuedMaxRequestBytes, socketRequestMaxBytes } = config;
   if (queuedMaxRequestBytes > 0 && queuedMaxRequestBytes < socketRequestMaxBytes) {
     throw new ConfigError(
@@ -26,6 +27,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
         `(${socketRequestMaxBytes}), or -1 for Samsa's default limit.`,
     );
   }
+
   if (
     config.maxConnectionsPerIp === 0 &&
     splitList(settings.text('max.connections.per.ip.overrides') ?? '').length === 0
@@ -34,24 +36,28 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
       'max.connections.per.ip=0 rejects every connection; it is allowed only with max.connections.per.ip.overrides.',
     );
   }
+
   if (config.groupMinSessionTimeoutMs > config.groupMaxSessionTimeoutMs) {
     throw new ConfigError(
       `group.min.session.timeout.ms=${config.groupMinSessionTimeoutMs} must not be above ` +
         `group.max.session.timeout.ms (${config.groupMaxSessionTimeoutMs}).`,
     );
   }
+
   if (config.replicaFetchWaitMaxMs > config.replicaLagTimeMaxMs) {
     throw new ConfigError(
       `replica.fetch.wait.max.ms=${config.replicaFetchWaitMaxMs} must not be above replica.lag.time.max.ms ` +
         `(${config.replicaLagTimeMaxMs}), or followers of idle partitions will drop out of the ISR.`,
     );
   }
+
   if (config.replicaSelectorClass && config.replicaSelectorClass !== RACK_AWARE_SELECTOR) {
     throw new ConfigError(
       `replica.selector.class=${config.replicaSelectorClass} is not supported. Samsa supports only Kafka's built-in selector, ` +
         `${RACK_AWARE_SELECTOR}; set that, or remove the key.`,
     );
   }
+
   const notAnOrigin = config.accessControlAllowOrigin.find((entry) => entry !== '*' && !isOrigin(entry));
   if (notAnOrigin !== undefined) {
     throw new ConfigError(
@@ -59,6 +65,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
         'without a path, or * for any origin.',
     );
   }
+
   const codecs = {
     'offsets.topic.compression.codec': config.offsetsTopicCompressionCodec,
     'share.coordinator.state.topic.compression.codec': config.shareCoordinatorStateTopicCompressionCodec,
@@ -69,6 +76,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
       `${key}=${codec} is not allowed. Valid values are 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) and 4 (zstd).`,
     );
   }
+
   const { logCleanerThreads, logCleanerDedupeBufferSize } = config;
   if (config.logCleanerEnable && logCleanerThreads < 1) {
     throw new ConfigError('log.cleaner.threads must be at least 1; log.cleaner.enable=false turns compaction off.');
@@ -79,6 +87,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
         `(${logCleanerThreads}).`,
     );
   }
+
   const [minimum, maximum] = ['log.cleaner.min.compaction.lag.ms', 'log.cleaner.max.compaction.lag.ms'] as const;
   if (Number(settings.value(minimum)) > Number(settings.value(maximum))) {
     throw new ConfigError(

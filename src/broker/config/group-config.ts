@@ -94,13 +94,16 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
   for (const name of configs.keys()) {
     if (!catalogue.has(name)) throw invalid(`Unknown group config name: ${name}`);
   }
+
   const tags = splitList(configs.get(RACK_TAGS) ?? '');
   if (new Set(tags).size < tags.length) throw invalid(`${RACK_TAGS} must not contain duplicate tag keys.`);
+
   for (const [name, text] of configs) parse(name, text);
   for (const name of LIMITED) {
     const text = configs.get(name);
     if (text !== undefined) checkLimits(settings, name, Number(text));
   }
+
   const assignor = configs.get(ASSIGNOR);
   const registered = assignorNames(settings, 'group.streams.assignors');
   if (assignor !== undefined && !registered.includes(assignor.trim())) {
@@ -108,12 +111,14 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
       `${ASSIGNOR} '${assignor.trim()}' is not a registered task assignor. Registered assignors are: [${registered.join(', ')}].`,
     );
   }
+
   for (const kind of ['consumer', 'share', 'streams']) {
     const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`] as const;
     if (!configs.has(session) && !configs.has(heartbeat)) continue;
     const effective = (name: string): number => Number(configs.get(name) ?? groupDefault(settings, name));
     if (effective(session) <= effective(heartbeat)) throw invalid(`${session} must be greater than ${heartbeat}`);
   }
+
   if (configs.get(DEAD_LETTERS)?.trim().startsWith('__')) {
     throw invalid(`${DEAD_LETTERS}: DLQ topic name must not start with '__'`);
   }

@@ -37,15 +37,18 @@ export function buildListeners(
   const endpoints = parseEndpoints('listeners', splitList(settings.text('listeners') ?? ''));
   checkDistinctPorts('listeners', endpoints);
   const securityProtocols = protocols(settings, controllerNames, endpoints);
+
   // Select the controller listeners that this node actually uses. A standalone broker may have none, in which case it
   // calls its controller in-process.
   const used = controllerNames.filter((name, at) =>
     roles.controller ? endpoints.some((each) => each.name === name) : at === 0,
   );
   for (const name of used) checkControllerProtocol(name, securityProtocols, endpoints);
+
   const listeners = endpoints
     .map((endpoint) => withProtocol(endpoint, securityProtocols))
     .map((listener) => (authenticates ? withSasl(listener, settings) : listener));
+
   const brokerEndpoints = endpoints.filter(({ name }) => !controllerNames.includes(name));
   checkControllerListeners(settings, quorum, controllerNames, endpoints);
   checkEarlyListeners(settings, [...endpoints.map(({ name }) => name), ...controllerNames]);
@@ -60,12 +63,14 @@ export function buildListeners(
         `as ${controllerNames[0]}://:9093. Controller listeners are named in controller.listener.names=${controllerNames}.`,
     );
   }
+
   const advertisedListeners = roles.broker ? advertised(settings, controllerNames, endpoints, hostname) : [];
   const interBrokerListenerName = roles.broker
     ? interBrokerName(settings, securityProtocols, controllerNames, advertisedListeners)
     : '';
   checkMechanism(settings, 'sasl.mechanism.inter.broker.protocol', listeners, interBrokerListenerName);
   checkMechanism(settings, 'sasl.mechanism.controller.protocol', listeners, controllerNames[0]);
+
   const controllerEndpoints = advertisedControllers(settings, controllerNames, endpoints, hostname);
   return { listeners, advertisedListeners, securityProtocols, interBrokerListenerName, controllerEndpoints };
 }
@@ -154,6 +159,7 @@ function checkControllerListeners(
 ): void {
   const given = `listeners=${settings.text('listeners')}`;
   const isThere = (name: string): boolean => endpoints.some((endpoint) => endpoint.name === name);
+
   if (!roles.controller) {
     const stray = names.find(isThere);
     if (stray === undefined) return;
@@ -162,6 +168,7 @@ function checkControllerListeners(
         'broker: remove it from listeners.',
     );
   }
+
   const missing = names.filter((name) => !isThere(name));
   if (missing.length === 0) return;
   if (settings.originals.has('controller.listener.names')) {
@@ -170,6 +177,7 @@ function checkControllerListeners(
         'controller.listener.names unset: a single broker reaches its controller in-process.',
     );
   }
+
   if (quorumVoters.length + quorumBootstrapServers.length === 0) return;
   throw new ConfigError(
     `${given} has no controller listener, which the other nodes need to reach this controller. Add ` +
@@ -245,18 +253,21 @@ function interBrokerName(
   if (given && settings.originals.has('security.inter.broker.protocol')) {
     throw new ConfigError('Only one of inter.broker.listener.name and security.inter.broker.protocol may be set.');
   }
+
   const name = (given || settings.text('security.inter.broker.protocol') || 'PLAINTEXT').toUpperCase();
   if (controllerNames.includes(name)) {
     throw new ConfigError(
       `inter.broker.listener.name=${name} is one of controller.listener.names; inter-broker traffic needs a separate listener.`,
     );
   }
+
   if (advertisedListeners.some((endpoint) => endpoint.name === name)) return name;
   if (given || settings.originals.has('security.inter.broker.protocol')) {
     const known = advertisedListeners.map((endpoint) => endpoint.name).join(', ');
     const key = given ? 'inter.broker.listener.name' : 'security.inter.broker.protocol';
     throw new ConfigError(`${key}=${name} is not an advertised listener. Use one of ${known}.`);
   }
+
   // Kafka requires `inter.broker.listener.name` if no listener is named PLAINTEXT. Samsa infers it if there is only one
   // candidate.
   const plain = advertisedListeners.filter((endpoint) => protocolOf.get(endpoint.name) === 'PLAINTEXT');

@@ -38,6 +38,7 @@ export function standaloneBootstrapError(
   // The caller has already established that there are no other controllers. If any controller is configured, it must
   // therefore be this node, which is allowed to bootstrap the cluster.
   if (quorumBootstrapServers.length + quorumVoters.length > 0) return undefined;
+
   // An offsets topic replication factor of 1 suggests a single-broker setup, because Compose files for a single broker
   // have to override the Kafka images' default of 3.
   const isSingle = original('offsets.topic.replication.factor') === '1';
@@ -48,6 +49,7 @@ export function standaloneBootstrapError(
       `controllers. If it is the only broker, remove ${factor}. ${MULTI_NODE_HINT}`
     );
   }
+
   const zooKeeper = original('zookeeper.connect');
   const isMultiNode = zooKeeper?.includes(',') || advertisedListeners.some(({ host }) => NUMBERED.test(host));
   if (zooKeeper && isMultiNode && !isSingle) {
@@ -56,12 +58,14 @@ export function standaloneBootstrapError(
       `only broker, remove that setting (KAFKA_ZOOKEEPER_CONNECT in containers). ${MULTI_NODE_HINT}`
     );
   }
+
   if (!FIRST_IDS.has(nodeId) && advertisedListeners.some(({ host }) => !THIS_MACHINE.test(host))) {
     return (
       `node.id (or broker.id) is ${nodeId}, and the configuration names no controllers, so this broker would be a cluster of ` +
       `its own. If it is the only broker, remove the ID. ${MULTI_NODE_HINT}`
     );
   }
+
   return undefined;
 }
 

@@ -51,6 +51,7 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
   const { settings } = broker;
   const number = (name: ImplementedTopicKey): number => Number(topicValue(settings, overrides, name).value);
   const text = (name: ImplementedTopicKey): string => topicValue(settings, overrides, name).text;
+
   const internalSegmentBytes = topicValue(settings, overrides, 'internal.segment.bytes').value;
   const tiering = tieringOf(topicTexts(settings, overrides));
   // The cleanup policy of a tiered topic can include `compact` only if the broker default was changed later. Ignore
@@ -58,6 +59,7 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
   const policies = text('cleanup.policy')
     .split(',')
     .filter((policy) => tiering === null || policy !== 'compact');
+
   return {
     segmentBytes: internalSegmentBytes === null ? number('segment.bytes') : Number(internalSegmentBytes),
     segmentMs: number('segment.ms'),

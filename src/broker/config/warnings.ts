@@ -88,12 +88,14 @@ export function warningsAbout(settings: Settings): string[] {
       idle.push(key);
     }
   }
+
   const aclKeys = AUTHORIZER_KEYS.filter((key) => settings.originals.has(key));
   if (aclKeys.length > 0 && !settings.text('authorizer.class.name')) {
     warnings.push(
       `ACLs are off, so every client may do everything. To enforce ${aclKeys.join(' and ')}, set authorizer.class.name=${STANDARD_AUTHORIZER}.`,
     );
   }
+
   if (idle.length > 0) warnings.push(noEffectWarning(idle));
   if (storagePluginKeys.length > 0) warnings.push(storagePluginWarning(storagePluginKeys, settings));
   if (confluentKeys.length > 0) {

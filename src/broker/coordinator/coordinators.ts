@@ -1,7 +1,3 @@
-/**
- * The coordinators of this broker. Each stores its state in an internal topic. A key (a group ID or transactional ID)
- * maps to a partition of that topic, and the partition leader is the key's coordinator.
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
@@ -58,6 +54,10 @@ export interface RegisteredCoordinator {
   readonly coordinator: Coordinator;
 }
 
+/**
+ * The coordinators of this broker. Each stores its state in an internal topic. A key (a group ID or transactional ID)
+ * maps to a partition of that topic, and the partition leader is the key's coordinator.
+ */
 export class Coordinators {
   readonly all: readonly RegisteredCoordinator[];
   readonly #logger: Logger;

@@ -1,7 +1,3 @@
-/**
- * Removes a group member whose process has died as soon as another is waiting to join, instead of after its session
- * timeout (ADR 0136). A member that is removed by mistake only rejoins, as after a session timeout.
- */
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Connection } from '../../common/net/connection.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -16,6 +12,10 @@ const GRACE_MS = 1000;
 /** How long a join counts as waiting. A member of a KIP-848 group is admitted at once, and then waits for partitions. */
 const WAITING_MS = 10_000;
 
+/**
+ * Removes a group member whose process has died as soon as another is waiting to join, instead of after its session
+ * timeout (ADR 0136). A member that is removed by mistake only rejoins, as after a session timeout.
+ */
 export class DeadMembers {
   readonly #ports: DiagnosticsPorts;
   readonly #collectors: Collectors;

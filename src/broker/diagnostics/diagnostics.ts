@@ -1,7 +1,3 @@
-/**
- * Explains applications' mistakes (ADR 0135). It observes requests, collects bounded evidence, and runs the detectors
- * on demand. With `samsa.diagnostics=full`, it also runs them while clients are active, and logs what they find.
- */
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import type { RequestHeader } from '../../../protocol/headers.ts';
@@ -72,6 +68,10 @@ export interface TestDiagnostics {
   readonly clock?: Clock;
 }
 
+/**
+ * Explains applications' mistakes (ADR 0135). It observes requests, collects bounded evidence, and runs the detectors
+ * on demand. With `samsa.diagnostics=full`, it also runs them while clients are active, and logs what they find.
+ */
 export class Diagnostics implements RequestObserver {
   readonly #ports: DiagnosticsPorts;
   readonly #logger: Logger;

@@ -31,6 +31,7 @@ const MAX_TYPO_SEARCHES = 20;
 type Offsets = readonly (TopicPartition & { readonly offset: number })[];
 type Described = Pick<GroupView, 'groupId' | 'isManaged' | 'isStable' | 'members'>;
 
+/** Assembles the evidence for the detectors from the collectors, the group coordinator and the partition leaders. */
 export class Gatherer {
   readonly #ports: DiagnosticsPorts;
   readonly #collectors: Collectors;
@@ -287,6 +288,7 @@ export class Gatherer {
     const clientOf = (member: { memberId: string; clientId: string; clientHost: string }) =>
       tracked?.members.get(member.memberId)?.client ?? senderOf(member.clientId, member.clientHost);
     const isConnect = groupId.startsWith('connect-');
+
     if (groupType === 'streams' || groupState === 'Empty') {
       return {
         groupId,
@@ -295,6 +297,7 @@ export class Gatherer {
         members: [],
       };
     }
+
     if (groupType === 'classic') {
       const group = await groups.describe(groupId);
       const members = group.members.map((member) => ({
@@ -306,6 +309,7 @@ export class Gatherer {
       const isManaged = isConnect || group.protocolName === 'stream';
       return { groupId, isManaged, isStable: group.groupState === 'Stable', members };
     }
+
     const group = await groups.describeConsumerGroup(groupId);
     const members = group.members.map((member) => ({
       memberId: member.memberId,
@@ -341,6 +345,7 @@ export class Gatherer {
     const { members } = this.#collectors;
     const committed = new Map(offsets.filter(({ offset }) => offset >= 0).map((each) => [partitionName(each), each]));
     const before = new Map(offsetsBefore.map((each) => [partitionName(each), each.offset]));
+
     const owners = new Map<string, MemberView>();
     const all = new Map<string, TopicPartition>(committed);
     for (const member of group.members) for (const each of member.partitions) owners.set(partitionName(each), member);
@@ -348,6 +353,7 @@ export class Gatherer {
     for (const each of [...group.members.flatMap(({ partitions }) => partitions), ...(tracked?.started ?? [])]) {
       all.set(partitionName(each), each);
     }
+
     const { changedMs = Number.NEGATIVE_INFINITY, timeout = null, flaps = [], singleCommits = null } = tracked ?? {};
     return {
       ...group,

@@ -1,5 +1,3 @@
-/** Decides which requests are recorded. Outside tests, that is only while somebody is reading the trace. */
-
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { TraceFilter, TracePage } from '../../../protocol/samsa/diagnostics.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -17,6 +15,7 @@ const REQUESTS_PER_SECOND = 500;
 
 type Ports = Pick<DiagnosticsPorts, 'config' | 'clock' | 'loggers'>;
 
+/** Decides which requests are recorded. Outside tests, that is only while somebody is reading the trace. */
 export class Tracer {
   readonly #ports: Ports;
   readonly #log: TraceLog;

@@ -1,8 +1,3 @@
-/**
- * Logs denied and administrative requests to `samsa.audit`, with the user, the client address and the ACLs that
- * determined the outcome.
- */
-
 import { AclOperation, AclPermission, aclCodeName, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../protocol/errors.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -45,6 +40,10 @@ const VALUES_PER_STEP = 2000;
 const MAX_NAMES = 50;
 const MAX_NAME_CHARS = 255;
 
+/**
+ * Logs denied and administrative requests to `samsa.audit`, with the user, the client address and the ACLs that
+ * determined the outcome.
+ */
 export class AuditLog {
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
@@ -74,16 +73,19 @@ export class AuditLog {
     const decisions = context.decisions ?? [];
     const refusals = decisions.filter(({ isAllowed }) => !isAllowed);
     if (!isChange && refusals.length === 0) return;
+
     const errors = yield* errorsIn(response);
     const isRefused =
       refusals.length > 0 && (response === null || errors.some((error) => error.endsWith('_AUTHORIZATION_FAILED')));
     if (!isRefused && !isChange) return;
+
     const api = apiName(handler.request.name);
     const { clientId, clientListener: listener } = context;
     const user = principalName(context.principal);
     const address = context.clientHost.slice(1);
     const names = isChange ? yield* namesIn(request) : undefined;
     const allowed = decisions.findLast(({ isAllowed }) => isAllowed);
+
     const fields = {
       api,
       user,
@@ -95,11 +97,13 @@ export class AuditLog {
       decisions: decisions.filter(({ isAllowed }) => isAllowed || isRefused).map(described),
     };
     const message = `${api}${names === undefined ? '' : ` ${JSON.stringify(names)}`} of ${user} at ${address}`;
+
     if (!isRefused) {
       const outcome = [...(allowed === undefined ? [] : [described(allowed)]), ...errors].join('; ');
       this.#logger[this.#changesLevel](fields, outcome === '' ? message : `${message}: ${outcome}`);
       return;
     }
+
     const refusal = `${message} was denied: ${described(refusals.at(-1)!)}`;
     // Rate-limit the log entries for requests that were denied entirely. Such requests change nothing, and clients may
     // retry them many times per second.

@@ -227,15 +227,18 @@ export class Dispatcher<Context extends ServingContext> {
     if (isForwardable(apiKey, this.#broker.listenerType) === false) {
       throw new KafkaError('INVALID_REQUEST', `API ${apiKey} is not enabled or is not eligible for forwarding`);
     }
+
     const served = this.#byKey.get(apiKey);
     // Avoid INVALID_REQUEST here, because it would mean that the envelope itself is invalid.
     if (served === undefined) {
       throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope does not contain a supported request');
     }
+
     const decoded = await this.#decodeForwarded(served, frame).catch((cause) => {
       throw new KafkaError('UNSUPPORTED_VERSION', 'the request in the envelope cannot be read', { cause });
     });
     const { apiVersion, correlationId, clientId } = decoded.header;
+
     // Do not time the request here, because the broker that received it from the client has already counted and timed
     // it.
     const startedMs = Number.NaN;
@@ -243,6 +246,7 @@ export class Dispatcher<Context extends ServingContext> {
     const client = { principal: envelope.principal, clientId: clientId ?? '', pause: () => {} };
     const quota = this.#broker.quotas?.begin(client, frame.length) ?? null;
     const context = contextWithin(envelope, { apiVersion, correlationId, clientId: client.clientId, startedMs, quota });
+
     const running = new RunningRequest(decoded, context, this.#broker, this.#stats);
     try {
       if (decoded.refusal !== undefined) throw decoded.refusal;

@@ -46,6 +46,7 @@ export async function handleLarge<Context extends ServingContext>(
 ): Promise<HandlerResponse> {
   const { describes } = handler;
   const request = describes === undefined ? received : await slices.run(withFewRepetitions(received, describes));
+
   const pieces = handler.pieces?.filter(({ entries }) => arrayIn(request, entries[0]!).length > 0) ?? [];
   const isDivided = pieces.length > 0 && elements >= (pieces[0]?.fromElements ?? 0);
   const refusal = refusalOf(handler, elements, isDivided);
@@ -53,23 +54,27 @@ export async function handleLarge<Context extends ServingContext>(
     if (refusal !== undefined) throw refusal;
     return handler.handle(request, context, broker);
   }
+
   const withoutEntries = Object.fromEntries(pieces.map(({ entries }) => [entries[0], []]));
   let joined: HandlerResponse = null;
   for (const each of pieces) {
     const [field, ...inner] = each.entries;
     for (const piece of divide(arrayIn(request, field!), inner)) {
       if (slices.isOver) await slices.pause();
+
       const part = { ...request, ...withoutEntries, [field!]: piece.entries };
       const asked = each.prepare?.(part, piece.size / elements) ?? part;
       const response =
         refusal === undefined
           ? await responseOf(handler, asked, context, broker)
           : handler.failed(asked, refusal, context);
+
       // If a piece's response has no entries, it carries a top-level error that applies to the whole request.
       if (response !== null && !(each.responses[0]! in response)) return response;
       joined = joined === null || response === null ? response : join(joined, response, each, piece.depth);
     }
   }
+
   return joined;
 }
 
@@ -84,6 +89,7 @@ export function* withFewRepetitions(
   // Parents are numbered, so that a long name is not copied into the key of each of its entries.
   const parents = new Map<string, number>();
   const counts = new Map<string, number>();
+
   function* trim<T>(struct: T, [field, ...inner]: Pieces['entries'], parent: number): Generator<undefined, T> {
     const entries = arrayIn(struct, field!);
     const kept: unknown[] = [];
@@ -105,8 +111,10 @@ export function* withFewRepetitions(
       }
       yield;
     }
+
     return entries.every((entry, at) => entry === kept[at]) ? struct : { ...struct, [field!]: kept };
   }
+
   let trimmed = request;
   for (const path of paths) trimmed = yield* trim(trimmed, path, 0);
   return trimmed;

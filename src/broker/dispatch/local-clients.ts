@@ -55,6 +55,7 @@ export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption' | 
 
 const CLOSED = new KafkaError('NETWORK_EXCEPTION', 'the client is closed');
 
+/** Opens and tracks in-process clients, whose requests go to the same handler as those of network connections. */
 export class LocalClients {
   readonly #options: LocalClientsOptions;
   readonly #newestVersions = new Map(servedApis(brokerHandlers).map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
@@ -75,13 +76,16 @@ export class LocalClients {
   open(options: LocalClientOptions): LocalClient {
     const { serve, config, clock, random, network, tracing, excerptFor, timeBudget, brokerClient } = this.#options;
     const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = MAX_RECORD_BYTES } = options;
+
     // Converts IPv4-mapped IPv6 addresses to the form that ACLs use.
     const clientHost = javaAddress(options.clientHost ?? '127.0.0.1');
     const user = { clientId, principal: principal ?? ANONYMOUS, clientHost: `/${clientHost}` };
     const { address, ...listener } = this.#listener(options.listenerName);
+
     const closed = new AbortController();
     const excerpt = excerptFor({ client: poolClientOf(user), signal: closed.signal });
     const isDirect = listener.securityProtocol === 'PLAINTEXT' && user.principal.name === ANONYMOUS.name;
+
     const client = new LocalClient({
       clientId,
       clock,
@@ -103,6 +107,7 @@ export class LocalClients {
       identity: { ...listener, clientHost, clientPort },
       maxRequestBytes: config.socketRequestMaxBytes,
     });
+
     client.onClose(() => {
       this.#open.delete(client);
       closed.abort(CLOSED);

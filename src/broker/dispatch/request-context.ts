@@ -64,6 +64,7 @@ export function discardSignalOf(turn: ResponseTurn): AbortSignal {
   return discarded.signal;
 }
 
+/** The context of a request that arrived directly on a connection, rather than inside an envelope. */
 export class ConnectionRequestContext implements RequestContext {
   readonly apiVersion: number;
   readonly correlationId: number;
@@ -96,14 +97,17 @@ export class ConnectionRequestContext implements RequestContext {
   ) {
     const peer = peerOf(connection, principalOf);
     const { clientHost, principal, session } = peer;
+
     this.apiVersion = apiVersion;
     this.correlationId = correlationId;
     this.clientId = clientId ?? '';
+
     if (this.clientId !== peer.clientId) {
       peer.clientId = this.clientId;
       peer.brokerClaim = brokerClaimOf(this.clientId);
     }
     this.brokerClaim = peer.brokerClaim;
+
     this.clientHost = clientHost;
     this.clientPort = connection.clientPort;
     this.listenerName = connection.listenerName;
@@ -111,6 +115,7 @@ export class ConnectionRequestContext implements RequestContext {
     this.securityProtocol = connection.securityProtocol;
     this.principal = principal;
     this.session = session;
+
     this.startedMs = stats.now();
     this.workedSinceMs = this.startedMs;
     this.#stats = stats;

@@ -1,8 +1,8 @@
-/** Request counters for one API. Request durations are not measured until timing has been enabled. */
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 
+/** Request counters for one API. Request durations are not measured until timing has been enabled. */
 export class ApiStats {
   readonly name: string;
   /** The number of requests received, indexed by API version. */

@@ -1,4 +1,3 @@
-/** Runs a decoded request: authorizes it, calls the handler and encodes the response. */
 import { type Codec, codec } from '../../../protocol/codec.ts';
 import { type KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { encodeResponseHeader, type RequestHeader } from '../../../protocol/headers.ts';
@@ -139,6 +138,7 @@ function codecOf(message: Message, version: number, known: (Codec | undefined)[]
   return found;
 }
 
+/** Runs a decoded request: authorizes it, calls the handler and encodes the response. */
 export class RunningRequest<Context extends ServingContext> {
   /** Notified of the outcome, if the dispatcher has observers. */
   observed: ObservedRequest | undefined = undefined;

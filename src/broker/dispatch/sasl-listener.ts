@@ -1,7 +1,4 @@
-/**
- * A SASL listener. Until a client has authenticated, only authentication requests are dispatched. This module is loaded
- * only if a SASL listener is configured.
- */
+/** This module is loaded only if a SASL listener is configured. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { saslHandshakeRequest } from '../../../protocol/schema/17-sasl-handshake.ts';
 import { apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
@@ -77,6 +74,7 @@ export function saslListeners({
   return withSasl;
 }
 
+/** A SASL listener. Until a client has authenticated, only authentication requests are dispatched. */
 export class SaslListener {
   readonly counts: AuthenticationCounts;
   readonly #options: SaslListenerOptions;

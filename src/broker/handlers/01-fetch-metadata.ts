@@ -22,6 +22,7 @@ export const fetchMetadata = handler({
     const requested = metadataPartition(request.topics);
     const replicaId = apiVersion < REPLICA_STATE_VERSION ? request.replicaId : request.replicaState.replicaId;
     const known = apiVersion < HIGH_WATERMARK_VERSION ? undefined : Number(requested.highWatermark);
+
     const response = await broker.quorum.fetch({
       clusterId: request.clusterId,
       replica: { id: replicaId, directoryId: requested.replicaDirectoryId },
@@ -32,6 +33,7 @@ export const fetchMetadata = handler({
       maxBytes: Math.min(request.maxBytes, requested.partitionMaxBytes),
       highWatermark: known,
     });
+
     const { error, leaderId, leaderEpoch, divergingEpoch, snapshotId } = response;
     const replicaFields =
       apiVersion < DIVERGING_EPOCH_VERSION
@@ -50,6 +52,7 @@ export const fetchMetadata = handler({
       records: response.records,
       ...replicaFields,
     };
+
     return {
       errorCode: ErrorCode.NONE,
       responses: [{ topic: METADATA_TOPIC, topicId: METADATA_TOPIC_ID, partitions: [partition] }],

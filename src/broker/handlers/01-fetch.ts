@@ -88,6 +88,7 @@ function startFetch(request: Request, session: FetchContext, context: RequestCon
   const replicaId = replicaIdOf(request);
   const quota = replicaId >= 0 && context.quota !== null && mayActAsNode(broker, context) ? null : context.quota;
   const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, quota?.maxFetchBytes ?? config.fetchMaxBytes);
+
   const options = {
     // The replica ID can be trusted here, because `find` rejects unauthorized followers before any records are read.
     client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
@@ -110,12 +111,14 @@ function startFetch(request: Request, session: FetchContext, context: RequestCon
     mayStayInFile: context.acceptsFileRegions && context.apiVersion >= FIRST_ZSTD_VERSION,
     find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
   };
+
   const reads = new Fetch(session.partitions, options, context, broker).start();
   const response = (found: FetchReads): HandlerResponse | null => {
     if (found === null) return null;
     const isThrottled = quota !== null && !quota.mayFetch(bytesOf(found));
     return isThrottled ? { sessionId: session.sessionId } : responseOf(found, request, session, context, broker);
   };
+
   if (!(reads instanceof Fetch)) return response(reads);
   session.waits(() => reads.endWait());
   return reads.then(response);
@@ -158,6 +161,7 @@ function sessionRequest(request: Request, context: RequestContext, broker: Broke
   const usesTopicIds = context.apiVersion >= FIRST_TOPIC_ID_VERSION;
   const nameOf = (topic: string, topicId: string): string | undefined =>
     usesTopicIds ? broker.image().topicsById.get(topicId)?.name : topic;
+
   const partitions: FetchPartition[] = [];
   for (const { topic, topicId, partitions: wanted } of request.topics) {
     const name = nameOf(topic, topicId);
@@ -175,6 +179,7 @@ function sessionRequest(request: Request, context: RequestContext, broker: Broke
       });
     }
   }
+
   return {
     sessionId: request.sessionId,
     sessionEpoch: request.sessionEpoch,
@@ -224,6 +229,7 @@ function responseOf(
 ): HandlerResponse {
   const reads = context.apiVersion < FIRST_ZSTD_VERSION ? found.map(withoutZstd) : found;
   const { errorCode, sessionId, send } = session.settle(reads);
+
   const responses: { topic: string; topicId: string; partitions: PartitionResponse[] }[] = [];
   const hints: PartitionResponse[] = [];
   const noneAborted = isolationOf(request) === 'lastStable' ? [] : null;
@@ -241,6 +247,7 @@ function responseOf(
         broker.replicas.totalTraffic.bytesOut += read.recordsBytes;
       }
     }
+
     if (!send[i]) return;
     const { topicId, partition } = wanted;
     const response =
@@ -248,11 +255,13 @@ function responseOf(
         ? recordsResponse(partition, read, noneAborted)
         : errorResponse(wanted, read.error, read.partition, context, broker);
     if (response.currentLeader !== undefined) hints.push(response);
+
     const last = responses.at(-1);
     const topic = wanted.topic ?? '';
     if (last !== undefined && last.topic === topic && last.topicId === topicId) last.partitions.push(response);
     else responses.push({ topic, topicId, partitions: [response] });
   });
+
   const nodeEndpoints = hints.length > 0 ? nodeEndpointsOf(hints, context, broker) : [];
   return { errorCode, sessionId, responses, nodeEndpoints };
 }

@@ -69,6 +69,7 @@ export const listOffsets = handler({
   async handle(request, context, broker) {
     const isolation = isolationOf(request);
     const counts = countPartitions(request.topics);
+
     const searches: Search[] = [];
     const begin = (topic: string, { partitionIndex, currentLeaderEpoch, timestamp }: PartitionRequest) => {
       const response: PartitionResponse = { partitionIndex };
@@ -77,6 +78,7 @@ export const listOffsets = handler({
           const where = partitionName({ topic, partition: partitionIndex });
           throw new KafkaError('INVALID_REQUEST', `the request contains ${where} twice`);
         }
+
         checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
         const partition = broker.replicas.get({ topic, partition: partitionIndex });
         partition.checkLeader(currentLeaderEpoch);
@@ -86,6 +88,7 @@ export const listOffsets = handler({
         ) {
           throw new KafkaError('UNSUPPORTED_VERSION', `timestamp ${timestamp} needs a newer ListOffsets version`);
         }
+
         const found = lookUp(partition, timestamp, isolation);
         if (found !== undefined) {
           setFound(response, found, context);
@@ -102,10 +105,12 @@ export const listOffsets = handler({
       }
       return response;
     };
+
     const topics = request.topics.map(({ name, partitions }) => ({
       name,
       partitions: onePerPartition(partitions).map((entry) => begin(name, entry)),
     }));
+
     if (searches.length > 0) {
       // Each search keeps a batch in memory, so a connection runs one such request at a time, as in Kafka.
       context.holdNextRequest();
@@ -147,6 +152,7 @@ async function searchAll(
 ): Promise<void> {
   const client = poolClientOf(context);
   const discarded = context.discardSignal();
+
   // Only the searches of tiered partitions have a deadline.
   const late = new AbortController();
   setMaxListeners(0, late.signal);
@@ -155,11 +161,13 @@ async function searchAll(
   const onTimeout = (): void =>
     late.abort(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not respond in time'));
   const timer = searches.some(({ isTiered }) => isTiered) ? broker.clock.after(timeoutMs, onTimeout) : undefined;
+
   const slices = broker.timeBudget.slices().begin();
   const run = async (search: Search): Promise<void> => {
     // A series of searches that need no I/O would otherwise never yield.
     if (slices.isOver) await slices.pause();
     discarded.throwIfAborted();
+
     const signal = search.isTiered ? late.signal : discarded;
     try {
       signal.throwIfAborted();
@@ -170,6 +178,7 @@ async function searchAll(
       setError(search.response, thrown, context);
     }
   };
+
   try {
     const local = searches.filter(({ isTiered }) => !isTiered);
     const tiered = searches.filter(({ isTiered }) => isTiered);

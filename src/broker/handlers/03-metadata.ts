@@ -90,6 +90,7 @@ async function topicsWanted(
     ({ name, topicId }) =>
       topicId === ZERO_UUID && name !== null && !broker.image().topicsByName.has(name) && mayDescribe(name),
   );
+
   const refused = new Map<string, KafkaError>();
   if (missing.length > 0 && allowAutoTopicCreation && broker.config.autoCreateTopicsEnable) {
     // Some clients, such as kafkajs, fail if the topic is missing from the response, so wait until it has been
@@ -99,6 +100,7 @@ async function topicsWanted(
       mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name);
     const names = missing.map(({ name }) => name ?? '');
     for (const name of names) if (!mayCreate(name)) refused.set(name, topicForbidden(name));
+
     // If creating a topic would exceed the client's quota, the topic is reported as unknown, and the client retries
     // later.
     const admitted = names.filter(
@@ -108,6 +110,7 @@ async function topicsWanted(
       if (result.error !== null) refused.set(result.name, result.error);
     }
   }
+
   return topics.map((wanted) => response(wanted, refused, mayDescribe, broker));
 }
 

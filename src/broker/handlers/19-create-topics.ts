@@ -33,11 +33,13 @@ export const createTopics = handler({
     const times = new Map<string, number>();
     for (const { name } of request.topics) times.set(name, (times.get(name) ?? 0) + 1);
     const configsOf = new Map(request.topics.map(({ name, configs }) => [name, configs]));
+
     const rejection = (name: string): KafkaError | undefined => {
       if (times.get(name) !== 1) return new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
       if (name === METADATA_TOPIC) {
         return new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
       }
+
       const isMirror = configsOf.get(name)!.some((config) => isMirrorKey(config.name));
       if (isMirror && !mayDoToCluster(broker, context, AclOperation.ALTER)) return clusterForbidden();
       if (isMirror && name === broker.config.schemaRegistryTopic) {
@@ -46,22 +48,26 @@ export const createTopics = handler({
           `${name} is a system topic, and cannot be mirrored or restored`,
         );
       }
+
       if (mayCreateAll) return undefined;
       if (mayDoToTopic(broker, context, AclOperation.CREATE, name)) return undefined;
       return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Authorization failed.');
     };
+
     const accepted = request.topics.filter(({ name }) => rejection(name) === undefined);
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
     const created = await broker.controller.write(
       (state, ports) => decide(state, ports, { topics: accepted, validateOnly: request.validateOnly }, admit),
       context.clientId,
     );
+
     const byName = new Map(created.map((topic) => [topic.name, topic]));
     const topics = [...times.keys()].map((name) => {
       const refused = rejection(name);
       if (refused !== undefined) return failure(name, refused);
       const topic = byName.get(name)!;
       if (topic.error !== null) return failure(name, topic.error);
+
       const { topicId, numPartitions, replicationFactor } = topic;
       if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE_CONFIGS, name)) {
         return {
@@ -74,6 +80,7 @@ export const createTopics = handler({
           topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
         };
       }
+
       const wanted = [...(configsOf.get(name) ?? []), ...(topic.addedConfigs ?? [])];
       const configs = apiVersion < FIRST_VERSION_WITH_CONFIGS ? [] : broker.describeNewTopic(name, wanted);
       return { name, topicId, errorMessage: null, numPartitions, replicationFactor, configs };

@@ -79,8 +79,10 @@ export const deleteTopics = handler({
         ? new KafkaError('INVALID_REQUEST', 'This version does not support topic deletion.')
         : new KafkaError('TOPIC_DELETION_DISABLED', 'Topic deletion is disabled.');
     }
+
     const wanted = references(request, apiVersion);
     const mayDeleteAll = mayDoToCluster(broker, context, AclOperation.DELETE);
+
     /**
      * The results for the rejected topics. They are keyed by topic name or ID, so that each topic appears only once in
      * the response.
@@ -98,6 +100,7 @@ export const deleteTopics = handler({
         );
       }
     }
+
     const topics = allowed.map(({ name, topicId }) => (name === null ? { topicId } : { name }));
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
     const deleted = await broker.controller.write((state) => decide(state, topics, admit));

@@ -121,6 +121,7 @@ function appendCommitted(
 ): Promise<void> {
   const { leader } = partition;
   leader.checkEnoughInSync();
+
   return new Promise((resolve, refused) => {
     const appended = ({ lastOffset }: { readonly lastOffset: number }): void => {
       let isOver = false;
@@ -130,6 +131,7 @@ function appendCommitted(
         stopWaiting();
         settle();
       };
+
       const append: UncommittedAppend = {
         endOffset: lastOffset + 1,
         committed: () => end(resolve),
@@ -137,6 +139,7 @@ function appendCommitted(
       };
       leader.whenCommitted(append);
       if (isOver) return;
+
       stopWaiting = parked.park({
         operation: 'Produce',
         keys: [partition.name],
@@ -151,6 +154,7 @@ function appendCommitted(
         },
       });
     };
+
     partition.startAppend(batch, 'coordinator', { appended, refused }, rules);
   });
 }

@@ -26,16 +26,19 @@ export const createPartitions = handler({
     const times = new Map<string, number>();
     for (const { name } of topics) times.set(name, (times.get(name) ?? 0) + 1);
     const allowed = topics.filter(({ name }) => times.get(name) === 1 && mayAlter(name));
+
     const conflicts = allowed.map(({ name }) => ({
       name,
       error: mirrorConflict(broker.image(), context.brokerClaim, name, 'the partition count'),
     }));
     const accepted = allowed.filter((_, at) => conflicts[at]!.error === null);
+
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
     const results = await broker.controller.write(
       (state, ports) => decide(state, ports, { topics: accepted, validateOnly }, admit),
       context.clientId,
     );
+
     const duplicated = [...times].filter(([, count]) => count > 1);
     const duplicate = new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
     return {

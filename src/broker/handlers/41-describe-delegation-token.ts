@@ -30,6 +30,7 @@ export const describeDelegationToken = handler({
         'delegation tokens are disabled; set delegation.token.secret.key',
       );
     }
+
     const self = principalName(context.principal);
     const wanted =
       owners && new Set(owners.map((owner) => principalName({ type: owner.principalType, name: owner.principalName })));
@@ -42,6 +43,7 @@ export const describeDelegationToken = handler({
         isAllowed(broker, context, AclOperation.DESCRIBE, ResourceType.DELEGATION_TOKEN, token.tokenId)
       );
     };
+
     const tokens = [...securityRecords(broker.image()).tokens.values()].filter(isVisible);
     return {
       errorCode: ErrorCode.NONE,

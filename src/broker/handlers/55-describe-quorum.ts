@@ -29,6 +29,7 @@ export const describeQuorum = handler({
         })),
       };
     }
+
     const { error, leaderId, leaderEpoch, highWatermark, voters, observers, nodes } = broker.quorum.describeQuorum();
     const replica = ({ id, directoryId, ...state }: ReplicaDescription) => ({
       replicaId: id,
@@ -44,6 +45,7 @@ export const describeQuorum = handler({
       currentVoters: voters.map(replica),
       observers: observers.map(replica),
     };
+
     const listeners = nodes.map(({ voterId, endpoints }) => ({ nodeId: voterId, listeners: endpoints }));
     return {
       errorCode: ErrorCode.NONE,

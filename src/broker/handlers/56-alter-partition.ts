@@ -25,6 +25,7 @@ export const alterPartition = handler({
         })),
       })),
     };
+
     const altered = await broker.controller.write((state, { config }) => decide(state, config, alterations));
     return {
       errorCode: ErrorCode.NONE,

@@ -27,22 +27,26 @@ export const describeTopicPartitions = handler({
     const slices = broker.timeBudget.slices().begin();
     const all =
       topics.length === 0 ? [...image.topicsByName.keys()].filter(mayDescribe) : topics.map(({ name }) => name);
+
     // Sort by inserting into an ordered map, so that the work can yield to the event loop, which `Array.sort` cannot.
     const names = new OrderedMap<string, string>((a, b) => (a < b ? -1 : Number(a !== b)));
     for (const name of all) {
       if (slices.isOver) await slices.pause();
       if (cursor === null || name >= cursor.topicName) names.set(name, name);
     }
+
     let remaining = Math.max(1, Math.min(responsePartitionLimit, broker.config.maxRequestPartitionSizeLimit));
     const responses: TopicResponse[] = [];
     for (const name of names.values()) {
       if (slices.isOver) await slices.pause();
       const first = name === cursor?.topicName ? cursor.partitionIndex : 0;
       if (remaining === 0) return { topics: responses, nextCursor: { topicName: name, partitionIndex: first } };
+
       if (!mayDescribe(name)) {
         responses.push({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED });
         continue;
       }
+
       const topic = image.topicsByName.get(name);
       if (topic === undefined) {
         const isNameValid = broker.topics.isValidName(name);
@@ -53,6 +57,7 @@ export const describeTopicPartitions = handler({
         });
         continue;
       }
+
       const rest = [...topic.partitions.values()].filter(({ partition }) => partition >= first);
       const page = rest.slice(0, remaining);
       remaining -= page.length;
@@ -63,11 +68,13 @@ export const describeTopicPartitions = handler({
         topicAuthorizedOperations: topicOperations(broker, context, name),
         partitions: page.map((partition) => describe(partition, image)),
       });
+
       const next = rest[page.length];
       if (next !== undefined) {
         return { topics: responses, nextCursor: { topicName: name, partitionIndex: next.partition } };
       }
     }
+
     return { topics: responses, nextCursor: null };
   },
 

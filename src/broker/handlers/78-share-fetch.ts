@@ -54,11 +54,13 @@ export const shareFetch = handler({
     checkLimits(request);
     const waitMs = Math.min(request.maxWaitMs, broker.config.samsaFetchMaxWaitMs);
     const deadlineMs = broker.clock.monotonic() + waitMs;
+
     const requested = requestedPartitions(request);
     const hasAcknowledgements = requested.some(({ batches }) => batches.length > 0);
     if (epoch === INITIAL_EPOCH && hasAcknowledgements) {
       throw new KafkaError('INVALID_REQUEST', 'a request that opens a share session cannot acknowledge records');
     }
+
     let session: ShareSession;
     try {
       session = sessionOf(request, member, requested, context, broker);
@@ -68,16 +70,19 @@ export const shareFetch = handler({
       throw error;
     }
     const nextEpoch = session.epoch;
+
     const acknowledged = hasAcknowledgements
       ? await acknowledgeAll(requested, { isRenewAck, ...member }, context, broker)
       : [];
     if (epoch === FINAL_EPOCH) broker.shares.sessions.close(session, true);
+
     // List the session's partitions only when this response is next. Otherwise each of many pipelined requests would
     // hold a copy of that list.
     const turn = session.isOpen && !isRenewAck && context.responseTurn();
     const fetch = () => fetchAll(session, { deadlineMs, nextEpoch, ...request }, context, broker);
     const mayFetch = turn instanceof Promise ? await turn : turn;
     const fetched = mayFetch ? await fetch() : undefined;
+
     const hasManyResults = (fetched?.size ?? 0) > ERRORS_PER_TURN;
     const response = responseOf(session, fetched, acknowledged, context, broker);
     if (hasManyResults) await broker.timeBudget.slices().pause();
@@ -146,6 +151,7 @@ async function fetchAll(
   const { maxRecords, maxBytes, minBytes, batchSize, shareSessionEpoch, nextEpoch } = request;
   const fetched: Fetched = new Map();
   const wanted = new Map<SharePartition, SessionPartition>();
+
   // If a later request has arrived on the session, do not wait for records, since that would block the later request.
   let deadlineMs = session.epoch === nextEpoch ? request.deadlineMs : 0;
   for (const each of [...session.partitions.values()]) {
@@ -159,6 +165,7 @@ async function fetchAll(
       // Respond immediately so that the client can find the new leader. Other errors tend to persist, so responding
       // early to those would cause a tight retry loop.
       if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
+
       if (fetched.size % ERRORS_PER_TURN !== 0) continue;
       await broker.timeBudget.slices().pause();
       // Leave the remaining partitions to the next fetch if the session has moved on in the meantime.
@@ -166,6 +173,7 @@ async function fetchAll(
     }
   }
   if (wanted.size === 0) return fetched;
+
   // Start with a different partition on each request, so that no partition is starved.
   const shares = [...wanted.keys()];
   const first = shareSessionEpoch % shares.length;
@@ -181,6 +189,7 @@ async function fetchAll(
     maxBytes: Math.min(maxBytes, broker.config.fetchMaxBytes, context.quota?.maxFetchBytes ?? maxBytes),
     mayAcquire: () => session.isOpen,
   };
+
   const running = new ShareFetch(
     [...shares.slice(first), ...shares.slice(0, first)],
     options,
@@ -192,11 +201,13 @@ async function fetchAll(
   const result = await running.start();
   // Clear the `endWait` callback, because its closure would otherwise keep the fetched records in memory.
   if (session.endWait === endWait) session.endWait = undefined;
+
   for (const [share, each] of wanted) {
     const { traffic } = share.partition;
     const found = result.get(share);
     traffic.shareFetches++;
     if (found === undefined) continue;
+
     fetched.set(each, found);
     if (found instanceof KafkaError) traffic.failedShareFetches++;
     else {
@@ -230,6 +241,7 @@ function responseOf(
     else if (found !== undefined) Object.assign(response, { records: found.records, acquiredRecords: found.acquired });
     responses.set(key, [each.topicId, response]);
   };
+
   if (fetched !== undefined) {
     for (const [key, each] of session.partitions) {
       const found = fetched.get(each);
@@ -238,12 +250,14 @@ function responseOf(
     // A later request may have removed a partition from the session after its records were acquired.
     for (const [each, found] of fetched) respond(partitionKey(each), each, found);
   }
+
   for (const each of acknowledged) {
     const { topicId, partition, error } = each;
     const response = responses.get(partitionKey(each))?.[1] ?? { partitionIndex: partition, records: EMPTY };
     const fields = { acknowledgeErrorCode: error?.errorCode ?? 0, acknowledgeErrorMessage: error?.message ?? null };
     responses.set(partitionKey(each), [topicId, Object.assign(response, fields)]);
   }
+
   const moved: PartitionResponse[] = [];
   for (const each of responses.values()) if (each[1].currentLeader !== undefined) moved.push(each[1]);
   return {

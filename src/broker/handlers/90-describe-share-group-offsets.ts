@@ -37,6 +37,7 @@ export const describeShareGroupOffsets = handler({
   async handle(request, context, broker) {
     checkShareProtocol(broker);
     if (request.asksLeader && request.groups.length > 1) throw tooManyForLeader();
+
     // Request splitting counts only listed partitions, so yield to the event loop for those that null topics select.
     let started = 0;
     const waitForTurn = async (partitions: number): Promise<void> => {
@@ -44,6 +45,7 @@ export const describeShareGroupOffsets = handler({
       started += partitions;
       for (let turn = 0; turn < turns; turn++) await nextTurn(broker.shares.ports.clock);
     };
+
     const describeGroup = async ({ groupId, topics }: (typeof request.groups)[number]) => {
       try {
         if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
@@ -57,10 +59,12 @@ export const describeShareGroupOffsets = handler({
         return { groupId, errorCode, errorMessage: message };
       }
     };
+
     let isGone = false;
     const stopWatching = context.onDisconnect(() => {
       isGone = true;
     });
+
     return broker.shares.stateReads.run(poolClientOf(context), async () => {
       // A series of requests that need no I/O would otherwise never yield.
       await nextTurn(broker.shares.ports.clock);

@@ -24,6 +24,7 @@ export const alterShareGroupOffsets = handler({
     fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     checkShareProtocol(broker);
     checkShareGroupId(groupId);
+
     const startOffsets = new Map<string, Map<number, number>>();
     const checked = topics.map(({ topicName, partitions }) => {
       const isAllowed = mayDoToTopic(broker, context, AclOperation.READ, topicName);
@@ -36,11 +37,13 @@ export const alterShareGroupOffsets = handler({
         }
         const invalid = checkStates(startOffset, states);
         if (invalid !== undefined) return invalid;
+
         startOffsets.set(topic.id, (startOffsets.get(topic.id) ?? new Map()).set(partitionIndex, startOffset));
         return undefined;
       });
       return { topicName, topicId: topic?.id, partitions, rejections };
     });
+
     const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, context.discardSignal());
     for (const { topicId = '', partitions, rejections } of checked) {
       for (const [at, { partitionIndex: partition, startOffset, states }] of partitions.entries()) {
@@ -49,6 +52,7 @@ export const alterShareGroupOffsets = handler({
         rejections[at] = await broker.shares.importStates(key, startOffset, states).then(() => undefined, toKafkaError);
       }
     }
+
     const responses = checked.map(({ topicName, topicId, partitions, rejections }) => ({
       topicName,
       topicId,

@@ -1,4 +1,3 @@
-/** The broker's side of `samsa cluster accept-loss` (ADR 0160). */
 import { type LossReport, NO_PARTITION } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -7,6 +6,7 @@ import type { LogManager } from '../log/directories/log-manager.ts';
 import { logsWithLostRecords } from './data-safety.ts';
 import { type FaultSources, type Loss, partitionFaults } from './partition-faults.ts';
 
+/** The broker's side of `samsa cluster accept-loss` (ADR 0160). */
 export class Losses {
   readonly #sources: FaultSources & { readonly logs: LogManager; readonly logger: Logger };
   readonly #accepting = new Mutex();

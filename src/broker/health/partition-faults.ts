@@ -64,6 +64,7 @@ function faultOf(partition: Partition, { repair }: FaultSources): Fault | undefi
     const advice = 'Fix the first error in the broker log, and restart the broker.';
     return { topicPartition, reason: 'the log is offline after an error', advice, isOffline: true };
   }
+
   // Any other replica gets the records from the leader, so it must not give them up on its own.
   const isLastCopy = partition.isLeader && partition.isLeaderAlone;
   const { missingHead, holeFrom } = log;
@@ -72,6 +73,7 @@ function faultOf(partition: Partition, { repair }: FaultSources): Fault | undefi
     const reason = `records are lost at offset ${holeFrom}`;
     return { topicPartition, reason, advice: START_OTHERS + undecidedAdvice(log), loss: isLastCopy ? loss : undefined };
   }
+
   if (missingHead !== undefined && partition.isLeader) {
     const { to } = missingHead;
     const loss = {
@@ -82,6 +84,7 @@ function faultOf(partition: Partition, { repair }: FaultSources): Fault | undefi
     const advice = 'Start the brokers of all replicas, and let them catch up.';
     return { topicPartition, reason, advice, loss: partition.hasBetterFollower ? undefined : loss };
   }
+
   const offset = repair.corruptionIn(log);
   if (offset !== undefined) {
     const loss = {
@@ -91,6 +94,7 @@ function faultOf(partition: Partition, { repair }: FaultSources): Fault | undefi
     const reason = `records are corrupt at offset ${offset}, and no intact copy was found`;
     return { topicPartition, reason, advice: START_OTHERS, loss: isLastCopy ? loss : undefined };
   }
+
   return leaderId === NO_LEADER ? { topicPartition } : undefined;
 }
 

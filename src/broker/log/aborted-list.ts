@@ -1,7 +1,3 @@
-/**
- * Finds the aborted transactions that come with the records of a `read_committed` read. A list has at most
- * `MAX_COMPLETE` entries, or one per batch of at most `LONG_READ_BYTES`, whatever the log contains.
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, MAGIC, PRODUCER_ID } from '../../../protocol/records/layout.ts';
 import { copyOf } from '../../../protocol/wire/copy.ts';
@@ -22,6 +18,10 @@ type Batches = Pick<FetchData, 'records' | 'sizeInBytes' | 'nextOffset'>;
 /** Offers the transactions that overlap `[from, to)`, in any order. It may offer one more than once. */
 type Collect = (from: number, to: number, into: AbortedCollector) => Promise<void>;
 
+/**
+ * Finds the aborted transactions that come with the records of a `read_committed` read. A list has at most
+ * `MAX_COMPLETE` entries, or one per batch of at most `LONG_READ_BYTES`, whatever the log contains.
+ */
 export class AbortedSearch {
   readonly #from: number;
   readonly #collect: Collect;

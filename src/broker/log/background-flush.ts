@@ -1,4 +1,3 @@
-/** Flushes a log and checkpoints its active segment, so that a crash leaves little to recover (ADR 0221). */
 import type { LogOptions } from './log-options.ts';
 import type { LogState } from './log-state.ts';
 import { encodeCheckpoint, lastBatchOf, writeCheckpoint } from './recovery/segment-checkpoint.ts';
@@ -23,6 +22,7 @@ interface Covered {
 /** Runs a step exclusively in the log's queue. */
 type Alone = <T>(run: () => Promise<T>) => Promise<T>;
 
+/** Flushes a log and checkpoints its active segment, so that a crash leaves little to recover (ADR 0221). */
 export class BackgroundFlush {
   readonly #log: LogState;
   readonly #options: LogOptions;

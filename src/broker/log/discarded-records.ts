@@ -1,7 +1,3 @@
-/**
- * Saves the records that a follower truncates, and decides how long a log keeps its salvage files (ADR 0085). They
- * expire, unless the log has a loss that the operator has not accepted.
- */
 import { DiskFullError, isOutOfSpace } from './directories/disk-space.ts';
 import { isSalvage, LOSS_MARKER } from './directories/file-names.ts';
 import { expiryNow, type LogOptions } from './log-options.ts';
@@ -32,6 +28,10 @@ interface Tail {
 /** Salvage files are deleted at this age, or after `retention.ms` if that is shorter. */
 const MAX_AGE_MS = 7 * 24 * 60 * 60 * 1000;
 
+/**
+ * Saves the records that a follower truncates, and decides how long a log keeps its salvage files (ADR 0085). They
+ * expire, unless the log has a loss that the operator has not accepted.
+ */
 export class DiscardedRecords {
   readonly #log: LogState;
   readonly #options: LogOptions;

@@ -1,8 +1,3 @@
-/**
- * The clock used to decide whether data has expired. It normally follows the system clock. If the system clock jumps
- * forward, this clock ignores the jump for a grace period, so that an operator can correct the time before data is
- * deleted (ADR 0085).
- */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -53,6 +48,11 @@ const MAX_DELIVERY_STEP_MS = 7 * MAX_DOWNTIME_MS;
 const CHECK_INTERVAL_MS = MINUTE_MS;
 const CHECKPOINT_INTERVAL_MS = 10 * MINUTE_MS;
 
+/**
+ * The clock used to decide whether data has expired. It normally follows the system clock. If the system clock jumps
+ * forward, this clock ignores the jump for a grace period, so that an operator can correct the time before data is
+ * deleted (ADR 0085).
+ */
 export class ExpiryClock {
   readonly #options: ExpiryClockOptions;
   readonly #tasks: BackgroundTasks;

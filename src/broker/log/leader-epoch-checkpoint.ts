@@ -1,9 +1,9 @@
-/** Persists a log's leader epochs in its `leader-epoch-checkpoint` file. */
 import { formatEpochs } from './directories/checkpoint-file.ts';
 import { LEADER_EPOCH_CHECKPOINT } from './directories/file-names.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 
+/** Persists a log's leader epochs in its `leader-epoch-checkpoint` file. */
 export class LeaderEpochCheckpoint {
   readonly #epochs: LeaderEpochs;
   readonly #storage: LogStorage;

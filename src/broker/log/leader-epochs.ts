@@ -1,8 +1,8 @@
+import type { EpochEntry } from './directories/checkpoint-file.ts';
+
 /**
  * Tracks the start offset of each leader epoch in a log. This is the in-memory part of Kafka's `LeaderEpochFileCache`.
  */
-import type { EpochEntry } from './directories/checkpoint-file.ts';
-
 export class LeaderEpochs {
   #entries: EpochEntry[] = [];
   #version = 0;

@@ -88,6 +88,7 @@ function offsetsOf(names: readonly string[], suffix: SegmentSuffix): number[] {
   return names.flatMap((name) => offsetOfFile(name, suffix) ?? []);
 }
 
+/** Holds the state of a single `loadLog` call: the segments, leader epochs and producer state loaded so far. */
 class LogLoader {
   readonly #options: LogOptions;
   #logStartOffset: number;
@@ -155,9 +156,11 @@ class LogLoader {
       await this.#checkOverlaps();
       await this.#checkManifest();
     }
+
     const logStartOffset = this.#logStartOffset;
     const epochsVersion = this.#epochs.version;
     const lastEpochStart = this.#epochs.latest?.startOffset ?? -1;
+
     let logEndOffset: number;
     if (this.#segments.size === 0) {
       // A tiered log continues after its remote records.
@@ -175,15 +178,18 @@ class LogLoader {
         logEndOffset = await this.#startAt(logStartOffset);
       }
     }
+
     if (!isNew) await this.#checkEnd(logEndOffset);
     await this.#truncateEpochs(logEndOffset, lastEpochStart);
     const start = this.#start;
     // Clear the leader epochs of an empty log. The last one may be stale, and no batch is left to check it against.
     if (start === logEndOffset && start === this.#segments.first()![0]) this.#epochs.truncateFromEnd(0);
+
     // Determine this before truncating from the start. That truncation is repeated at every startup, so it does not
     // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     this.#epochs.truncateFromStart(start);
+
     const names = this.#hasLostRecords ? this.#listNames() : this.#names;
     const isFlushed = wasCleanlyClosed === true && !this.#wasRecovered;
     return {
@@ -325,21 +331,25 @@ class LogLoader {
   /** Compares the manifest's list with the segments that exist. */
   async #checkManifest(): Promise<void> {
     if (this.#manifest === undefined) return;
+
     const { facts } = this.#manifest;
     const { config } = this.#options;
     if (facts === undefined) {
       this.#mayHaveGaps ||= this.#hasAcceptedGap();
       return;
     }
+
     // Trust the manifest rather than `cleanup.policy`. Compaction may have been enabled while a sealed segment was
     // still unflushed, and a lost write would then be mistaken for a compaction gap.
     this.#mayHaveGaps = facts.mayHaveGaps || (this.#mayHaveGaps && this.#manifest.isMissing);
     this.#missingBytes = facts.missingBytes;
     this.#logStartOffset = Math.max(this.#logStartOffset, facts.logStartOffset);
+
     // Complete an interrupted local retention. The manifest no longer has the open transactions of those segments.
     if (config.tiering !== null && this.#segments.has(facts.expiredBelow ?? -1)) {
       await this.#removeSegmentsBelow(facts.expiredBelow!);
     }
+
     // Segments before the first listed one count as flushed, because retention flushes them before it removes them from
     // the manifest.
     const keptFrom = Math.min(facts.logStartOffset, facts.segments[0]?.[0] ?? facts.logStartOffset);
@@ -350,6 +360,7 @@ class LogLoader {
       if (flushedBytes > 0 && next !== undefined && (segment?.sizeInBytes ?? 0) <= flushedBytes) {
         this.#listedFlushedTo = Math.max(this.#listedFlushedTo, next.baseOffset);
       }
+
       if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
       if (segment !== undefined) await this.#checkListed(segment, flushedBytes, transactionChecksum);
       else await this.#noteMissing(baseOffset, flushedBytes || config.segmentBytes);
@@ -579,20 +590,24 @@ class LogLoader {
   async #recover(from: number): Promise<number> {
     this.#wasRecovered = true;
     const recoveryPoint = this.#recoveryPoint;
+
     const first = this.#segments.floor(from) ?? this.#segments.first()!;
     let firstBase = first[0];
     for (const segment of this.#segments.values()) {
       if (!this.#indexed.has(segment.baseOffset)) firstBase = Math.min(firstBase, segment.baseOffset);
     }
+
     const unflushed = [...this.#segments.values(firstBase)];
     const totalBytes = unflushed.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0);
     if (totalBytes > 0) {
       this.#logger.debug({ recoveryPoint, segments: unflushed.length, bytes: totalBytes }, 'checking the log');
     }
+
     const checkpoint = await this.#checkpointFor(unflushed);
     if (checkpoint !== undefined) this.#producers.reset(checkpoint.end.offset, checkpoint.producers);
     // If an earlier batch is corrupt, recover the whole log instead, which needs no initial producer state.
     else if (!(await this.#loadProducers(firstBase)) && from > 0) return this.#recover(0);
+
     let nextOffset = firstBase;
     for (const [index, segment] of unflushed.entries()) {
       const isShortened = this.#shortened.has(unflushed[index - 1]?.baseOffset ?? -1);
@@ -617,20 +632,24 @@ class LogLoader {
         // compaction gap.
         await this.#removeSegmentsBelow(segment.baseOffset);
       }
+
       if (checkpoint === undefined && this.#mayHaveCopiedHole && this.#snapshots.has(segment.baseOffset)) {
         await this.#loadProducers(segment.baseOffset);
       }
+
       this.#producers.advanceTo(segment.baseOffset);
       const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset, checkpoint);
       nextOffset = recovered.nextOffset;
       if (recovered.isCut) break;
     }
+
     // A salvage or hole file may come from a process that was killed before it flushed its truncation, so flush it now.
     if (this.#names.some((name) => isSalvage(name) || offsetOfHole(name) !== undefined)) {
       // `Segment.sync` would skip an empty segment, but the truncation may be what emptied it.
       await this.#segments.last()![1].use((file) => file.sync());
       await this.#storage.fs.syncDirectory(this.#storage.directory);
     }
+
     await this.#removeSnapshotsWhere((offset) => offset > nextOffset);
     await this.#manifest?.unlist((baseOffset) => this.#shortened.has(baseOffset));
     return nextOffset;
@@ -687,6 +706,7 @@ class LogLoader {
     const end = segment.sizeInBytes;
     const isTorn = found.length === 0 && (await isTornEnd(segment, at.position));
     const fault = found.length > 0 ? 'invalid batch' : isTorn ? 'torn tail' : 'invalid tail';
+
     if (this.#decide(fault, at.offset, `byte ${at.position} of ${segment.path('.log')}`) === 'hole') {
       const parts = isDoubtful ? found.slice(0, 1) : found;
       for (const part of parts.length > 0 ? parts : [{ ...at, end }]) {
@@ -697,6 +717,7 @@ class LogLoader {
         );
       }
       if (parts.length === 0) return false;
+
       const epochOf = (part: DamagedPart): number => Math.max(part.leaderEpoch, this.#epochBefore(part.nextOffset));
       await takeOut(
         segment,
@@ -705,11 +726,13 @@ class LogLoader {
       );
       return true;
     }
+
     for (const [index, part] of found.entries()) {
       await this.#keep(segment, part);
       const valid = { position: part.end, end: found[index + 1]?.position ?? end, offset: part.nextOffset };
       await this.#keep(segment, valid);
     }
+
     if (limit !== undefined) await invalidateOffset(segment, this.#storage, at.position);
     // Remove the later segments first. After another crash, a compacted log would accept the gap before them.
     await this.#cutSegmentsFrom(segment.baseOffset + 1);

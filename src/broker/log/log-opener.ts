@@ -1,8 +1,3 @@
-/**
- * Opens a broker's logs with their shared resources: memory, open files, the index cache, and per-disk write
- * scheduling.
- */
-
 import { basename } from 'node:path';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -62,6 +57,10 @@ const DEFAULT_OPEN_FILES = 4096;
 const SHORTAGE =
   'file operations are waiting, because this process is out of file descriptors; raise ulimit -n, or LimitNOFILE in its systemd unit';
 
+/**
+ * Opens a broker's logs with their shared resources: memory, open files, the index cache, and per-disk write
+ * scheduling.
+ */
 export class LogOpener {
   readonly #options: LogOpenerOptions;
   readonly #tailBudget: TailBudget;
@@ -136,6 +135,7 @@ export class LogOpener {
   ): Promise<Log> {
     const { producerIdExpirationMs, configFor, diskSpaces, fs, clock, logger, random, executor } = this.#options;
     const config = configFor(topicPartition.topic);
+
     const log = await Log.open({
       directory,
       topicPartition,
@@ -183,6 +183,7 @@ export class LogOpener {
       },
       ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
     });
+
     // If recovery truncated flushed records, the records that replace them must not count as flushed.
     if (home.recoveryPoint(topicPartition) > log.logEndOffset) {
       await home.setRecoveryPoint(topicPartition, log.recoveryPointCheckpoint).catch(async (error: unknown) => {
@@ -190,9 +191,11 @@ export class LogOpener {
         throw error;
       });
     }
+
     // Restore the high watermark now. Otherwise the next checkpoint would store 0, and a follower would serve no
     // records.
     log.updateHighWatermark(home.highWatermark(topicPartition) ?? 0);
+
     // The log directory may have gone offline while the log was being opened.
     if (home.isOffline) log.takeOffline();
     return log;

@@ -1,4 +1,3 @@
-/** Reads a log by offset or timestamp, from memory, local segments or remote storage. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { CorruptBatchError, isCorruption } from '../../../protocol/records/verified-batches.ts';
@@ -34,6 +33,7 @@ const MIN_REGION_BYTES = 128 * 1024;
 /** The number of segments that a synchronous read checks for aborted transactions. */
 const MAX_CHECKED_SEGMENTS = 8;
 
+/** Reads a log by offset or timestamp, from memory, local segments or remote storage. */
 export class LogReader {
   readonly #log: LogState;
   readonly #requireRemote: () => RemotePart;

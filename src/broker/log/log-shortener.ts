@@ -1,7 +1,3 @@
-/**
- * Removes records from either end of a log, for truncation, for retention, or when the log start offset advances. These
- * operations run exclusively in the log's queue, except that appends continue while old segments are removed.
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
@@ -28,6 +24,10 @@ interface Truncation {
   readonly start?: number;
 }
 
+/**
+ * Removes records from either end of a log, for truncation, for retention, or when the log start offset advances. These
+ * operations run exclusively in the log's queue, except that appends continue while old segments are removed.
+ */
 export class LogShortener {
   readonly #log: LogState;
   readonly #options: LogOptions;
@@ -150,10 +150,12 @@ export class LogShortener {
   async #truncate(target: Truncation, cut: () => Promise<void>): Promise<void> {
     const log = this.#log;
     const { offset, lastSegmentOffset = offset, recordsEnd = 0, start = offset } = target;
+
     log.markTruncation();
     try {
       await log.backgroundDone();
       await log.leaveJournal();
+
       // A concurrent flush would report the removed records as durable.
       await log.withFlushLock('truncate', async () => {
         await removeCheckpoint(log.storage);
@@ -161,9 +163,11 @@ export class LogShortener {
         // entries.
         log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));
         log.endsInGap(target.recordsEnd ?? offset, offset);
+
         this.#nextStart = start;
         await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
         await log.manifest.beforeTruncation(target.lastSegmentOffset ?? 0, start);
+
         try {
           await cut();
           await this.#endAt(offset);
@@ -172,8 +176,10 @@ export class LogShortener {
           // A `KafkaError` would leave the log online with a half-built producer state. Startup validates this segment.
           throw needsRecovery(cause);
         }
+
         await log.holes.truncateTo(target.lastSegmentOffset === undefined ? 0 : offset);
       });
+
       log.assertInvariants();
       await log.saveStart();
     } finally {

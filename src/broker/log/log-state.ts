@@ -1,7 +1,3 @@
-/**
- * The state shared by a log's appender, reader and `LogShortener`: offsets, segments, producers and epochs. This class
- * also persists that state. Only `Log` and those components use it, and they modify it only through its methods.
- */
 import assert from 'node:assert';
 import { setMaxListeners } from 'node:events';
 import { basename, dirname } from 'node:path';
@@ -42,6 +38,10 @@ const BLOCK_BYTES = 4096;
 /** Half of the lowest `segment.bytes`. A restore is not paced, and each segment takes about 6 KB of memory. */
 const MIN_RESTORED_SEGMENT_BYTES = 512 * 1024;
 
+/**
+ * The state shared by a log's appender, reader and `LogShortener`: offsets, segments, producers and epochs. This class
+ * also persists that state. Only `Log` and those components use it, and they modify it only through its methods.
+ */
 export class LogState {
   readonly name: string;
   readonly storage: LogStorage;
@@ -103,31 +103,37 @@ export class LogState {
     this.name = partitionName({ topic, partition });
     this.#options = options;
     this.timeBudget = options.timeBudget ?? new TimeBudget(options.clock);
+
     const isTopicIdSynced = options.wasCleanlyClosed === true && options.isNew !== true;
     this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced, options.isNew === true);
     this.storage = storage;
     this.#config = options.config;
+
     this.#segments = loaded.segments;
     this.#active = loaded.segments.last()![1];
     this.producers = loaded.producers;
     this.epochs = loaded.epochs;
     this.snapshots = loaded.snapshots;
+
     this.#logStartOffset = loaded.logStartOffset;
     this.#logEndOffset = loaded.logEndOffset;
     this.#nextOffset = loaded.logEndOffset;
     this.#highWatermark = this.localStartOffset;
     this.#recoveryPoint = loaded.recoveryPoint;
     this.#lastFlushMs = options.clock.now();
+
     this.holes = loaded.holes;
     this.head = new MissingHead(this, options);
     this.manifest = new ManifestKeeper(this, loaded);
     this.#epochCheckpoint = new LeaderEpochCheckpoint(loaded.epochs, storage, loaded.areEpochsDirty);
     this.tail = new TailCache(options.tailBudget ?? new TailBudget());
+
     if (loaded.missingBytes !== undefined) this.head.note(loaded.missingBytes);
     storage.checkDeleted = async (baseOffset) => {
       const keptOffset = (await this.head.findDeleted()) ?? this.#segments.first()![0];
       if (baseOffset < keptOffset) throw missingIn(this.name, keptOffset);
     };
+
     this.assertInvariants();
   }
 
@@ -353,6 +359,7 @@ export class LogState {
     if (this.#largeSnapshotWrite !== undefined) await this.#largeSnapshotWrite;
     const old = this.#active;
     assert(old.stagedBytes === old.sizeInBytes, 'a segment is rolled during a write');
+
     const { segmentJitterMs, segmentMs } = this.#config;
     const random = this.#options.random ?? systemRandom;
     const created = new Segment({
@@ -361,21 +368,25 @@ export class LogState {
       createdMs: this.#options.clock.now(),
       rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
     });
+
     await this.leaveJournal();
     await old.beforeRoll();
     await this.manifest.beforeRoll();
     if (!old.isActive) await old.activate();
+
     // Trim the old segment's preallocated space before the next segment exists, because recovery treats
     // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
     // too, because no later flush would do so. That includes records whose flush is still in progress.
     if (old.isPreallocated) {
       await this.withFlushLock('roll', () => old.trim(this.#recoveryPoint >= this.#logEndOffset));
     }
+
     // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
     });
     await created.activate(this.#preallocateBytes);
+
     old.seal();
     this.#sealing.add(old);
     this.#segments.set(baseOffset, created);
@@ -383,6 +394,7 @@ export class LogState {
     this.manifest.afterRoll();
     this.#isDirectoryDirty = true;
     this.producers.advanceTo(baseOffset);
+
     const writing = this.#writeIndexesAndSnapshot(old);
     const seal = async (): Promise<void> => {
       await writing;
@@ -392,6 +404,7 @@ export class LogState {
       await this.manifest.save();
     };
     this.inBackground('roll', seal);
+
     this.#options.logger.debug({ log: this.name, baseOffset, sealedBytes: old.sizeInBytes }, 'rolled a new segment');
   }
 

@@ -1,8 +1,3 @@
-/**
- * A partition log, corresponding to Kafka's `UnifiedLog`. Supports leader and follower appends, reads at an isolation
- * level, truncation and retention. It never advances its own high watermark and knows nothing about requests.
- */
-
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { MirrorOperation } from '../../../protocol/samsa/mirror.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -49,6 +44,10 @@ export type { OffsetAtTimestamp } from './log-reader.ts';
 /** Startup flushes a log if it has rewritten this much. Flushing thousands of small logs would delay it. */
 const LARGE_REWRITE_BYTES = 1024 ** 2;
 
+/**
+ * A partition log, corresponding to Kafka's `UnifiedLog`. Supports leader and follower appends, reads at an isolation
+ * level, truncation and retention. It never advances its own high watermark and knows nothing about requests.
+ */
 export class Log {
   readonly topicPartition: TopicPartition;
   readonly compactable: CompactableLog;
@@ -93,6 +92,7 @@ export class Log {
     this.hasLostRecords = loaded.hasLostRecords;
     this.hasCutIntactBatches = loaded.hasCutIntactBatches;
     this.wasFlushedAtStartup = loaded.rewrittenBytes >= Math.min(LARGE_REWRITE_BYTES, options.config.segmentBytes);
+
     this.#state = new LogState(options, loaded);
     this.timeBudget = this.#state.timeBudget;
     this.#reader = new LogReader(
@@ -104,6 +104,7 @@ export class Log {
     );
     this.#shortener = new LogShortener(this.#state, options);
     this.discarded = new DiscardedRecords(this.#state, options, loaded.fileNames, (run) => this.#alone('repair', run));
+
     const writes = options.writes ?? new DiskWrites(options.clock);
     this.#queue = new WorkQueue<PendingAppend>((appends) => this.#appender.appendAll(appends), writes.schedule);
     this.#appender = new Appender(
@@ -114,6 +115,7 @@ export class Log {
       (...late) => this.#prepare(...late, true),
       this.#queue,
     );
+
     this.backgroundFlush = new BackgroundFlush(this.#state, options, (run) => this.#alone('checkpoint', run));
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));

@@ -1,7 +1,3 @@
-/**
- * Keeps the `Manifest` of an open log up to date: derives its contents from the log's state, and writes them when they
- * change.
- */
 import { Mutex } from '../../common/async/mutex.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
@@ -23,6 +19,10 @@ interface KeptLog extends LogHead {
   flushTo(offset: number): Promise<void>;
 }
 
+/**
+ * Keeps the `Manifest` of an open log up to date: derives its contents from the log's state, and writes them when they
+ * change.
+ */
 export class ManifestKeeper {
   /** Whether compaction or a truncation may have left gaps between the segments. It never becomes false again. */
   mayHaveGaps: boolean;

@@ -1,8 +1,3 @@
-/**
- * Tracks the oldest segments of a log if their files are gone, usually because an operator has freed disk space. The log
- * start offset stays where it was, because followers would adopt a later one and delete their own copies. The leader
- * advances it once no replica has the records (ADR 0161).
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
 import type { LogConfig } from './log-config.ts';
@@ -28,6 +23,11 @@ export interface MissingRange {
   readonly sinceMs: number;
 }
 
+/**
+ * Tracks the oldest segments of a log if their files are gone, usually because an operator has freed disk space. The log
+ * start offset stays where it was, because followers would adopt a later one and delete their own copies. The leader
+ * advances it once no replica has the records (ADR 0161).
+ */
 export class MissingHead {
   readonly #log: LogHead;
   readonly #options: LogOptions;

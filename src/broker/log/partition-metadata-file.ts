@@ -1,7 +1,7 @@
-/** Stores a log's topic ID in its `partition.metadata` file. This corresponds to Kafka's `PartitionMetadataFile`. */
 import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-names.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 
+/** Stores a log's topic ID in its `partition.metadata` file. This corresponds to Kafka's `PartitionMetadataFile`. */
 export class PartitionMetadataFile {
   readonly #storage: LogStorage;
   #topicId: string;

@@ -80,6 +80,7 @@ export interface TailRead {
   readonly nextOffset: number;
 }
 
+/** The cached batches of a single log, which count towards a shared `TailBudget`. */
 export class TailCache {
   readonly #budget: TailBudget;
   readonly #chunks = new Ring<Chunk>();

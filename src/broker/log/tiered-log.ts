@@ -1,6 +1,3 @@
-/**
- * Implements the tiered storage operations of a log, whose oldest records may exist only in remote storage (ADR 0058).
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { encodeProducerSnapshot, isValidProducerSnapshot } from './appends/producer-snapshot.ts';
@@ -27,6 +24,9 @@ export interface SealedSegment {
   readonly nextOffset: number;
 }
 
+/**
+ * Implements the tiered storage operations of a log, whose oldest records may exist only in remote storage (ADR 0058).
+ */
 export class TieredLog {
   readonly #state: LogState;
   readonly #shortener: LogShortener;

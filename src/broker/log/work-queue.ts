@@ -1,7 +1,3 @@
-/**
- * A log's work queue. Pending appends are dispatched together, in order. Every other change to the log (truncation,
- * retention, closing) runs exclusively, unless it lets appends resume early (see `Exclusive`).
- */
 import { Ring } from '../../common/collections/ring.ts';
 
 /** Returns a promise, or `undefined` if the task completed synchronously. Must not fail. */
@@ -13,6 +9,10 @@ export type Task = () => Promise<void> | undefined;
  */
 export type Exclusive<T> = (resumeAppends: () => void) => Promise<T>;
 
+/**
+ * A log's work queue. Pending appends are dispatched together, in order. Every other change to the log (truncation,
+ * retention, closing) runs exclusively, unless it lets appends resume early (see `Exclusive`).
+ */
 export class WorkQueue<A extends object> {
   readonly #items = new Ring<A | Task>();
   readonly #appendAll: (appends: A[]) => Promise<void> | undefined;

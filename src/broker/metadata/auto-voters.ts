@@ -1,6 +1,3 @@
-/**
- * Implements `samsa.auto.voters`: the quorum leader applies the voter changes proposed by `nextVoterChange` (ADR 0061).
- */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -34,6 +31,9 @@ const CHECK_MS = 1000;
  */
 const SETTLING_TIMEOUTS = 2;
 
+/**
+ * Implements `samsa.auto.voters`: the quorum leader applies the voter changes proposed by `nextVoterChange` (ADR 0061).
+ */
 export class AutoVoters {
   readonly #options: AutoVotersOptions;
   readonly #tasks: BackgroundTasks;

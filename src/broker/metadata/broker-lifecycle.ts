@@ -1,7 +1,3 @@
-/**
- * Manages the broker's lifecycle (KIP-631): the broker registers, sends heartbeats, is unfenced once it has caught up
- * on metadata, and may shut down once other brokers lead its partitions. See Kafka's `BrokerLifecycleManager`.
- */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { retry } from '../../common/async/retry.ts';
@@ -62,6 +58,10 @@ const RETRIABLE_ERRORS: readonly ErrorName[] = [
 /** The heartbeat interval while the broker waits to be unfenced or to finish a controlled shutdown. */
 const FAST_HEARTBEAT_MS = 50;
 
+/**
+ * Manages the broker's lifecycle (KIP-631): the broker registers, sends heartbeats, is unfenced once it has caught up
+ * on metadata, and may shut down once other brokers lead its partitions. See Kafka's `BrokerLifecycleManager`.
+ */
 export class BrokerLifecycle {
   /** Returns the IDs of the partition leaders that this broker cannot reach. Called for each heartbeat. */
   unreachableBrokers: () => readonly number[] = () => [];

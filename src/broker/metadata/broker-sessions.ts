@@ -1,8 +1,3 @@
-/**
- * Broker sessions, tracked only by the active controller. A session expires after `broker.session.timeout.ms` without a
- * heartbeat (KIP-631), or when the broker's process exits (ADR 0034). The session of the broker in the controller's own
- * process never expires.
- */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { UnreachableReports } from './control/unreachable-leaders.ts';
@@ -43,6 +38,11 @@ interface Session {
   connection?: { readonly session: object; readonly forget: () => void } | undefined;
 }
 
+/**
+ * Broker sessions, tracked only by the active controller. A session expires after `broker.session.timeout.ms` without a
+ * heartbeat (KIP-631), or when the broker's process exits (ADR 0034). The session of the broker in the controller's own
+ * process never expires.
+ */
 export class BrokerSessions {
   readonly #options: BrokerSessionsOptions;
   readonly #sessions = new Map<number, Session>();

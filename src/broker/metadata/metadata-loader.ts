@@ -1,9 +1,3 @@
-/**
- * Builds images from committed batches and passes them to listeners. Listeners run sequentially in registration order,
- * and batches committed while they run are combined into the next image. A metadata transaction (KIP-868) takes effect
- * when it ends.
- */
-
 import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -28,6 +22,11 @@ export interface MetadataLoaderOptions {
   readonly onFailure: (failure: Error) => void;
 }
 
+/**
+ * Builds images from committed batches and passes them to listeners. Listeners run sequentially in registration order,
+ * and batches committed while they run are combined into the next image. A metadata transaction (KIP-868) takes effect
+ * when it ends.
+ */
 export class MetadataLoader {
   readonly #options: MetadataLoaderOptions;
   /** The image most recently passed to listeners. */
@@ -181,6 +180,7 @@ export class MetadataLoader {
       if (!(failure instanceof DecodeError)) throw failure;
       throw new Error(`the metadata record at offset ${offset} cannot be read: ${failure.message}`, { cause: failure });
     }
+
     switch (record.type) {
       case 'BeginTransactionRecord':
         this.#transaction = [];

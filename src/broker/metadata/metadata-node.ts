@@ -1,8 +1,3 @@
-/**
- * A node's metadata subsystem. Validates or formats the directories, opens the local replica of the metadata log, and
- * builds immutable images from it. The node can be a voter or an observer, a leader or a follower. Its controller is
- * active while it is the quorum leader.
- */
 import { join } from 'node:path';
 import type { Clock } from '../../common/platform/clock.ts';
 import { type FileSystem, isFileSystemError } from '../../common/platform/files/file-system.ts';
@@ -101,6 +96,11 @@ interface Parts {
  */
 const TIMEOUT_MS = 5000;
 
+/**
+ * A node's metadata subsystem. Validates or formats the directories, opens the local replica of the metadata log, and
+ * builds immutable images from it. The node can be a voter or an observer, a leader or a follower. Its controller is
+ * active while it is the quorum leader.
+ */
 export class MetadataNode {
   readonly nodeId: number;
   readonly clusterId: string;
@@ -138,13 +138,16 @@ export class MetadataNode {
     const { nodeId, fs, clock, random, logger, config, metadataLogDir, quorum } = options;
     const { controllerEndpoints: own = [] } = options;
     const [endpoint = DEFAULT_CONTROLLER_ENDPOINT] = own;
+
     const { clusterId, directoryIds } = await openDataDirectories({ ...options, controllerEndpoint: endpoint });
     const directory = join(metadataLogDir, METADATA_DIRECTORY);
     await fs.makeDirectory(directory);
     // The directory must be durable before a vote is stored in it.
     await fs.syncDirectory(metadataLogDir);
+
     const previousEpoch = previousBrokerEpoch(fs, options.logDirs);
     const snapshots = await SnapshotFiles.open(fs, directory, random);
+
     let staticVoters = quorum?.staticVoters ?? [];
     // If the voters are static but none are configured, the node may run on its own only if it was the sole voter in
     // its previous run.
@@ -153,6 +156,7 @@ export class MetadataNode {
     }
     const voterIds = staticVoters.map(({ voterId }) => voterId);
     const catchUp = await CatchUp.open(fs, directory, nodeId, voterIds);
+
     const openLog = options.openLog ?? openRaftLog;
     const committedBeforeStart = committedOffset(fs, options.logDirs);
     const log = await readingFrom(
@@ -167,6 +171,7 @@ export class MetadataNode {
         committedOffset: committedBeforeStart,
       }),
     );
+
     const local = { id: nodeId, directoryId: directoryIds.get(metadataLogDir)! };
     const listener = new QuorumListener({
       clusterId,
@@ -175,6 +180,7 @@ export class MetadataNode {
       onFatal: options.onFatal,
     });
     const { loader } = listener;
+
     const opened = KRaftNode.open({
       local,
       clusterId,
@@ -196,6 +202,7 @@ export class MetadataNode {
       onFailure: (failure) => listener.fail(failure),
     });
     const raft = await readingFrom(directory, opened);
+
     const generator = new SnapshotGenerator({
       raft,
       log,
@@ -204,12 +211,14 @@ export class MetadataNode {
       logger,
       config: options.snapshotConfig ?? defaultSnapshotConfig,
     });
+
     const known = () =>
       voterWithId(raft.voters, nodeId)?.endpoints.map((at) => ({ ...at, securityProtocol: PLAINTEXT }));
     const endpoints = () => (own.length > 0 ? own : (known() ?? []));
     const { hasEnded = () => Promise.resolve(false) } = options;
     const controller = new QuorumController({ raft, loader, config, endpoints, hasEnded, clock, random, logger });
     listener.connect({ raft, controller, generator });
+
     const node = new MetadataNode(nodeId, {
       clusterId,
       directoryIds,
@@ -220,10 +229,12 @@ export class MetadataNode {
       previousBrokerEpoch: previousEpoch,
       closeNetwork: () => quorum?.network.close(),
     });
+
     try {
       const others = [...raft.voters.filter(({ voterId }) => voterId !== nodeId), ...(quorum?.bootstrap ?? [])];
       if (quorum === undefined || others.length === 0) requireOnlyVoter(raft, local, directory);
       if (raft.voters.length === 0 && rememberedVoters(fs, directory)?.includes(nodeId)) throw stillStatic(directory);
+
       if (raft.isOnlyVoter) {
         await readingFrom(directory, raft.load());
         const image = loader.committedImage();
@@ -232,12 +243,14 @@ export class MetadataNode {
       } else if (catchUp === undefined && isVoter(raft.voters, local)) {
         checkVoterLog(fs, options.logDirs, directory, raft.nextOffset);
       }
+
       raft.start(own.map(({ name, host, port }) => ({ name, host, port })));
       node.#explainWait(options);
     } catch (failure) {
       await node.close();
       throw failure;
     }
+
     return node;
   }
 

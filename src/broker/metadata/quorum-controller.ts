@@ -1,11 +1,3 @@
-/**
- * The active controller. For each operation, it computes records from its in-memory state, appends and replays them in
- * the same event loop turn, and responds once they are committed. Each operation therefore sees the effects of all
- * earlier ones, whether or not they are committed yet.
- * The controller never waits for image listeners. If an append fails, the controller reverts to the last committed
- * image and stops.
- */
-
 import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { brokerClaimOf } from '../../../protocol/samsa/client-ids.ts';
@@ -69,6 +61,13 @@ export interface QuorumControllerOptions {
   readonly logger: Logger;
 }
 
+/**
+ * The active controller. For each operation, it computes records from its in-memory state, appends and replays them in
+ * the same event loop turn, and responds once they are committed. Each operation therefore sees the effects of all
+ * earlier ones, whether or not they are committed yet.
+ * The controller never waits for image listeners. If an append fails, the controller reverts to the last committed
+ * image and stops.
+ */
 export class QuorumController implements Controller {
   readonly #options: QuorumControllerOptions;
   readonly #raft: KRaftNode;

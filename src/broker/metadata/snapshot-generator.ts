@@ -1,9 +1,3 @@
-/**
- * Creates a metadata snapshot when enough bytes were written since the last one, or when the snapshot interval has
- * elapsed and something has changed. The log before the oldest snapshot can then be deleted. Corresponds to Kafka's
- * `SnapshotGenerator` and the cleanup in `KafkaMetadataLog`. Images are immutable, so a snapshot is written
- * incrementally while the node keeps running.
- */
 import { batches } from '../../../protocol/records/batch.ts';
 import type { KRaftControl } from '../../../protocol/records/control.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
@@ -54,6 +48,12 @@ export interface SnapshotGeneratorOptions {
   readonly logger: Logger;
 }
 
+/**
+ * Creates a metadata snapshot when enough bytes were written since the last one, or when the snapshot interval has
+ * elapsed and something has changed. The log before the oldest snapshot can then be deleted. Corresponds to Kafka's
+ * `SnapshotGenerator` and the cleanup in `KafkaMetadataLog`. Images are immutable, so a snapshot is written
+ * incrementally while the node keeps running.
+ */
 export class SnapshotGenerator {
   readonly #options: SnapshotGeneratorOptions;
   #bytes = 0;
@@ -121,6 +121,7 @@ export class SnapshotGenerator {
     const { raft, snapshots, clock, logger } = this.#options;
     const id: OffsetAndEpoch = { endOffset: image.offset + 1, epoch: image.epoch };
     if (snapshots.ids.some(({ endOffset }) => endOffset >= id.endOffset)) return;
+
     const startedMs = clock.monotonic();
     const { kraftVersion, voters } = raft.quorumAt(id.endOffset);
     const controls: KRaftControl[] =
@@ -130,10 +131,12 @@ export class SnapshotGenerator {
             { type: 'kraftVersion', value: { version: 0, kRaftVersion: kraftVersion } },
             { type: 'kraftVoters', value: { version: 0, voters } },
           ];
+
     const builder = new CheckpointBuilder(clock.now());
     const partial = await snapshots.create(id);
     try {
       await partial.append(builder.header(timestamp, controls));
+
       let frames: Buffer[] = [];
       let sizeBytes = 0;
       for (const frame of imageRecords(image)) {
@@ -150,12 +153,14 @@ export class SnapshotGenerator {
         sizeBytes += frame.length;
       }
       if (frames.length > 0) await partial.append(builder.batch(frames));
+
       await partial.append(builder.footer());
       await partial.freeze();
     } catch (failure) {
       await partial.abandon().catch(() => {});
       throw failure;
     }
+
     const tookMs = Math.round(clock.monotonic() - startedMs);
     logger.info({ ...id, sizeBytes: partial.size, tookMs, reason }, 'wrote a snapshot of the metadata');
     await this.#clean();

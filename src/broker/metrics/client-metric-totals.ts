@@ -1,7 +1,3 @@
-/**
- * Aggregates the metrics that clients push. It keeps the latest value of each gauge and a running total of each
- * counter, since clients push only the change in a counter.
- */
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Measured } from './otlp-metrics.ts';
 
@@ -21,6 +17,10 @@ export interface ClientSample {
 const MAX_SERIES = 100_000;
 const MAX_SERIES_BYTES = 128 * 1024 * 1024;
 
+/**
+ * Aggregates the metrics that clients push. It keeps the latest value of each gauge and a running total of each
+ * counter, since clients push only the change in a counter.
+ */
 export class ClientMetricTotals {
   readonly #byInstance = new Map<string, Map<string, ClientSample>>();
   readonly #memory = new FairPool(MAX_SERIES_BYTES);

@@ -1,9 +1,3 @@
-/**
- * Receives client metrics (KIP-714), like Kafka's `ClientMetricsManager`. The matching subscriptions determine which
- * metrics each client instance must push and how often. Each instance's last push (decompressed OTLP) is kept until the
- * instance disconnects or expires. Pushes are decoded and aggregated only after the first call to `samples()`.
- */
-
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { compressionType, decompress } from '../../../protocol/records/compression.ts';
@@ -61,6 +55,11 @@ export interface ClientMetricsOptions {
   readonly logger: Logger;
 }
 
+/**
+ * Receives client metrics (KIP-714), like Kafka's `ClientMetricsManager`. The matching subscriptions determine which
+ * metrics each client instance must push and how often. Each instance's last push (decompressed OTLP) is kept until the
+ * instance disconnects or expires. Pushes are decoded and aggregated only after the first call to `samples()`.
+ */
 export class ClientMetrics {
   readonly maxBytes: number;
   readonly #options: ClientMetricsOptions;
@@ -172,16 +171,19 @@ export class ClientMetrics {
         `Client [${id}] sent the previous request with state terminating to TRUE, can not accept any requests after that`,
       );
     }
+
     const nowMs = this.#options.clock.monotonic();
     // Clients wait for a random time before their first push after fetching their subscription, so the push interval is
     // not enforced for that push.
     const isDue = instance.lastGetMs > instance.lastPushMs || nowMs - instance.lastPushMs >= instance.pushIntervalMs;
     if (isDue) instance.lastPushMs = nowMs;
     else if (!terminating) throw throttled(id);
+
     if (subscriptionId !== instance.subscriptionId) {
       instance.lastError = 'UNKNOWN_SUBSCRIPTION_ID';
       throw new KafkaError('UNKNOWN_SUBSCRIPTION_ID', `Unknown client subscription id for the client [${id}]`);
     }
+
     if (code < 0 || code > LAST_COMPRESSION_TYPE) {
       instance.lastError = 'UNSUPPORTED_COMPRESSION_TYPE';
       throw new KafkaError(
@@ -189,6 +191,7 @@ export class ClientMetrics {
         `Unknown compression type [${code}] is received in telemetry request from [${id}]`,
       );
     }
+
     if (metrics.length > this.maxBytes) {
       throw new KafkaError(
         'TELEMETRY_TOO_LARGE',
@@ -304,6 +307,7 @@ function createInstance(
     for (const prefix of subscription.metrics) metrics.add(prefix);
     pushIntervalMs = Math.min(pushIntervalMs, subscription.intervalMs);
   }
+
   // In the protocol, `*` requests all metrics. Internally, that is represented by an empty prefix.
   const requested = metrics.has('') ? ['*'] : [...metrics].sort();
   return {

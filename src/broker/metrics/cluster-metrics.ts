@@ -31,11 +31,13 @@ export async function clusterMetrics({
   const underMinIsr: Sample[] = [{ value: 0 }];
   const atMinIsr: Sample[] = [{ value: 0 }];
   const replicaCounts: Sample[] = [];
+
   for (const { name, partitions } of image.topicsByName.values()) {
     const minIsr = minInSyncReplicas(image, name, config.minInsyncReplicas);
     let replicasOfTopic = 0;
     for (const partition of partitions.values()) {
       if (slices.isOver) await slices.pause();
+
       const { leader, replicas, isr, addingReplicas, removingReplicas } = partition;
       counts.partitions++;
       if (leader === NO_LEADER) counts.offline++;
@@ -44,10 +46,12 @@ export async function clusterMetrics({
         counts.replicas++;
         if (isReplicaOffline(image, partition, config.nodeId)) counts.offlineReplicas++;
       }
+
       if (leader !== config.nodeId) continue;
       counts.leaders++;
       if (isr.length < replicas.length - addingReplicas.length) counts.underReplicated++;
       replicasOfTopic += replicas.length;
+
       const aboveMinIsr = isr.length - Math.min(minIsr, replicas.length);
       if (aboveMinIsr < 0) counts.underMinIsr++;
       if (aboveMinIsr <= 0) {
@@ -58,11 +62,13 @@ export async function clusterMetrics({
     }
     if (replicasOfTopic > 0) replicaCounts.push({ labels: { topic: name }, value: replicasOfTopic });
   }
+
   const brokers = [...image.brokers.values()];
   const ofReplicas = (name: string, help: string, value: number): MetricFamily =>
     gauge(`kafka_server_replicamanager_${name}`, help, value);
   const ofController = (name: string, help: string, value: number): MetricFamily =>
     gauge(`kafka_controller_kafkacontroller_${name}`, help, value);
+
   const ofCluster = [
     ofController(
       'activecontrollercount',
@@ -82,6 +88,7 @@ export async function clusterMetrics({
     ofController('preferredreplicaimbalancecount', 'Partitions not led by their preferred replica', counts.imbalanced),
   ];
   if (!config.roles.broker) return ofCluster;
+
   return [
     ofReplicas('partitioncount', 'Partitions with a replica on this broker', counts.replicas),
     ofReplicas('leadercount', 'Partitions that this broker leads', counts.leaders),
@@ -136,6 +143,7 @@ export function quorumMetrics({ config, metadata }: Pick<ObservedNode, 'config' 
   const ofRaft = (name: string, help: string, value: number): MetricFamily =>
     gauge(`kafka_server_raft_metrics_${name}`, help, value);
   const image = metadata.image();
+
   return [
     gauge('kafka_server_raft_metrics_current_state', 'The state of this node in the quorum', [
       { labels: { state: quorum.state }, value: 1 },

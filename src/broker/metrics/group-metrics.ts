@@ -35,6 +35,7 @@ export async function groupMetrics({
     const key = `${groupType}\n${groupState}`;
     byState.set(key, (byState.get(key) ?? 0) + 1);
   }
+
   const ofGroups: Committed[][] = [];
   for (const { groupId } of listed) {
     const offsets = await groups.fetchOffsets(groupId, null);
@@ -43,6 +44,7 @@ export async function groupMetrics({
     );
     if (slices.isOver) await slices.pause();
   }
+
   const committed = ofGroups.flat();
   const classic = listed.filter(({ groupType }) => groupType === 'classic');
   return [

@@ -13,12 +13,14 @@ export function logMetrics({
   replicas,
 }: Pick<ObservedParts, 'logs' | 'replicas' | 'expiryClock' | 'scrub' | 'repair'>): MetricFamily[] {
   const directories = logs.directories();
+
   function* each(read: (log: Log) => number): Generator<Sample> {
     for (const log of logs.all()) {
       const { topic, partition } = log.topicPartition;
       yield { labels: { topic, partition }, value: read(log) };
     }
   }
+
   return [
     gauge(
       'kafka_log_log_size',

@@ -1,8 +1,3 @@
-/**
- * Detects event loop stalls and reports their causes. Work is measured in turns: a turn is one round of processing for
- * a connection, or one time slice of a long-running task, including the microtasks that follow. A stall is attributed
- * to a request only if that request's turn used enough CPU time to explain the stall.
- */
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -24,6 +19,11 @@ export interface LoopHolds {
 
 type Stats = Pick<RequestStats, 'latest' | 'starts'>;
 
+/**
+ * Detects event loop stalls and reports their causes. Work is measured in turns: a turn is one round of processing for
+ * a connection, or one time slice of a long-running task, including the microtasks that follow. A stall is attributed
+ * to a request only if that request's turn used enough CPU time to explain the stall.
+ */
 export class LoopWatch {
   /**
    * Event loop stalls, keyed by API name. Stalls that cannot be attributed to a single request are counted under the

@@ -12,6 +12,7 @@ export function mirrorMetrics({
 }: Pick<ObservedParts, 'mirrorWatch' | 'metadata'>): MetricFamily[] {
   const mirrors = [...(mirrorWatch.mirrors?.all ?? [])];
   if (mirrors.length === 0) return [];
+
   const topics = mirrors.flatMap(({ name: mirror, fetcher }) =>
     (fetcher?.topics() ?? []).map((each) => ({ ...each, labels: { mirror, topic: each.topic } })),
   );
@@ -19,11 +20,13 @@ export function mirrorMetrics({
   const states = Array.from(image.topicsByName.keys(), (topic) =>
     mirrorTopicState(image.configs(ConfigResourceType.TOPIC, topic)),
   );
+
   const byMirror = (read: (mirror: (typeof mirrors)[number]) => number | undefined) =>
     mirrors.flatMap((mirror) => {
       const value = read(mirror);
       return value === undefined ? [] : [{ labels: { mirror: mirror.name }, value }];
     });
+
   return [
     gauge(
       'samsa_mirror_lag',

@@ -47,6 +47,7 @@ export function decodeMetrics(bytes: Buffer): Measured[] {
   return decoder.measured;
 }
 
+/** Collects the data points of one `MetricsData` message, and enforces `MAX_POINTS` across all of its resources. */
 class MetricsDecoder {
   readonly measured: Measured[] = [];
   #left = MAX_POINTS;

@@ -15,6 +15,7 @@ export async function replicationMetrics({
     }
     if (slices.isOver) await slices.pause();
   }
+
   const { isrCounts, throttles } = replicas;
   return [
     gauge('kafka_server_replicafetchermanager_maxlag', 'The maximum lag of the followers on this broker, in records', [

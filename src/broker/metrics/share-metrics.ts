@@ -86,6 +86,7 @@ export async function shareMetrics({
   const { sessions, ports } = shares;
   const { acknowledged, loads, loadMs, evictions, expiredFetches, droppedDeadLetters } = ports.stats;
   const groups = [...shares.groups];
+
   const samples = OF_PARTITIONS.map((): Sample[] => []);
   for (const share of groups.flatMap(({ partitions }) => [...partitions.values()])) {
     const { topic, partition } = share.partition.topicPartition;
@@ -93,6 +94,7 @@ export async function shareMetrics({
     for (const [place, [, , , read]] of OF_PARTITIONS.entries()) samples[place]!.push({ labels, value: read(share) });
     if (slices.isOver) await slices.pause();
   }
+
   return [
     gauge('kafka_server_sharesessioncache_sharesessionscount', 'Share sessions', sessions.size),
     gauge('kafka_server_sharesessioncache_sharepartitionscount', 'Partitions in share sessions', sessions.partitions),
@@ -151,18 +153,22 @@ export async function shareCoordinatorMetrics({
   const shards = await shareStates.summary();
   const pruned = shards.filter(({ logStartOffset }) => logStartOffset > 0);
   const { topicsById } = metadata.image();
+
   const startOffsets: Sample[] = [];
   const lags: Sample[] = [];
   for (const { key, state } of shards.flatMap(({ states }) => states)) {
     const { startOffset, deliveryCompleteCount } = state;
     const topic = topicsById.get(key.topicId)?.name;
     if (topic === undefined || startOffset === UNINITIALIZED) continue;
+
     const labels = { sharegroup: key.groupId, topic, partition: key.partition };
     startOffsets.push({ labels, value: startOffset });
+
     const log = replicas.find(topic, key.partition)?.log;
     if (log === undefined || deliveryCompleteCount === UNINITIALIZED) continue;
     lags.push({ labels, value: Math.max(0, log.highWatermark - startOffset - deliveryCompleteCount) });
   }
+
   return [
     gauge(
       'kafka_sharegroup_start_offset',

@@ -40,6 +40,7 @@ const GAUGES: Table<TierStatus> = [
 /** Tiered storage metrics, by topic. Empty if the broker has no remote storage. */
 export function tierMetrics({ tier }: Pick<ObservedParts, 'tier'>): MetricFamily[] {
   if (tier === null) return [];
+
   const rows = Array.from(tier.partitions, (each) => ({
     topic: each.remote.id.topic,
     values: { ...each.remote.counts, ...each.status() },
@@ -49,6 +50,7 @@ export function tierMetrics({ tier }: Pick<ObservedParts, 'tier'>): MetricFamily
     for (const { topic, values } of rows) sums.set(topic, (sums.get(topic) ?? 0) + values[field]);
     return Array.from(sums, ([topic, value]) => ({ labels: { topic }, value }));
   };
+
   const { downloadedBytes, hits, misses } = tier.cacheStats;
   return [
     ...COUNTERS.map(([name, field, help]) => counter(`${PREFIX}${name}_total`, help, byTopic(field))),

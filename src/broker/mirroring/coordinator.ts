@@ -1,8 +1,3 @@
-/**
- * Performs the cluster-wide tasks of a mirror, and runs on only one broker. It syncs metadata from the source cluster,
- * and promotes the mirror on request. All of its state is in the metadata, so another broker can take over at any time.
- */
-
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -42,6 +37,10 @@ interface Decision extends Pick<SyncResult, 'copied'> {
   readonly expected?: { readonly messages: number; readonly topics: number };
 }
 
+/**
+ * Performs the cluster-wide tasks of a mirror, and runs on only one broker. It syncs metadata from the source cluster,
+ * and promotes the mirror on request. All of its state is in the metadata, so another broker can take over at any time.
+ */
 export class MirrorCoordinator {
   readonly #ports: MirrorPorts;
   readonly #name: string;
@@ -158,6 +157,7 @@ export class MirrorCoordinator {
     if (this.#has('stopping')) return this.#promote();
     // Do not report a failure to open the source here, because every broker already reports it.
     if (this.#source instanceof Error) return;
+
     const { cluster, sync, definition } = this.#source;
     const runSync = async (): Promise<SyncResult> => {
       const result = await sync.run().catch((cause: unknown) => {
@@ -167,14 +167,17 @@ export class MirrorCoordinator {
       this.#setResult({ problems: result.problems, notes: [...delayed, ...result.notes] });
       return result;
     };
+
     const promoting = this.#field('promoting');
     if (promoting === undefined) {
       this.#waitingFor = null;
       return void (await runSync());
     }
+
     this.#catchUp ??= new CatchUp(cluster, this.#destination, /^\d+$/.test(promoting) ? Number(promoting) : undefined);
     const catchUp = this.#catchUp;
     const check = () => catchUp.check(partitionsOf(this.#topics().filter(({ name }) => !sync.isDeleted(name))));
+
     // Check both before and after the metadata is synced. This ensures that group offsets are not clamped to an
     // incomplete log, and that no newly added topic or partition is missed.
     const before = await check().catch(reasonOf);
@@ -183,13 +186,16 @@ export class MirrorCoordinator {
     const { problems, notes, copied } = synced;
     this.#waitingFor = (problems[0] ?? before)?.slice(0, MAX_REPORTED_CHARS) ?? (await check());
     if (this.#waitingFor !== null || this.#catchUp !== catchUp) return;
+
     // With `--idle 0`, the end offsets were read before the sync, so catch up once more with newer ones.
     if (catchUp.state === goal && catchUp.finalSync === undefined) return catchUp.restartAfter(synced);
+
     const { schedulerOffsets, delayedMessages, unstable } = catchUp.state!;
     const names = this.#topicNames();
     const lack = schedulerOffsets === null ? null : await lackOfRoom(this.#destination, delayedMessages, names);
     this.#waitingFor = lack && `capacity: ${lack}`;
     if (this.#waitingFor !== null || this.#catchUp !== catchUp) return;
+
     const notCopied = [
       ...(delayedMessages > 0 && schedulerOffsets === null
         ? [`${count(delayedMessages, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`]
@@ -198,12 +204,14 @@ export class MirrorCoordinator {
       ...this.#topics().flatMap((topic) => gapsOf(topic) ?? []),
       ...notes,
     ];
+
     const decision: Decision = {
       copied,
       schedulerOffsets,
       expected: { messages: delayedMessages, topics: names.length },
       notCopied: [...some(notCopied), ...neverMirrored(definition)],
     };
+
     // Record the decision to promote in the metadata before acting on it. A promotion cannot be undone, and another
     // broker may have to finish it.
     await setMirrorFields(this.#destination, this.#name, { stopping: JSON.stringify(decision) });
@@ -215,9 +223,11 @@ export class MirrorCoordinator {
     let missing = 0;
     let late = 0;
     let leftBehind = [] as string[];
+
     await promoteTopics(this.#destination, this.#topicNames(), async (topics) => {
       if (decision === undefined) return;
       [delayedMessages, missing, late] = await this.#copyDelayed(topics, decision);
+
       leftBehind = ["the source's final end offsets could not be read, so it may have received more records"];
       const found = this.#leftBehind(topics, delayedMessages > 0 && missing === 0).then((sentences) => {
         leftBehind = sentences;
@@ -228,8 +238,10 @@ export class MirrorCoordinator {
         found.catch(() => {}),
       );
     });
+
     // Check again for mirror topics, because one may have been created just as mirroring was being stopped.
     if (this.#topics().length > 0) return;
+
     const account = decision && {
       copied: { ...decision.copied, delayedMessages },
       notCopied: [
@@ -242,6 +254,7 @@ export class MirrorCoordinator {
     };
     if (account !== undefined) this.#onPromoted(account);
     this.#logger.info({ mirror: this.#name, ...account }, `promoted mirror ${this.#name}; its topics are now writable`);
+
     await deleteLedger(this.#destination, this.#name);
     await removeMirror(this.#destination, this.#name);
   }

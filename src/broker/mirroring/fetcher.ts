@@ -1,9 +1,3 @@
-/**
- * Fetches records from a mirror's source cluster for the partitions that this broker leads, with one request in flight
- * per source broker. It acts as an ordinary `read_uncommitted` consumer without a group. It therefore sees transaction
- * markers, but never records above the source's high watermark.
- */
-
 import {
   AlterConfigOp,
   CONSUMER_REPLICA_ID,
@@ -60,6 +54,11 @@ export interface TopicProgress {
   readonly problem: string | null;
 }
 
+/**
+ * Fetches records from a mirror's source cluster for the partitions that this broker leads, with one request in flight
+ * per source broker. It acts as an ordinary `read_uncommitted` consumer without a group. It therefore sees transaction
+ * markers, but never records above the source's high watermark.
+ */
 export class MirrorFetcher {
   readonly #ports: MirrorPorts;
   readonly #name: string;
@@ -208,17 +207,21 @@ export class MirrorFetcher {
   async #fetchFrom(leaderId: number): Promise<void> {
     if (this.#fetching.has(leaderId)) return;
     this.#fetching.add(leaderId);
+
     for (let round = 0; ; round++) {
       const { clock } = this.#ports;
       while (this.#throttledUntilMs > clock.monotonic() && this.#copies.size > 0) {
         await this.#pause(Math.ceil(this.#throttledUntilMs - clock.monotonic()));
       }
+
       const led = [...this.#copies.values()].filter((copy) => isFetchable(copy) && copy.leader!.id === leaderId);
       if (led.length === 0) break;
+
       // Rotate the partition order. The source fills its response in request order, so partitions that were always last
       // could be starved.
       const copies = [...led.splice(round % led.length), ...led];
       for (const copy of copies) copy.isBusy = true;
+
       const startMs = clock.monotonic();
       const fetchedBytes = this.#fetchedBytes;
       try {
@@ -228,11 +231,14 @@ export class MirrorFetcher {
         for (const copy of copies) copy.interrupt(reasonOf(failure));
       }
       for (const copy of copies) copy.isBusy = false;
+
       if (copies.every(isFetchable)) this.#retries = 0;
       else void this.#lookUpLeaders();
+
       const earlyMs = Math.ceil(startMs + MIN_EMPTY_FETCH_MS - clock.monotonic());
       if (earlyMs > 0 && this.#fetchedBytes === fetchedBytes) await this.#pause(earlyMs);
     }
+
     this.#fetching.delete(leaderId);
   }
 
@@ -251,20 +257,24 @@ export class MirrorFetcher {
         ...requested.get(copy)!,
       })),
     }));
+
     const isByName = topics.some(({ topicId }) => topicId === ZERO_UUID);
     const request = { maxWaitMs: MAX_WAIT_MS, minBytes: Math.min(MIN_BYTES, maxBytes), maxBytes, topics };
     const response = await link.send(FETCH, request, isByName ? { maxVersion: FETCH_BY_NAME_VERSION } : {});
     throwIfFailed(response, 'Fetch from the source');
+
     const responses = new Map<string, PartitionResponse>();
     for (const { topic, topicId, partitions } of response.responses) {
       for (const each of partitions) responses.set(`${topic || topicId} ${each.partitionIndex}`, each);
     }
     this.#count([...responses.values()].reduce((sum, { records }) => sum + (records?.length ?? 0), 0));
+
     const slices = this.#ports.timeBudget.slices().begin();
     for (const [copy, { fetchOffset }] of requested) {
       const { topic, partition } = copy.partition.topicPartition;
       const found = responses.get(`${topic} ${partition}`) ?? responses.get(`${copy.sourceTopicId} ${partition}`);
       if (found === undefined || this.#copies.get(copy.partition) !== copy) continue;
+
       try {
         if (found.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
           copy.outOfRange(fetchOffset, await startOffsetOf(link, copy));

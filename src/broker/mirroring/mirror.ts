@@ -1,8 +1,3 @@
-/**
- * Runs one mirror on this broker. It fetches records for the mirror partitions that the broker leads, and may also act
- * as the mirror's coordinator.
- */
-
 import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
 import { coordinatorToken, MIRROR_PURPOSE } from '../../../protocol/samsa/client-ids.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -25,6 +20,10 @@ interface MirrorSettings {
   readonly onPromoted: (account: PromotionAccount) => void;
 }
 
+/**
+ * Runs one mirror on this broker. It fetches records for the mirror partitions that the broker leads, and may also act
+ * as the mirror's coordinator.
+ */
 export class Mirror {
   readonly name: string;
   readonly settings: MirrorSettings;

@@ -1,5 +1,3 @@
-/** Runs this broker's part of every mirror that is defined in the cluster metadata (ADR 0094). */
-
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
 import { mirrorFields } from '../../common/config/mirror-keys.ts';
@@ -10,6 +8,7 @@ import type { MirrorPorts } from './ports.ts';
 /** How many accounts of finished promotions a broker keeps. */
 const MAX_ACCOUNTS = 20;
 
+/** Runs this broker's part of every mirror that is defined in the cluster metadata (ADR 0094). */
 export class Mirrors {
   readonly #ports: MirrorPorts;
   readonly #mirrors = new Map<string, Mirror>();

@@ -1,8 +1,3 @@
-/**
- * Copies one source partition into the mirror partition that this broker leads. The copy position is simply the log end
- * offset, so a new leader resumes without any stored state.
- */
-
 import { allBatches, type BatchView, batches as batchesIn } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { checkSourceBatch, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
@@ -38,6 +33,10 @@ interface Losses {
   storeOvertaken(): Promise<void>;
 }
 
+/**
+ * Copies one source partition into the mirror partition that this broker leads. The copy position is simply the log end
+ * offset, so a new leader resumes without any stored state.
+ */
 export class PartitionCopy {
   readonly partition: Partition;
   /** The local leader epoch. A new epoch needs a new instance, since the log may have been truncated in between. */
@@ -172,6 +171,7 @@ export class PartitionCopy {
     const { partition } = this;
     const endOffset = partition.log.logEndOffset;
     if (highWatermark < endOffset) return this.doubt(this.#truncated(`it ends at offset ${highWatermark}`));
+
     const taken = affordablePrefix(records ?? Buffer.alloc(0));
     const batches = [...verifiedBatches(taken, `${partition.name} of the source`, fetchOffset)];
     if (batches[0] !== undefined && batches[0].baseOffset < endOffset) {
@@ -181,21 +181,26 @@ export class PartitionCopy {
       }
       this.#isVerified = true;
     }
+
     // If the source has compacted or deleted the last batch, there is nothing to compare.
     this.#isVerified ||= batches.length > 0 || fetchOffset >= endOffset;
     this.#doubtSinceMs = undefined;
+
     const isEmpty = fetchOffset === highWatermark;
     const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);
     await this.#reportDeleted(endOffset, logStartOffset);
     await this.#reportOvertaken(batches, Math.max(endOffset, logStartOffset));
+
     const gapEnd = Math.min(nextOffset, logStartOffset);
     const offset = endOffset < gapEnd ? await this.#abortInGap(endOffset, gapEnd) : endOffset;
     for (const append of mirrorAppends(batches, offset, nextOffset)) {
       if (!this.isCurrent) return;
       await this.#append('append', append.records);
     }
+
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
+
     if (partition.log.logEndOffset >= highWatermark) this.#caughtUpAtMs = this.#clock.now();
     this.#sourceEndOffset = highWatermark;
     this.problem = null;

@@ -1,13 +1,12 @@
-/**
- * Loads the mirroring code only when the first mirror is created, so that clusters without mirrors pay no cost for it.
- */
-
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import type { ConfigFollowers } from '../config/config-followers.ts';
 import type { Mirrors } from './mirrors.ts';
 import type { MirrorPorts } from './ports.ts';
 
+/**
+ * Loads the mirroring code only when the first mirror is created, so that clusters without mirrors pay no cost for it.
+ */
 export class MirrorWatch {
   readonly #ports: MirrorPorts;
   readonly #stopping = new AbortController();

@@ -1,8 +1,3 @@
-/**
- * Writes responses to a socket. File regions use zero-copy transfer where possible. Otherwise they are read one chunk
- * at a time as the client consumes them, so the first bytes go out early and a 50 MB response needs memory for only one
- * chunk. Large in-memory parts are also spread over several event loop turns.
- */
 import type { FileRegion, MessagePart } from '../../../protocol/wire/message-part.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
@@ -42,6 +37,11 @@ interface Waiting {
   readonly whenSent: (() => void) | undefined;
 }
 
+/**
+ * Writes responses to a socket. File regions use zero-copy transfer where possible. Otherwise they are read one chunk
+ * at a time as the client consumes them, so the first bytes go out early and a 50 MB response needs memory for only one
+ * chunk. Large in-memory parts are also spread over several event loop turns.
+ */
 export class ResponseWriter {
   /** Whether the socket supports zero-copy file transfer. If not, callers should read records into memory first. */
   readonly acceptsFileRegions: boolean;
@@ -116,6 +116,7 @@ export class ResponseWriter {
   readonly #send = (): void => {
     // Stop if the socket has been destroyed. Node would never send the data, and a close event is about to follow.
     if (this.#isClosed || this.#socket.destroyed) return;
+
     let leftBytes = TURN_BYTES;
     for (let region = this.#nextRegion(); region !== undefined; region = this.#nextRegion()) {
       if (this.#socket.writableLength > 0) {
@@ -127,10 +128,12 @@ export class ResponseWriter {
         this.#sendLater();
         return;
       }
+
       if (Buffer.isBuffer(region)) {
         this.#writePiece(region.subarray(this.#sentBytes, this.#sentBytes + COPIED_BYTES));
         return;
       }
+
       const wanted = Math.min(region.length - this.#sentBytes, leftBytes);
       const descriptor = descriptorOf(this.#socket);
       const sent = descriptor < 0 ? 0 : region.sendTo(descriptor, this.#sentBytes, wanted);
@@ -141,6 +144,7 @@ export class ResponseWriter {
         return;
       }
     }
+
     this.#isSending = false;
     if (this.#whenEnded === undefined) this.#listener.drained();
     else this.#socket.end(this.#whenEnded);

@@ -103,6 +103,7 @@ export class SocketServer {
         { listener: name, open: 0, accepted: 0, refused: 0, failedHandshakes: 0 },
       ]),
     );
+
     const { handler, limits, clock, logger, whereHttpIs = '', addressThrottleMs = () => 0, maxDescriptors } = options;
     this.#quotas = new ConnectionQuotas({
       limits,
@@ -111,6 +112,7 @@ export class SocketServer {
       addressThrottleMs,
       maxDescriptors,
     });
+
     const { buffers = new BufferPool(), timeBudget = new TimeBudget(clock) } = options;
     const { queuedMaxRequestBytes, socketRequestMaxBytes } = limits;
     const readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
@@ -119,6 +121,7 @@ export class SocketServer {
       overdraftLimitBytes: socketRequestMaxBytes,
       clock,
     };
+
     this.#ports = {
       handler,
       limits,
@@ -302,8 +305,10 @@ export class SocketServer {
       socket.destroy();
       return;
     }
+
     const ip = javaAddress(socket.remoteAddress);
     const counts = this.#byListener.get(listener.name)!;
+
     const refuse = (reason: string): void => {
       counts.refused++;
       this.#ports.warnings.warn(`${listener.name} ${ip} ${reason}`, (leftOut) => {
@@ -312,6 +317,7 @@ export class SocketServer {
       });
       socket.destroy();
     };
+
     const admit = (release: () => void): void => {
       // The client may have disconnected while its connection was waiting to be accepted.
       if (socket.destroyed) {
@@ -326,6 +332,7 @@ export class SocketServer {
       });
       this.#open(socket, listener, ip, onError);
     };
+
     this.#quotas.arrive({ ip, admit, refuse }, listener);
   }
 
@@ -340,6 +347,7 @@ export class SocketServer {
       this.#serve(socket, new SocketConnection(open, listener, this.#accepted++, this.#ports));
       return;
     }
+
     this.#handshakes++;
     front.begin(socket, {
       done: (secured, certificate) => {

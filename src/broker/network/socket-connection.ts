@@ -57,10 +57,12 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     this.#ports = ports;
     this.peerCertificate = peerCertificate;
     this.#lastActiveMs = ports.clock.monotonic();
+
     this.#reader = new RequestReader(open, listener, ports, this);
     const { socket } = this.#reader;
     this.#socket = socket;
     this.#sender = new ResponseSender(socket, ports, this);
+
     this.listenerName = listener.name;
     this.securityProtocol = listener.securityProtocol;
     this.isPrivileged = listener.isPrivileged === true;
@@ -69,6 +71,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     this.localHost = javaAddress(socket.localAddress ?? '');
     this.localPort = socket.localPort ?? 0;
     this.id = `${this.localHost}:${this.localPort}-${this.clientHost}:${this.clientPort}-0-${index}`;
+
     socket.on('drain', () => this.drained());
     socket.on('end', () => this.#ended());
     socket.on('close', () => {

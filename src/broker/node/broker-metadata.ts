@@ -1,4 +1,3 @@
-/** Applies metadata changes to the broker, in this order: configs, replicas, coordinators. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
 import {
@@ -20,6 +19,7 @@ export interface BrokerMetadataOptions {
   readonly onTopicConfigs: (topics: Iterable<TopicImage>) => void;
 }
 
+/** Applies metadata changes to the broker, in this order: configs, replicas, coordinators. */
 export class BrokerMetadata {
   readonly #options: BrokerMetadataOptions;
 

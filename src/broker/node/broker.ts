@@ -1,5 +1,3 @@
-/** A running broker. See `open-broker.ts` for the startup sequence. */
-
 import type { BrokerReports, ReportName } from '../../../protocol/samsa/broker-reports.ts';
 import type { ScramMechanism } from '../../../protocol/sasl/scram.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
@@ -35,6 +33,7 @@ import { type BrokerOptions, type OpenBroker, openBroker } from './open-broker.t
 
 export type { BrokerOptions };
 
+/** A running broker. See `open-broker.ts` for the startup sequence. */
 export class Broker {
   /** The time that the broker took to become ready to serve requests, in milliseconds since `start` was called. */
   readonly readyMs: number;

@@ -1,8 +1,3 @@
-/**
- * A controller-only node (`process.roles=controller`). It stores the metadata log and accepts connections from other
- * nodes. It hosts no topics, serves no clients, and is not listed as a broker in the metadata.
- */
-
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { RunningParts } from '../../common/async/running-parts.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
@@ -23,6 +18,10 @@ import type { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import { type NodeOptions, type OpenNode, openNode } from './open-node.ts';
 
+/**
+ * A controller-only node (`process.roles=controller`). It stores the metadata log and accepts connections from other
+ * nodes. It hosts no topics, serves no clients, and is not listed as a broker in the metadata.
+ */
 export class ControllerNode {
   readonly #node: OpenNode;
   readonly #running: RunningParts;

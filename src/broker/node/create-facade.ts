@@ -40,6 +40,7 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     connectionThrottleMs: (ip) => ('quotas' in node ? node.quotas.connectionThrottleMs(ip) : 0),
   };
   if (!('localClient' in node)) return facade;
+
   return {
     ...facade,
     clusterId: node.clusterId,

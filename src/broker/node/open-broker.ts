@@ -77,23 +77,29 @@ export async function openBroker(
   if (!options.config.roles.broker) {
     throw new ConfigError('process.roles must include broker to start this node as a broker.');
   }
+
   const node = await openNode(options, running);
   const parts = await openParts(node, makeTier, running);
   const diagnostics = openDiagnostics(node, parts, (client) => localClients.open(client), testDiagnostics, running);
   const watching = options.config.samsaDiagnostics === 'off' ? observers : [diagnostics, ...observers];
   const apis = await brokerApis({ ...parts, diagnostics }, node, watching, intercept);
+
   await register(node, parts, running);
   await applyMetadata(node, parts, running);
+
   const fetchers = openFetchers(node.ports, parts);
   running.add('fetchers', () => fetchers.close());
   parts.configFollowers.add({ check: async () => {}, altered: () => fetchers.resize() });
+
   const localClients: LocalClients = openLocalClients(node.ports, parts, apis, tracing);
   running.add('clients', () => stopClients(node, parts, localClients));
   running.add('partition leadership', () => handOverLeadership(parts, fetchers));
+
   await node.unlessAborted(parts.life.unfence());
   startServing(node, parts, apis);
   parts.mirrorWatch.start(parts.configFollowers, running);
   await watchAutoBalance(node.ports, parts.metadata, parts.configFollowers, running);
+
   return {
     node,
     parts,
@@ -112,9 +118,11 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   const { metadata } = node.parts;
   const image = () => metadata.image();
   const member = { metadata, channel, life: brokerLife(ports, metadata, channel) };
+
   const storage = await openStorage(ports, member, node.failedDirs, running);
   const { replicas } = storage;
   const waiters = openWaiters(clock, replicas);
+
   const peers = openPeers(ports, member, running);
   const coordinating = openCoordinators(ports, metadata, replicas, {
     ...peers,
@@ -122,16 +130,19 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   });
   const { configFollowers } = node;
   const topics = openTopicCreation(ports, member, coordinating.coordinators);
+
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
   const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
   const shares = openShares(ports, { ...shared, image, persister: coordinating.persister });
   const { repair, scrub, losses } = openScrub(ports, { ...shared, logs: storage.logs, image }, running);
   const tier = await openTier(ports, { ...shared, metadata, channel, repair }, makeTier);
   if (tier !== null) running.add('tiered storage', () => tier.close());
+
   const slots = config.maxIncrementalFetchSessionCacheSlots;
   const fetchSessions = new FetchSessionCache({ slots, clock, random });
   ports.limits.watch('fetch-sessions', () => ({ used: fetchSessions.size, max: slots }));
   ports.limits.watch('fetch-memory', () => ({ used: fetchMemory.heldBytes, max: config.samsaFetchMaxInFlightBytes }));
+
   const logger = ports.loggers.named('samsa.broker');
   return {
     ...node.parts,
@@ -235,19 +246,23 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
       }
     },
   });
+
   running.add('coordinators', () => {
     for (const { coordinator } of coordinators.all) coordinator.shutdown();
   });
   running.add('share partitions', () => parts.shares.stop());
+
   await metadata.addListener(async (image, delta) => {
     parts.brokerClient.disconnectFromEnded(delta.brokers);
     await brokerMetadata.apply(image, delta);
     followMetadata(parts.tier, delta, ports);
     parts.notifyChange();
   });
+
   // A new cluster stores its min.insync.replicas in the metadata (KIP-966), so raising it in the file does nothing.
   const { minInsyncReplicas } = view.current();
   if (minInsyncReplicas >= config.minInsyncReplicas) return;
+
   const wanted = `min.insync.replicas=${config.minInsyncReplicas}`;
   loggers
     .named('samsa.broker')

@@ -68,12 +68,14 @@ export function openCoordinators(
 ): OpenCoordinators {
   const { config, view, loggers, clock, expiryClock, timeBudget, random } = ports;
   const image = () => metadata.image();
+
   const verifications = new VerificationStats();
   const stopping = new AbortController();
   // Lift the listener limit, because each in-flight transaction verification adds an abort listener.
   setMaxListeners(0, stopping.signal);
   const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
   const writer = new CoordinatorPartitions(replicas, transactionalWrites);
+
   // The configured partition count is used only until the topic is created. After that, the topic's actual partition
   // count applies.
   const numPartitions =
@@ -81,6 +83,7 @@ export function openCoordinators(
     () =>
       image().topicsByName.get(name)?.partitions.size ?? numPartitions;
   const maxStateBytes = () => view.current().samsaCoordinatorMaxStateBytes ?? getHeapStatistics().heap_size_limit / 4;
+
   const ofShares = shareStateTopic(config);
   const shareWriteTimes = new TimeHistogram();
   const shareStates = new ShareCoordinator({
@@ -93,12 +96,14 @@ export function openCoordinators(
     numPartitions: numPartitions(ofShares),
     onWritten: (durationMs) => shareWriteTimes.took(durationMs),
   });
+
   const persister = new ClusterPersister({
     clock,
     image,
     send: (brokerId, api, body) => brokerClient.send(brokerId, api, body),
     createStateTopic: () => createInternalTopic(ofShares.name),
   });
+
   const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
   const ofGroups = offsetsTopic(config);
   const groups = new GroupCoordinator({
@@ -117,6 +122,7 @@ export function openCoordinators(
     }),
     numPartitions: numPartitions(ofGroups),
   });
+
   const ofTransactions = transactionTopic(config);
   const transactions = new TransactionCoordinator({
     clock,
@@ -132,9 +138,11 @@ export function openCoordinators(
     transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
     markers: markerChannel(brokerClient, image),
   });
+
   ports.limits.watch('groups', () => groups.usage('groups'));
   ports.limits.watch('offsets', () => groups.usage('offsets'));
   ports.limits.watch('transactional-ids', () => transactions.usage());
+
   const ofScheduler = scheduledMessagesTopic(config);
   const scheduling = openScheduler(ports, {
     image,
@@ -145,6 +153,7 @@ export function openCoordinators(
     isDiskFull: (partition) => replicas.find(ofScheduler.name, partition)?.log.diskSpace?.isFull === true,
     createTopic: () => createInternalTopic(ofScheduler.name),
   });
+
   const registered = [
     { keyType: CoordinatorType.GROUP, topic: ofGroups, coordinator: groups },
     { keyType: CoordinatorType.TRANSACTION, topic: ofTransactions, coordinator: transactions },
@@ -152,11 +161,13 @@ export function openCoordinators(
     { keyType: null, topic: ofScheduler, coordinator: scheduling.messageScheduler },
   ];
   const coordinators = new Coordinators(registered, loggers.named('samsa.coordinator'));
+
   const abortCoordinatorRequests = (): void => {
     stopping.abort(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping'));
     persister.stopRetrying();
     scheduling.schedulerClient.stop();
   };
+
   return {
     ...scheduling,
     groups,

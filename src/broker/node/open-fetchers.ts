@@ -36,6 +36,7 @@ export function openFetchers(
       brokerClient.send(id, API_VERSIONS, { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: '1' }),
   });
   life.unreachableBrokers = () => reachability.check();
+
   return new Fetchers({
     replicas,
     clock,

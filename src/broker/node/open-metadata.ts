@@ -45,9 +45,11 @@ export function openMetadata(
     clientId: `raft-client-${nodeId}`,
     requestTimeoutMs: config.controllerQuorumRequestTimeoutMs,
   });
+
   const endpoints = controllerEndpoints(config, bound);
   const at = ({ host, port }: ControllerAddress): VoterEndpoint => ({ name: listenerName, host, port });
   const connect = (address: ControllerAddress) => nodes.open({ id: -1, endpoints: [at(address)] });
+
   const staticVoters = quorumVoters.map((voter) => voterAt({ id: voter.nodeId, directoryId: NO_DIRECTORY }, at(voter)));
   const quorum = {
     network: new QuorumNetwork(nodes, listenerName, config.samsaAutoVoters ? endpoints[0]?.host : undefined),
@@ -56,6 +58,7 @@ export function openMetadata(
     bootstrap: quorumBootstrapServers.map((server, index) => ({ id: -2 - index, endpoints: [at(server)] })),
     joinsQuorum: config.roles.controller && config.controllerQuorumAutoJoinEnable,
   };
+
   const isReachable = endpoints.length > 0 || !config.roles.controller;
   const logger = loggers.named('samsa.metadata');
   return MetadataNode.open({
@@ -102,6 +105,7 @@ export function openChannel(
     },
     serve,
   );
+
   const channel = new ControllerChannel({
     nodes,
     clock,
@@ -114,6 +118,7 @@ export function openChannel(
     },
     applied: (metadataOffset) => metadata.applied(({ offset }) => offset >= metadataOffset),
   });
+
   metadata.onControllerChange(() => channel.controllerChanged(metadata.quorum.leaderId));
   if (config.roles.controller) void registerController(metadata, channel, loggers.named('samsa.metadata'));
   return channel;

@@ -145,16 +145,20 @@ export async function openNode(
 ): Promise<OpenNode> {
   running.add('executor', () => executor.close());
   running.add('sandbox', () => sandbox.close());
+
   const clock = new TimerHeap(clockBelow);
   const livenessClock = livenessBelow === undefined ? clock : new TimerHeap(livenessBelow);
   const startedMs = clock.monotonic();
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
   const view = new ConfigView(config, loggers, logger);
+
   const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
   running.add('certificate checks', () => certificates.close());
+
   const reports = new StatusReports();
   reports.provide('certificates', () => certificates.findings());
   reports.provide('version', () => packageJson.version);
+
   const limits = new Limits();
   limits.watch('heap', () => {
     const { used_heap_size: used, heap_size_limit: max } = getHeapStatistics();
@@ -165,6 +169,7 @@ export async function openNode(
       .warnings()
       .map(({ text, advice }) => ({ status: 'warning', text: `node ${config.nodeId} has ${text}`, advice })),
   );
+
   let isLoaded = false;
   // Until the metadata is loaded, assume that there are other nodes.
   const hasPeers = (): boolean => !isLoaded || nodeIdsOf(metadata).some((id) => id !== config.nodeId);
@@ -176,10 +181,12 @@ export async function openNode(
     settings: () => view.current().settings,
     logger: loggers.named('samsa.network'),
   });
+
   const stats = new RequestStats(clock);
   const loopWatch = watchesLoop ? new LoopWatch(clock, stats, loggers.named('samsa.request')) : null;
   running.add('event loop monitor', () => loopWatch?.close());
   const timeBudget = new TimeBudget(clock, (nowMs) => loopWatch?.turn(nowMs));
+
   const diskSpaces = new Map<string, DiskSpace>();
   const expiryClock = new ExpiryClock({
     clock,
@@ -189,6 +196,7 @@ export async function openNode(
     directory: config.metadataLogDir,
     graceMs: () => view.current().samsaClockJumpGraceMs,
   });
+
   const ports: BrokerPorts = {
     config,
     view,
@@ -212,8 +220,10 @@ export async function openNode(
       onFatal?.(failure);
     },
   };
+
   const clientDispatcher = new DeferredDispatcher();
   const controllerDispatcher = new DeferredDispatcher();
+
   const configFollowers = new ConfigFollowers();
   const settings = () => view.current().settings;
   const reload = (): void => configFollowers.altered(settings());
@@ -222,8 +232,10 @@ export async function openNode(
     'TLS file checks',
     await watchTlsFiles(settings, reload, isRefused, clock, loggers.named('samsa.network')),
   );
+
   const tls = await listenersTls(config, clock, loggers.named('samsa.network'), certificates, hasPeers);
   await nodeConnections.preload();
+
   const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
   const sockets = new SocketServer({
     buffers,
@@ -239,6 +251,7 @@ export async function openNode(
     logger: loggers.named('samsa.network'),
     whereHttpIs: whereHttpIs(config),
   });
+
   // This precedes the wait for the quorum, which a node with an expired certificate cannot join until it is renewed.
   configFollowers.add({
     check: async (changed) => tls?.validate(changed),
@@ -247,6 +260,7 @@ export async function openNode(
       void nodeConnections.reload();
     },
   });
+
   limits.watch('connections', () => ({
     used: sockets.connectionCount,
     max: Math.min(connectionLimits(view.current()).maxConnections, fs.maxDescriptors),
@@ -256,12 +270,14 @@ export async function openNode(
     used: sockets.queuedRequestBytes,
     max: requestBytes < 0 ? DEFAULT_QUEUED_REQUEST_BYTES : requestBytes,
   }));
+
   const directories = [...config.logDirs, config.metadataLogDir];
   refuseForeignContent(fs, directories);
   // Lock the directories first, because two nodes that shared a directory would destroy each other's data.
   const locked = await lockDirectories(directories, fs, logger);
   running.add('locks', () => locked.release());
   const usableDirs = usableLogDirs(config, locked.failed, logger);
+
   const diskSpaceOptions = {
     fs,
     clock,
@@ -271,8 +287,10 @@ export async function openNode(
   for (const directory of new Set([...usableDirs, config.metadataLogDir])) {
     diskSpaces.set(directory, await DiskSpace.open(directory, diskSpaceOptions));
   }
+
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
+
   const beforeMetadata = { config, clock, timeBudget, sandbox, network, buffers, view, loggers };
   const metadata = await openMetadata(ports, { logDirs: usableDirs, ignoresCase: locked.ignoresCase }, boundListeners, {
     signal,
@@ -284,6 +302,7 @@ export async function openNode(
     },
   });
   running.add('metadata log', () => metadata.close());
+
   const acls = authorizerConfig(config.settings);
   const deadLetterPrefix = () => view.current().settings.text('errors.deadletterqueue.topic.name.prefix') ?? '';
   const authorizer = (image: () => MetadataImage): Authorizer | null =>
@@ -295,6 +314,7 @@ export async function openNode(
           configs: () => image().configsByResource,
           acls: () => (isLoaded ? securityRecords(image()).acls : undefined),
         });
+
   const parts = {
     ...beforeMetadata,
     metadata,
@@ -303,17 +323,21 @@ export async function openNode(
     audit: new AuditLog(loggers.named('samsa.audit'), clock, acls !== null),
     authorizer: authorizer(() => metadata.committedImage()),
   };
+
   const credentials = { image: () => metadata.image(), random, tokenSecret: config.delegationTokenSecretKey };
   const controllers = await controllerApis(parts, { stats, tls, credentials });
   running.add("controllers' listeners", () => sockets.stop(STOP_GRACE_MS, config.controllerListenerNames));
   running.add('quorum leadership', () => metadata.quorum.resign());
   controllerDispatcher.start(controllers.serve);
+
   await unlessAborted(metadata.ready(), signal);
   isLoaded = true;
   view.follow(() => metadata.image());
   quotas.follow(() => metadata.image());
+
   const channel = openChannel(ports, metadata, controllers.serveBroker);
   running.add('channel to the controller', () => channel.close());
+
   if (config.samsaAutoVoters && config.roles.controller) {
     const { AutoVoters } = await import('../metadata/auto-voters.ts');
     const voters = new AutoVoters({
@@ -325,8 +349,10 @@ export async function openNode(
     });
     running.add('automatic voter management', () => voters.close());
   }
+
   for (const diskSpace of diskSpaces.values()) diskSpace.start();
   running.add('disk space checks', () => Promise.all(Array.from(diskSpaces.values(), (diskSpace) => diskSpace.stop())));
+
   return {
     ports,
     parts,

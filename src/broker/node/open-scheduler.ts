@@ -29,6 +29,7 @@ export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, .
   const { config, view, clock, expiryClock, timeBudget, buffers, loggers, random } = ports;
   const logger = loggers.named('samsa.broker');
   const warnings = new RepeatedWarnings(clock);
+
   const messageScheduler = new MessageScheduler({
     ...dependencies,
     clock,
@@ -45,6 +46,7 @@ export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, .
   });
   ports.limits.watch('delayed-messages', () => messageScheduler.usage('messages'));
   ports.limits.watch('delayed-bytes', () => messageScheduler.usage('bytes'));
+
   const schedulerClient = new SchedulerClient({
     clock,
     timeBudget,
@@ -54,5 +56,6 @@ export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, .
     send: (leaderId, topic, partition, batch) =>
       sendBatch(brokerClient, { connection: `scheduler ${partition}` }, leaderId, topic, partition, batch),
   });
+
   return { messageScheduler, schedulerClient };
 }

@@ -31,6 +31,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
   const warn: SharePorts['warn'] = (kind, message) =>
     warnings.warn(kind, (leftOut) => logger.warn({ leftOut }, message));
   const settings = () => view.current().settings;
+
   const reading = {
     clock,
     parked,
@@ -39,6 +40,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     excerptFor: excerptsBy(executor, config.samsaMaxDecompressedBatchBytes),
   };
   const stats = new ShareStats();
+
   const deadLetters: DeadLetterPorts = {
     ...reading,
     image,
@@ -51,6 +53,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     createTopic: (name, configs) => topics.createWith(name, configs),
     produce: brokerProducer(brokerClient, { connection: 'dead letters' }),
   };
+
   const shares = new SharePartitions({
     image,
     settings,
@@ -65,6 +68,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       turns: ports.timeBudget,
     },
   });
+
   replicas.onPartitionChange((partition) => shares.partitionChanged(partition));
   ports.limits.watch('share-sessions', () => shares.sessions.usage);
   return shares;

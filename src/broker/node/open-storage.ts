@@ -40,8 +40,11 @@ export async function openStorage(
     logger: loggers.named('samsa.log'),
     failureTimeoutMs: config.logDirFailureTimeoutMs,
   });
+
   expiryClock.start();
   running.add('clock checkpoints', () => expiryClock.stop());
+
+  // These callbacks are assigned below, because they need the replica manager, which needs the open logs.
   let onLogFailure = (): void => {};
   let onMissingHead = (_: TopicPartition): void => {};
   const logs = await openLogs(ports, metadata, failed, logDirs, {
@@ -52,6 +55,7 @@ export async function openStorage(
     logs.followedMetadata(metadata.appliedImage().offset);
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
+
   reports.provide('dataSafety', () => [
     ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
     ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
@@ -61,11 +65,13 @@ export async function openStorage(
       missingHead === undefined ? [] : { ...topicPartition, firstOffset: missingHead.to },
     ),
   );
+
   life.recovered({
     haveLostRecords: logs.haveLostRecords || lacksEligibleLog(metadata.image(), config.nodeId, logs),
     epochBeforeKill: logs.epochBeforeKill,
   });
   await logs.recordBrokerEpoch(life.epochForCleanStop);
+
   const handovers = new ReplicaHandovers({
     nodeId: config.nodeId,
     image: () => metadata.image(),
@@ -79,6 +85,7 @@ export async function openStorage(
       channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
   });
   running.add('handover of replicas', () => handovers.stop());
+
   const replicas = new ReplicaManager({
     localBrokerId: config.nodeId,
     brokerEpoch: () => life.epoch,
@@ -102,6 +109,7 @@ export async function openStorage(
       if (home === undefined || ports.diskSpaces.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
     },
   });
+
   onLogFailure = () => {
     replicas.onDirectoryFailure();
     handovers.startChecks();
@@ -111,6 +119,7 @@ export async function openStorage(
     handovers.startChecks();
   };
   running.add('replicas', () => replicas.stop());
+
   const onlineDirs = logDirs.watch(logs, replicas);
   const moves = new LogDirMoves({
     logs,
@@ -121,6 +130,7 @@ export async function openStorage(
     assign: (replica) => logDirs.assign(replica),
   });
   running.add('moves between log directories', () => moves.stop());
+
   return { logs, replicas, moves, logDirs, onlineDirs };
 }
 

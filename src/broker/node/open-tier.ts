@@ -32,6 +32,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Dependencies, mak
     reports.provide('tier', () => reportWithoutStore(neighbours.replicas, clock.monotonic() - startMs));
     return null;
   }
+
   const { metadata, channel, brokerClient, topics, ...parts } = neighbours;
   const tier = await make({
     ...parts,
@@ -53,6 +54,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Dependencies, mak
   }).catch((cause) => {
     throw new ConfigError(`${cause.message}.`, { cause });
   });
+
   reports.provide('tier', () => tier.report());
   return tier;
 }

@@ -1,8 +1,3 @@
-/**
- * Creates the internal topics of streams groups in the background, using the client's principal. Every member heartbeat
- * can trigger a creation, so at most one request per topic is in flight at a time, and recent failures are cached
- * instead of retried.
- */
 import { LRUCache } from 'lru-cache';
 import { ErrorCode, errorName, toKafkaError } from '../../../protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
@@ -23,6 +18,11 @@ const MAX_FAILURES_BYTES = 8 * 1024 * 1024;
 /** The estimated size of a cached failure, excluding its strings. */
 const FAILURE_BYTES = 200;
 
+/**
+ * Creates the internal topics of streams groups in the background, using the client's principal. Every member heartbeat
+ * can trigger a creation, so at most one request per topic is in flight at a time, and recent failures are cached
+ * instead of retried.
+ */
 export class ClientTopics implements ClientTopicCreation {
   readonly #controller: Pick<ControllerChannel, 'forward'>;
   readonly #clock: Clock;

@@ -107,8 +107,10 @@ function decide(
   const peers = responses.filter((each) => each !== 'denied');
   const member = peers.find((each) => each !== undefined && 'voters' in each);
   if (member !== undefined && 'voters' in member) return join(node, member);
+
   const denying = node.list[responses.indexOf('denied')];
   if (denying !== undefined) return deniedBy(denying);
+
   const newcomers = peers.filter((each) => each !== undefined && 'key' in each);
   const missing = node.list.filter((_, index) => peers[index] === undefined).map(nameOf);
   if (missing.length > 0) {
@@ -118,6 +120,7 @@ function decide(
       'settings. Only if the cluster does not exist yet, samsa format --standalone lets one controller start alone'
     );
   }
+
   const initialVoters = new Map<number, Newcomer>();
   for (const each of newcomers) {
     const known = initialVoters.get(each.key.id) ?? each;
@@ -129,16 +132,20 @@ function decide(
     }
     initialVoters.set(known.key.id, known);
   }
+
   const clusterIds = new Set(newcomers.flatMap(({ clusterId }) => (clusterId === '' ? [] : [clusterId])));
   if ([...clusterIds].some((id, _, [first]) => !sameClusterId(id, first!))) {
     return `its controllers have different cluster IDs: ${[...clusterIds].join(', ')}`;
   }
+
   if (initialVoters.size === 1 && initialVoters.has(node.key.id)) {
     return (
       `${namesOf(node.list)} all resolve to this node. If it is the only controller, list only its own address in ` +
       'controller.quorum.bootstrap.servers; otherwise list one address per controller'
     );
   }
+
+  // The controller with the lowest node ID bootstraps the cluster, so that only one does.
   const [bootstrapperId = -1] = [...initialVoters.keys()].sort((a, b) => a - b);
   if (bootstrapperId !== node.key.id) return `node ${bootstrapperId} will bootstrap the cluster`;
   const voters = Array.from(initialVoters.values(), ({ key, at }) => voterAt(key, { name: node.listenerName, ...at }));
@@ -170,11 +177,13 @@ async function probe(
       const described = await link.send(DESCRIBE_CLUSTER, { endpointType: EndpointType.CONTROLLER });
       if (described.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return 'denied';
       const { clusterId } = described;
+
       const { topics, nodes } = await link.send(DESCRIBE_QUORUM, {
         topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
       });
       const partition = topics[0]?.partitions[0];
       if (partition === undefined) return undefined;
+
       const { errorCode, leaderId, observers, currentVoters } = partition;
       const [self] = observers;
       const listenersOf = (id: number) => nodes.find(({ nodeId }) => nodeId === id)?.listeners ?? [];
@@ -187,6 +196,7 @@ async function probe(
           list: namesOf(list),
         };
       }
+
       if (clusterId === '') return undefined;
       const voters = currentVoters.flatMap(({ replicaId: id, replicaDirectoryId: directoryId }) =>
         listenersOf(id).map((listener) => voterAt({ id, directoryId }, listener)),

@@ -1,8 +1,3 @@
-/**
- * Connects a broker to the active controller, local or remote. Forwards client requests in envelopes (KIP-590) and
- * sends the broker's own requests. Slow client requests never delay heartbeats or ISR changes. Corresponds to Kafka's
- * `NodeToControllerChannelManager`s.
- */
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { decodeResponse } from '../../../protocol/frames.ts';
 import { CREATE_TOPICS, type createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
@@ -62,6 +57,11 @@ const MAX_FORWARDED = 64;
  */
 type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
 
+/**
+ * Connects a broker to the active controller, local or remote. Forwards client requests in envelopes (KIP-590) and
+ * sends the broker's own requests. Slow client requests never delay heartbeats or ISR changes. Corresponds to Kafka's
+ * `NodeToControllerChannelManager`s.
+ */
 export class ControllerChannel {
   readonly #options: ControllerChannelOptions;
   readonly #controller: ActiveController;
@@ -276,8 +276,10 @@ class ActiveController {
   ): Promise<Decoded<Res>> {
     const { activeController, nodes, clock } = this.#options;
     const deadlineMs = clock.monotonic() + timeoutMs;
+
     for (;;) {
       if (this.#isClosed) throw new KafkaError('BROKER_NOT_AVAILABLE', 'this node is shutting down');
+
       const controller = activeController();
       if (controller !== undefined) {
         this.changed(controller.id);
@@ -288,6 +290,7 @@ class ActiveController {
           if (!(failure instanceof ConnectionError)) throw failure;
         }
       }
+
       if (clock.monotonic() >= deadlineMs) {
         throw new KafkaError(
           'REQUEST_TIMED_OUT',

@@ -35,6 +35,7 @@ export async function firstStart(
   const others = isStatic
     ? quorumVoters.filter((voter) => voter.nodeId !== nodeId)
     : await otherControllers(config, own, ports.network);
+
   if (roles.controller && others.length === 0) {
     const reason = directory.hasData ? undefined : standaloneBootstrapError(config);
     if (reason !== undefined) throw new ConfigError(reason);
@@ -42,6 +43,7 @@ export async function firstStart(
     if (doubt !== undefined) ports.logger.warn({}, doubt);
     return { voters: 'self', clusterId: clusterId ?? randomUuid(ports.random) };
   }
+
   if (roles.controller && !isStatic && !directory.hasData) {
     const node = {
       clusterId,
@@ -52,6 +54,7 @@ export async function firstStart(
     };
     return bootstrapOrJoin(node, ports);
   }
+
   if (clusterId !== null) return { voters: null, clusterId };
   const isInitialVoter = isStatic && roles.controller;
   return {

@@ -29,6 +29,7 @@ export function leaderOffsets(
     if (errorCode === 0) return offset;
     throw new KafkaError(errorName(errorCode), `ListOffsets for ${partition.name} failed on the leader`);
   };
+
   const endOfEpoch = async (of: Partition, currentLeaderEpoch: number, leaderEpoch: number) => {
     const { topic, partition } = of.topicPartition;
     const request = {
@@ -39,6 +40,7 @@ export function leaderOffsets(
     if (response.errorCode === 0) return response;
     throw new KafkaError(errorName(response.errorCode), `OffsetForLeaderEpoch for ${of.name} failed on the leader`);
   };
+
   return {
     leaderLog: async (partition, leaderEpoch) => {
       const [logStartOffset, logEndOffset] = await Promise.all(

@@ -1,9 +1,3 @@
-/**
- * Reports log directory failures and replica-to-directory assignments to the controller. After a failure, the
- * controller moves leadership of the affected partitions. If the metadata log directory or all directories fail, the
- * broker shuts down. Corresponds to Kafka's `LogDirFailureHandler` and `AssignmentsManager`.
- */
-
 import { KafkaError } from '../../../protocol/errors.ts';
 import { retry } from '../../common/async/retry.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -69,6 +63,11 @@ export function usableLogDirs(
   return logDirs.filter((directory) => !failed.has(directory));
 }
 
+/**
+ * Reports log directory failures and replica-to-directory assignments to the controller. After a failure, the
+ * controller moves leadership of the affected partitions. If the metadata log directory or all directories fail, the
+ * broker shuts down. Corresponds to Kafka's `LogDirFailureHandler` and `AssignmentsManager`.
+ */
 export class LogDirs {
   readonly #options: LogDirsOptions;
   /** Replicas whose log directories must be reported to the controller once the broker is registered. */
@@ -170,17 +169,20 @@ export class LogDirs {
   async #reportAssignments(): Promise<void> {
     const { image, clock, logger } = this.#options;
     if (!this.#isRegistered || this.#isReporting || this.#misplaced.size === 0) return;
+
     // Before metadata.version 3.7, the metadata cannot store directory assignments. The broker reports them the first
     // time it starts after metadata.version has been upgraded.
     if ((image().features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) {
       this.#misplaced.clear();
       return;
     }
+
     this.#isReporting = true;
     try {
       while (this.#misplaced.size > 0) {
         const assignments = [...this.#misplaced.values()];
         this.#misplaced.clear();
+
         // Keep retrying for as long as the controller is unavailable, because a replica cannot join the ISR while the
         // metadata assigns it to an offline directory.
         const assigned = await retry(
@@ -191,6 +193,7 @@ export class LogDirs {
             throw failure;
           },
         );
+
         for (const { error, topicId, partition } of assigned) {
           if (error !== null) {
             logger.warn(

@@ -1,7 +1,3 @@
-/**
- * Outbound connections from this node to others. The target listener's name determines whether they use TLS, which
- * certificate this node presents, and how it authenticates. The configs are the same as in Kafka.
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { certificateAdvice, identifyProtocol, isCertificateError, systemCode } from '../../client/connection/advice.ts';
 import {
@@ -55,6 +51,10 @@ export interface NodeConnectionsOptions {
   readonly logger: Logger;
 }
 
+/**
+ * Outbound connections from this node to others. The target listener's name determines whether they use TLS, which
+ * certificate this node presents, and how it authenticates. The configs are the same as in Kafka.
+ */
 export class NodeConnections {
   readonly #options: NodeConnectionsOptions;
   readonly #warnings: RepeatedWarnings;

@@ -30,17 +30,20 @@ export function sharePositions(
         return persister.readSummary({ groupId, topicId: found.id, partition }).catch(toKafkaError);
       }),
     );
+
     // Read the end offsets after the share state, so that they are never older than that state.
     const ends = await endOffsets(
       brokerClient,
       image(),
       partitions.filter((_, at) => hasLag(summaries[at])),
     );
+
     return summaries.map((summary, at) => {
       if (summary === null) return NO_POSITION;
       if (summary instanceof KafkaError) return summary;
       const { startOffset, leaderEpoch, deliveryCompleteCount } = summary;
       if (!hasLag(summary)) return { startOffset, leaderEpoch, lag: UNINITIALIZED };
+
       const name = partitionName(partitions[at]!);
       const end = ends.get(name) ?? new KafkaError('LEADER_NOT_AVAILABLE', `the leader of ${name} cannot be reached`);
       return end instanceof KafkaError

@@ -48,6 +48,7 @@ export function openTransactionalWrites(
       }
     },
   });
+
   const isVerificationEnabled = (): boolean => view.current().transactionPartitionVerificationEnable;
   return new TransactionalWrites({ clock, verifier, isVerificationEnabled });
 }

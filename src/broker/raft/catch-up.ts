@@ -1,8 +1,3 @@
-/**
- * Restricts the votes of a static voter that started with an empty directory, until it has caught up (ADR 0086). Static
- * voters are identified by node ID alone, so such a voter may have acknowledged records that it no longer has. Its vote
- * could then elect a leader that lacks them.
- */
 import { join } from 'node:path';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { OffsetAndEpoch } from './messages.ts';
@@ -14,6 +9,11 @@ import { QUORUM_STATE_FILE } from './quorum-state.ts';
  */
 export const CATCH_UP_MARKER = '.catching-up';
 
+/**
+ * Restricts the votes of a static voter that started with an empty directory, until it has caught up (ADR 0086). Static
+ * voters are identified by node ID alone, so such a voter may have acknowledged records that it no longer has. Its vote
+ * could then elect a leader that lacks them.
+ */
 export class CatchUp {
   readonly markerPath: string;
   readonly #fs: FileSystem;

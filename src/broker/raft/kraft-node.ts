@@ -1,9 +1,3 @@
-/**
- * A node of the KRaft quorum. Requests, responses and timeouts become tasks that run one at a time. After each task,
- * the node persists the quorum state if it changed, begins its epoch if it was elected, and only then sends the
- * messages in the outbox. Records are flushed concurrently, with one flush for all pending appends. A single-voter
- * quorum works the same way, but sends no requests.
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { durableState } from './epoch-state.ts';
@@ -47,6 +41,12 @@ type Work = () => Promise<void> | void;
 /** A no-op task, enqueued to make the node check for records to flush and messages to send. */
 const nothing: Work = () => {};
 
+/**
+ * A node of the KRaft quorum. Requests, responses and timeouts become tasks that run one at a time. After each task,
+ * the node persists the quorum state if it changed, begins its epoch if it was elected, and only then sends the
+ * messages in the outbox. Records are flushed concurrently, with one flush for all pending appends. A single-voter
+ * quorum works the same way, but sends no requests.
+ */
 export class KRaftNode {
   readonly #options: KRaftNodeOptions;
   readonly #core: RaftCore;

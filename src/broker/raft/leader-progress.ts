@@ -1,8 +1,3 @@
-/**
- * The leader's view of the other replicas in its epoch: each replica's fetch offset, which determines the high
- * watermark; when a majority last fetched (check quorum); and which voters have acknowledged the leader. Corresponds to
- * Kafka's `LeaderState`.
- */
 import type { Voters } from './logged-batch.ts';
 import type { ReplicaDescription } from './messages.ts';
 import { NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
@@ -22,6 +17,11 @@ interface Replica extends ReplicaKey {
   lastCaughtUpMs: number;
 }
 
+/**
+ * The leader's view of the other replicas in its epoch: each replica's fetch offset, which determines the high
+ * watermark; when a majority last fetched (check quorum); and which voters have acknowledged the leader. Corresponds to
+ * Kafka's `LeaderState`.
+ */
 export class LeaderProgress {
   readonly epochStartOffset: number;
   readonly granting: readonly number[];
@@ -174,6 +174,7 @@ export class LeaderProgress {
           lastCaughtUpTimestamp: timestamp(nowMs),
         };
       }
+
       const replica = this.#find(key);
       return {
         id: key.id,
@@ -183,12 +184,14 @@ export class LeaderProgress {
         lastCaughtUpTimestamp: timestamp(replica?.lastCaughtUpMs),
       };
     };
+
     this.#replicas = this.#replicas.filter(
       (replica) =>
         isVoter(voters, replica) ||
         isSameReplica(replica, this.#local) ||
         nowMs - replica.lastFetchMs < OBSERVER_SESSION_TIMEOUT_MS,
     );
+
     const observers = this.#replicas.filter((replica) => !isVoter(voters, replica));
     return { voters: voters.map(voterKey).map(description), observers: observers.map(description) };
   }

@@ -1,8 +1,3 @@
-/**
- * Requests that a replica sends to the leader about its own membership. A voter updates its endpoints and supported
- * versions (KIP-853). A controller that is not yet a voter requests to be added (`controller.quorum.auto.join.enable`,
- * KIP-1186).
- */
 import type { Follower } from './epoch-state.ts';
 import type { ResponseOf, Send } from './messages.ts';
 import type { RaftCore } from './raft-core.ts';
@@ -12,6 +7,11 @@ import { voterKey, voterWithId, withEndpoints } from './voter-set.ts';
 /** The levels of kraft.version that this implementation supports. */
 export const KRAFT_VERSIONS = { minVersion: 0, maxVersion: 1 } as const;
 
+/**
+ * Requests that a replica sends to the leader about its own membership. A voter updates its endpoints and supported
+ * versions (KIP-853). A controller that is not yet a voter requests to be added (`controller.quorum.auto.join.enable`,
+ * KIP-1186).
+ */
 export class OwnMembership {
   readonly #core: RaftCore;
   readonly #send: Send;

@@ -1,7 +1,3 @@
-/**
- * Allows one in-flight request per replica, with a backoff after a failure or an error response. Corresponds to Kafka's
- * `RequestManager`.
- */
 import { type Clock, steadyMs } from '../../common/platform/clock.ts';
 import type { RaftApi } from './messages.ts';
 import type { RaftConfig } from './raft-config.ts';
@@ -15,6 +11,10 @@ interface Connection {
   refused?: RaftApi;
 }
 
+/**
+ * Allows one in-flight request per replica, with a backoff after a failure or an error response. Corresponds to Kafka's
+ * `RequestManager`.
+ */
 export class PeerRequests {
   readonly #clock: Clock;
   readonly #config: RaftConfig;

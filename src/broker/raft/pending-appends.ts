@@ -1,4 +1,3 @@
-/** The batches that this replica has appended as leader and that are not committed yet. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { LoggedBatch } from './logged-batch.ts';
 import type { OffsetAndEpoch } from './messages.ts';
@@ -11,6 +10,7 @@ interface Pending {
   readonly reject: (failure: Error) => void;
 }
 
+/** The batches that this replica has appended as leader and that are not committed yet. */
 export class PendingAppends {
   readonly #log: RaftLog;
   #uncommitted: Pending[] = [];

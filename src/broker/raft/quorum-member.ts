@@ -1,8 +1,3 @@
-/**
- * A replica's quorum state machine. It tracks the replica's state in the current epoch, performs state transitions, and
- * persists the state. The only information that it needs from the log is the end offset and the last epoch.
- */
-
 import { type Clock, steadyMs } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -34,6 +29,10 @@ export interface QuorumMemberOptions {
   readonly logger: Logger;
 }
 
+/**
+ * A replica's quorum state machine. It tracks the replica's state in the current epoch, performs state transitions, and
+ * persists the state. The only information that it needs from the log is the end offset and the last epoch.
+ */
 export class QuorumMember {
   state: EpochState;
   readonly #options: QuorumMemberOptions;
@@ -229,15 +228,18 @@ export class QuorumMember {
     };
     const deadlineMs = this.#electionDeadline();
     const votedKey = votedId < 0 ? null : { id: votedId, directoryId: votedDirectoryId };
+
     if (leaderEpoch < lastEpoch) {
       return { name: 'unattached', epoch: lastEpoch, leaderId: -1, votedKey: null, deadlineMs };
     }
+
     if (leaderId === this.#local.id) {
       // A replica must not resume leading the same epoch after a restart: unflushed records may be lost, and new
       // records would reuse their offsets.
       const successors = this.#history.voters.filter(({ voterId }) => voterId !== leaderId).map(voterKey);
       return { name: 'resigned', epoch: leaderEpoch, successors, acknowledged: new Set(), deadlineMs };
     }
+
     if (
       leaderId < 0 &&
       votedId === this.#local.id &&
@@ -246,6 +248,7 @@ export class QuorumMember {
     ) {
       return { name: 'candidate', epoch: leaderEpoch, votes: this.#newVotes(), deadlineMs };
     }
+
     const endpoints = leaderId < 0 ? [] : (voterWithId(this.#history.voters, leaderId)?.endpoints ?? []);
     if (endpoints.length > 0) {
       return {
@@ -256,8 +259,10 @@ export class QuorumMember {
         ...this.#newFollower(),
       };
     }
+
     const state = { name: 'unattached', epoch: leaderEpoch, leaderId, votedKey } as const;
     if (leaderEpoch > 0) return { ...state, deadlineMs };
+
     // There has never been a leader, so the first election can start without waiting for the election timeout.
     const turnMs = electionTurnMs(this.#history.voters, this.#local.id, this.#options.config);
     return { ...state, deadlineMs: this.#nowMs + turnMs };

@@ -1,8 +1,3 @@
-/**
- * One replica of the metadata log: its quorum state, its log, and the operations that change them. The decisions about
- * which operations to perform are made in `raft-requests.ts` and `raft-poller.ts`. `KRaftNode` runs their tasks one at
- * a time, persists the state after each task, and only then sends the resulting messages.
- */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -69,6 +64,11 @@ export interface ParkedFetch {
   readonly retry: () => void;
 }
 
+/**
+ * One replica of the metadata log: its quorum state, its log, and the operations that change them. The decisions about
+ * which operations to perform are made in `raft-requests.ts` and `raft-poller.ts`. `KRaftNode` runs their tasks one at
+ * a time, persists the state after each task, and only then sends the resulting messages.
+ */
 export class RaftCore {
   readonly options: RaftCoreOptions;
   readonly log: RaftLog;
@@ -374,6 +374,7 @@ export class RaftCore {
       this.#nextDelivery = snapshot.endOffset;
       this.commitTo(snapshot.endOffset);
     }
+
     this.#nextDelivery ??= this.log.logStartOffset;
     const until = this.highWatermark ?? 0;
     while (this.#nextDelivery < until) {
@@ -385,6 +386,7 @@ export class RaftCore {
         this.#nextDelivery = own.lastOffset + 1;
         continue;
       }
+
       const end = Math.min(until, own?.baseOffset ?? until);
       const before: number = this.#nextDelivery;
       for await (const view of readLog(this.log, this.#nextDelivery, end)) {
@@ -394,6 +396,7 @@ export class RaftCore {
       }
       if (this.#nextDelivery === before) break;
     }
+
     const { state } = this;
     if (state.name === 'leader' && state.hasBegun && !state.isAnnounced) {
       if (this.#nextDelivery < state.progress.epochStartOffset || this.highWatermark === undefined) return;

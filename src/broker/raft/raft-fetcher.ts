@@ -1,4 +1,3 @@
-/** Fetches the metadata log and its snapshots from the leader and stores them in the local replica. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Follower } from './epoch-state.ts';
@@ -6,6 +5,7 @@ import type { FetchResponse, FetchSnapshotResponse, LeaderView, Peer, RequestOf,
 import type { RaftCore } from './raft-core.ts';
 import { sameSnapshot } from './snapshot-store.ts';
 
+/** Fetches the metadata log and its snapshots from the leader and stores them in the local replica. */
 export class RaftFetcher {
   readonly #core: RaftCore;
   readonly #send: Send;
@@ -43,12 +43,14 @@ export class RaftFetcher {
     const core = this.#core;
     const { state } = core;
     if (response.error !== 'NONE' || state.name !== 'follower') return;
+
     const { endOffset, epoch } = core.endOffset;
     const isCurrent =
       request.currentLeaderEpoch === core.epoch &&
       request.fetchOffset === endOffset &&
       request.lastFetchedEpoch === epoch;
     if (!isCurrent) return;
+
     if (response.divergingEpoch !== undefined) {
       await core.truncate(response.divergingEpoch);
     } else if (response.snapshotId !== undefined) {
@@ -60,6 +62,7 @@ export class RaftFetcher {
       if (response.records.length > 0) await core.appendAsFollower(response.records).catch(blame(state.leader));
       core.commitTo(response.highWatermark);
       await core.deliver();
+
       const isCaughtUp = response.highWatermark >= 0 && (core.highWatermark ?? -1) >= response.highWatermark;
       if (isCaughtUp) {
         const { catchUp, listener } = core.options;
@@ -67,6 +70,7 @@ export class RaftFetcher {
         listener.onCaughtUp();
       }
     }
+
     core.keepFollowing(state);
   }
 

@@ -1,7 +1,3 @@
-/**
- * The actions that a replica initiates: state transitions on timeouts, requests to other replicas, and response
- * handling. `poll` runs after every task, and returns the time at which it must run again.
- */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Candidate, Follower, Leader, Prospective, Resigned } from './epoch-state.ts';
@@ -40,6 +36,10 @@ const EXPECTED: readonly ErrorName[] = [
 
 type Enqueue = (work: () => Promise<void> | void) => void;
 
+/**
+ * The actions that a replica initiates: state transitions on timeouts, requests to other replicas, and response
+ * handling. `poll` runs after every task, and returns the time at which it must run again.
+ */
 export class RaftPoller {
   readonly #core: RaftCore;
   readonly #requests: RaftRequests;
@@ -95,10 +95,12 @@ export class RaftPoller {
       this.#epoch = core.epoch;
       this.#peers.reset();
     }
+
     if (this.#electsItself) {
       if (core.state.name !== 'candidate') core.member.becomeCandidate();
       core.member.becomeLeader(core.nextOffset);
     }
+
     const { state } = core;
     switch (state.name) {
       case 'leader':
@@ -129,6 +131,7 @@ export class RaftPoller {
       core.member.becomeResigned();
       return this.poll();
     }
+
     let nextMs = quorumDeadlineMs;
     for (const fetch of core.parked) {
       if (fetch.isDue() || nowMs >= fetch.deadlineMs) {
@@ -136,6 +139,7 @@ export class RaftPoller {
         fetch.retry();
       } else nextMs = Math.min(nextMs, fetch.deadlineMs);
     }
+
     if (voters.length === 1 && core.isVoter) return nextMs;
     const periodMs = core.options.config.fetchTimeoutMs / (core.isLeaving ? 20 : 2);
     for (const voter of state.progress.needingBeginEpoch(voters, nowMs, periodMs)) {
@@ -152,6 +156,7 @@ export class RaftPoller {
         this.#send(peer, 'beginQuorumEpoch', request, (response) => this.#begun(peer, response)),
       );
     }
+
     return Math.min(nextMs, nowMs + periodMs);
   }
 
@@ -396,6 +401,7 @@ export class RaftPoller {
     const core = this.#core;
     const waitMs = this.#peers.waitMs(peer.id, api);
     if (waitMs > 0) return core.nowMs + waitMs;
+
     const token = this.#peers.sent(peer.id);
     core.outbox.push(() => {
       this.#network.send(peer, api, request).then(
@@ -418,6 +424,7 @@ export class RaftPoller {
           }),
       );
     });
+
     return core.nowMs + core.options.config.requestTimeoutMs;
   }
 

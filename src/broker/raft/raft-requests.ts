@@ -1,8 +1,3 @@
-/**
- * Handles requests from other replicas (KIP-595, KIP-630, KIP-853, KIP-996). Only one request is handled at a time, and
- * its response is sent once the quorum state has been persisted. A thrown `KafkaError` rejects the whole request;
- * partition-level errors are part of the response.
- */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -36,6 +31,11 @@ import { isVoter, voterKey } from './voter-set.ts';
 const MAX_EPOCHS_AHEAD = 1_000_000;
 const CLOCK_JITTER_MS = 50;
 
+/**
+ * Handles requests from other replicas (KIP-595, KIP-630, KIP-853, KIP-996). Only one request is handled at a time, and
+ * its response is sent once the quorum state has been persisted. A thrown `KafkaError` rejects the whole request;
+ * partition-level errors are part of the response.
+ */
 export class RaftRequests {
   readonly #core: RaftCore;
   readonly #warnings: RepeatedWarnings;

@@ -1,4 +1,3 @@
-/** Metadata log snapshots, stored as Kafka's `.checkpoint` files next to the segments. */
 import { join } from 'node:path';
 import type { File, FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -42,6 +41,7 @@ export function sameSnapshot(a: OffsetAndEpoch, b: OffsetAndEpoch): boolean {
   return a.endOffset === b.endOffset && a.epoch === b.epoch;
 }
 
+/** Metadata log snapshots, stored as Kafka's `.checkpoint` files next to the segments. */
 export class SnapshotFiles implements SnapshotStore {
   readonly #fs: FileSystem;
   readonly #directory: string;
@@ -120,6 +120,7 @@ interface Target {
   readonly frozen: () => void;
 }
 
+/** A snapshot that is being written to a temporary file. `freeze` flushes the file and gives it its final name. */
 class PartialFile implements PartialSnapshot {
   readonly id: OffsetAndEpoch;
   readonly #file: File;

@@ -1,8 +1,3 @@
-/**
- * Adds, removes and updates voters (KIP-853). Changes are made one at a time, and only by a leader that has committed a
- * record in its epoch. Each change affects one voter, so the old and new majorities always overlap. Error messages
- * match Kafka's.
- */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { Leader } from './epoch-state.ts';
@@ -27,6 +22,11 @@ type Alone = <T>(work: () => Promise<T> | T) => Promise<T>;
 
 const KRAFT_VERSION = 'kraft.version';
 
+/**
+ * Adds, removes and updates voters (KIP-853). Changes are made one at a time, and only by a leader that has committed a
+ * record in its epoch. Each change affects one voter, so the old and new majorities always overlap. Error messages
+ * match Kafka's.
+ */
 export class VoterChanges {
   readonly #core: RaftCore;
   readonly #poller: RaftPoller;
@@ -51,6 +51,7 @@ export class VoterChanges {
     const checked = await this.#alone((): VoterChangeResponse | Leader => {
       const refusal = this.#wrongCluster(request) ?? this.#notLeading();
       if (refusal !== undefined) return refusal;
+
       if (voter.directoryId === NO_DIRECTORY || voter.id < 0) {
         return response('INVALID_REQUEST', "Add voter request didn't include a valid voter");
       }
@@ -61,17 +62,21 @@ export class VoterChanges {
             `ListenerName(${this.#listenerName})`,
         );
       }
+
       const busy = this.#busy('adding');
       if (busy !== undefined) return busy;
+
       const { voters } = this.#core;
       if (voterWithId(voters, voter.id) !== undefined) {
         const message = `The voter id for ${describeReplica(voter)} is already part of the set of voters ${describeVoters(voters)}.`;
         return response('DUPLICATE_VOTER', message);
       }
+
       this.#under = this.#leader();
       return this.#under!;
     });
     if ('error' in checked) return checked;
+
     try {
       return await this.#addChecked(request, checked);
     } finally {
@@ -93,9 +98,11 @@ export class VoterChanges {
         `Aborted add voter operation for since API_VERSIONS returned an error ${versions.error}`,
       );
     }
+
     const { kraftVersions } = versions;
     const appended = await this.#alone((): VoterChangeResponse | Appended => {
       if (core.state !== term) return response('NOT_LEADER_OR_FOLLOWER', null);
+
       const level = core.history.kraftVersion;
       if (kraftVersions === undefined || kraftVersions.minVersion > level || kraftVersions.maxVersion < level) {
         const { minVersion, maxVersion } = kraftVersions ?? { minVersion: 0, maxVersion: 0 };
@@ -105,10 +112,12 @@ export class VoterChanges {
             `(min: ${minVersion}, max: ${maxVersion}) doesn't support the finalized version ${level}`,
         );
       }
+
       if (!term.progress.isCaughtUp(voter, core.nowMs)) {
         const message = `Aborted add voter operation for ${describeReplica(voter)} since it is lagging behind`;
         return response('REQUEST_TIMED_OUT', message);
       }
+
       return this.#write([
         ...core.voters,
         {
@@ -123,6 +132,7 @@ export class VoterChanges {
       ]);
     });
     if ('error' in appended) return appended;
+
     return ackWhenCommitted ? this.#outcome(appended) : response('NONE', null);
   }
 
@@ -135,20 +145,26 @@ export class VoterChanges {
       if (voter.directoryId === NO_DIRECTORY || voter.id < 0) {
         return response('INVALID_REQUEST', "Remove voter request didn't include a valid voter");
       }
+
       const busy = this.#busy('removing');
       if (busy !== undefined) return busy;
+
       const rest = withoutVoter(core.voters, voter);
       if (rest === undefined) {
         const message = `Cannot remove voter ${describeReplica(voter)} from the set of voters ${describeVoters(core.voters)}`;
         return response('VOTER_NOT_FOUND', message);
       }
+
       const term = this.#leader()!;
       this.#under = term;
       return { appended: this.#write(rest), term };
     });
     if ('error' in appended) return appended;
+
     const outcome = await this.#outcome(appended.appended);
     if (this.#under === appended.term) this.#under = undefined;
+
+    // A leader that has removed itself resigns only after the change is committed.
     await this.#alone(() => {
       const { state } = core;
       if (state !== appended.term || outcome.error !== 'NONE') return;
@@ -167,16 +183,19 @@ export class VoterChanges {
       if (currentLeaderEpoch > core.epoch) return core.view('UNKNOWN_LEADER_EPOCH');
       const notLeading = this.#notLeading();
       if (notLeading !== undefined) return core.view(notLeading.error);
+
       const { minVersion, maxVersion } = kraftVersions;
       const isRange = minVersion >= 0 && maxVersion >= minVersion;
       const isNamed = voter.id >= 0 && voter.directoryId !== NO_DIRECTORY;
       if (!isRange || !isNamed || !endpoints.some(({ name }) => name === this.#listenerName)) {
         return core.view('INVALID_REQUEST');
       }
+
       const level = core.history.kraftVersion;
       const busy = this.#busy('updating');
       if (busy !== undefined && busy.error !== 'UNSUPPORTED_VERSION') return core.view(busy.error);
       if (minVersion > level || maxVersion < level) return core.view('INVALID_REQUEST');
+
       const updated = {
         voterId: voter.id,
         voterDirectoryId: voter.directoryId,
@@ -185,12 +204,15 @@ export class VoterChanges {
       };
       const voters = withUpdatedVoter(core.voters, updated);
       if (voters === undefined) return core.view('VOTER_NOT_FOUND');
+
       const leader = this.#leader()!;
       leader.progress.heardFrom(voter, core.nowMs, core.voters);
+      // With kraft.version 0, the update is kept in memory until the version is upgraded.
       if (level === 0) {
         leader.updates.set(voter.id, updated);
         return core.view();
       }
+
       this.#write(voters);
       return core.view();
     });

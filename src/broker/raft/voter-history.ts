@@ -1,7 +1,3 @@
-/**
- * Tracks how kraft.version and the voter set have changed, by log offset. A change takes effect as soon as it is
- * written, without waiting for the commit (KIP-853), and is undone if log truncation removes it.
- */
 import type { LoggedControl, Voters } from './logged-batch.ts';
 
 interface Entry<T> {
@@ -12,6 +8,10 @@ interface Entry<T> {
 /** The placeholder offset for values that come from a snapshot or from the configuration rather than from the log. */
 const BEFORE_LOG = -1;
 
+/**
+ * Tracks how kraft.version and the voter set have changed, by log offset. A change takes effect as soon as it is
+ * written, without waiting for the commit (KIP-853), and is undone if log truncation removes it.
+ */
 export class VoterHistory {
   readonly #static: Voters;
   #versions: Entry<number>[] = [];

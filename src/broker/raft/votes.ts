@@ -1,8 +1,8 @@
-/** Tallies the votes in an election or pre-vote. */
 import type { Voters } from './logged-batch.ts';
 import type { ReplicaKey } from './replica-key.ts';
 import { isVoter, majorityOf } from './voter-set.ts';
 
+/** Tallies the votes in an election or pre-vote. */
 export class Votes {
   readonly #voters: Voters;
   readonly #responses = new Map<number, boolean>();

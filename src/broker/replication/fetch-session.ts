@@ -172,6 +172,7 @@ export class FetchSessionCache {
         if (session.owner === FOLLOWERS) cached.highWatermark = -1;
       }
     }
+
     for (const partition of request.forgotten) {
       if (session.partitions.delete(keyOf(partition))) addedBytes -= bytesOf(partition);
     }
@@ -179,6 +180,7 @@ export class FetchSessionCache {
       this.#remove(session);
       return sessionless([]);
     }
+
     if (session.owner !== FOLLOWERS) {
       const hasRoom = addedBytes === 0 || this.#memory.tryTake(session.owner, addedBytes);
       if (hasRoom) session.bytes += addedBytes;
@@ -187,6 +189,7 @@ export class FetchSessionCache {
         return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
       }
     }
+
     session.epoch = nextSessionEpoch(session.epoch);
     session.lastUsedMs = this.#clock.monotonic();
     session.endWait = undefined;
@@ -241,6 +244,7 @@ export class FetchSessionCache {
     if (hasSlot && (isFollower || (this.#slots.available(owner) > 0 && this.#memory.available(owner) >= bytes))) {
       return true;
     }
+
     const now = this.#clock.monotonic();
     let oldest: FetchSession | undefined;
     let cheapest: FetchSession | undefined;
@@ -257,6 +261,7 @@ export class FetchSessionCache {
         cheapest = session;
       }
     }
+
     let victim: FetchSession | undefined;
     if (oldest !== undefined && now - oldest.lastUsedMs > STALE_AFTER_MS) victim = oldest;
     else if (cheapest !== undefined && (isFollower || numPartitions > cheapest.partitions.size)) {
@@ -267,6 +272,7 @@ export class FetchSessionCache {
   }
 }
 
+/** A fetch within an existing session. It fails if a later request has advanced the session epoch. */
 class IncrementalFetch implements FetchContext {
   readonly errorCode = ErrorCode.NONE;
   readonly sessionId: number;

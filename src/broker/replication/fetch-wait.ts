@@ -1,7 +1,3 @@
-/**
- * Decides when a waiting fetch should complete: when its partitions have enough bytes, when its remote storage reads
- * have finished, or when a partition's leader or log start offset changes.
- */
 import type { Isolation } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
 import type { Partition } from './partition.ts';
@@ -30,6 +26,10 @@ export interface Found {
   readonly pending?: PendingRead;
 }
 
+/**
+ * Decides when a waiting fetch should complete: when its partitions have enough bytes, when its remote storage reads
+ * have finished, or when a partition's leader or log start offset changes.
+ */
 export class FetchWait {
   readonly #found = new Map<string, Found>();
   readonly #minBytes: number;

@@ -1,8 +1,3 @@
-/**
- * A fetch by a consumer, a follower or a share group. Reads the partitions within the memory limit shared by all
- * fetches, and waits if there are too few bytes. Corresponds to Kafka's `ReplicaManager.fetchMessages` and
- * `DelayedFetch`.
- */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
@@ -100,6 +95,11 @@ interface Progress {
   hasRecords: boolean;
 }
 
+/**
+ * A fetch by a consumer, a follower or a share group. Reads the partitions within the memory limit shared by all
+ * fetches, and waits if there are too few bytes. Corresponds to Kafka's `ReplicaManager.fetchMessages` and
+ * `DelayedFetch`.
+ */
 export class Fetch extends SyncPromise<FetchReads> {
   readonly #partitions: readonly FetchPartition[];
   readonly #options: FetchOptions;
@@ -215,15 +215,18 @@ export class Fetch extends SyncPromise<FetchReads> {
     const enough = reads.some(isRepeated) ? Number.POSITIVE_INFINITY : 1;
     const minBytes = pending === undefined ? this.#minBytes : enough;
     const wait = new FetchWait(reads, minBytes, this.#options.isolation, (each) => this.#isHeldBack(each));
+
     // Release the records while the fetch is waiting. Only their sizes are needed until the next read.
     this.#release();
     const { keys } = wait;
+
     let isOver = false;
     const end = (): void => {
       if (isOver) return;
       isOver = true;
       this.#readAgain();
     };
+
     // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0150).
     const endWait = (): void => {
       unpark?.();
@@ -231,11 +234,13 @@ export class Fetch extends SyncPromise<FetchReads> {
       end();
     };
     this.#endWait = endWait;
+
     const forget = this.#response.onDisconnect(() => {
       unpark?.();
       // Defer to a microtask, so that the connection discards its responses first and the read is skipped.
       queueMicrotask(end);
     });
+
     const unpark: (() => void) | undefined = this.#ports.parked.park({
       operation: 'Fetch',
       keys,

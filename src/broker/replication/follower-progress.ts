@@ -1,4 +1,4 @@
-/** A follower's fetch, as seen by the leader. The leader tracks follower progress like Kafka's `Replica` class. */
+/** A follower's fetch, as seen by the leader. */
 
 export interface FollowerFetch {
   readonly fetchOffset: number;
@@ -15,6 +15,7 @@ const UNKNOWN_OFFSET = -1;
 /** The timestamp for an event that has never happened. All times in this file come from the monotonic clock. */
 const NEVER = Number.NEGATIVE_INFINITY;
 
+/** The leader's view of one follower's replication progress. Corresponds to Kafka's `Replica`. */
 export class FollowerProgress {
   readonly brokerId: number;
   logStartOffset = UNKNOWN_OFFSET;

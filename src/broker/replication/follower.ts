@@ -1,7 +1,3 @@
-/**
- * A partition's follower role during one leader epoch: it replicates the leader's log. The fetcher sends `nextFetch` to
- * the leader and passes the response to `take`. Corresponds to Kafka's `ReplicaFetcherThread` for one partition.
- */
 import { DiskFullError } from '../log/directories/disk-space.ts';
 import { appendCopied } from '../log/directories/log-copy.ts';
 import type { Log } from '../log/log.ts';
@@ -29,6 +25,10 @@ interface Replica {
   readonly uncleanEpoch?: number | undefined;
 }
 
+/**
+ * A partition's follower role during one leader epoch: it replicates the leader's log. The fetcher sends `nextFetch` to
+ * the leader and passes the response to `take`. Corresponds to Kafka's `ReplicaFetcherThread` for one partition.
+ */
 export class Follower {
   readonly leaderEpoch: number;
   readonly #replica: Replica;

@@ -1,7 +1,3 @@
-/**
- * Sends ISR changes to the controller. One request is in flight at a time; it batches all queued changes and is retried
- * until the controller accepts or rejects them. Corresponds to Kafka's `AlterPartitionManager`.
- */
 import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { byTopicId } from '../../../protocol/topic-partition.ts';
@@ -50,6 +46,10 @@ const FINAL: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
 ]);
 
+/**
+ * Sends ISR changes to the controller. One request is in flight at a time; it batches all queued changes and is retried
+ * until the controller accepts or rejects them. Corresponds to Kafka's `AlterPartitionManager`.
+ */
 export class IsrChanges {
   readonly #options: IsrChangesOptions;
   #waiting: Waiting[] = [];

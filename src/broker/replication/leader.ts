@@ -1,7 +1,3 @@
-/**
- * A partition's leader role. Tracks each follower's progress and the ISR, and derives the high watermark from them.
- * Corresponds to Kafka's `Partition` on a leader.
- */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -76,6 +72,10 @@ export interface UncommittedAppend {
 /** Errors that indicate that the controller did not apply the ISR change, so this leader's state is still current. */
 const NOT_APPLIED: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPLICA', 'OPERATION_NOT_ATTEMPTED']);
 
+/**
+ * A partition's leader role. Tracks each follower's progress and the ISR, and derives the high watermark from them.
+ * Corresponds to Kafka's `Partition` on a leader.
+ */
 export class Leader {
   readonly #replica: LeadingReplica;
   readonly #ports: LeaderPorts;

@@ -1,8 +1,3 @@
-/**
- * Moves replicas between this broker's log directories (KIP-113): copies each log until the future replica can replace
- * it. Corresponds to Kafka's `ReplicaAlterLogDirsThread`.
- */
-
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -24,6 +19,10 @@ export interface LogDirMovesOptions {
   readonly assign: (replica: { topicId: string; partition: number; directoryId: string }) => Promise<void>;
 }
 
+/**
+ * Moves replicas between this broker's log directories (KIP-113): copies each log until the future replica can replace
+ * it. Corresponds to Kafka's `ReplicaAlterLogDirsThread`.
+ */
 export class LogDirMoves {
   readonly #options: LogDirMovesOptions;
   readonly #throttle: Throttle;
@@ -126,6 +125,7 @@ export class LogDirMoves {
   }
 }
 
+/** The abort reason for a move that was cancelled or stopped. It is not logged as a failure. */
 class MoveAborted extends Error {
   override readonly name = 'MoveAborted';
 }

@@ -222,6 +222,7 @@ export class Partition {
     const hasFetched = this.#follower?.leaderEpoch === leaderEpoch;
     this.#follower?.end();
     this.#follower = undefined;
+
     if (!this.isLeader) {
       this.#resign(this.#notLeader());
       if (this.#isAssigned && !this.log.isOffline) {
@@ -230,8 +231,10 @@ export class Partition {
       this.log.beginEpoch(leaderEpoch, 'follower');
       return;
     }
+
     this.#leader?.update(this.#registration);
     this.#leader ??= new Leader(this, this.#registration, this.#ports, this.#onIsr);
+
     const leader = this.#leader;
     const isUnclean = isUncleanlyElected(this.#registration);
     this.log.beginEpoch(leaderEpoch, 'leader', (startOffset) => {
@@ -243,6 +246,7 @@ export class Partition {
           `leading ${this.name} after an unclean election; other replicas will truncate any records from offset ${startOffset}`,
         );
       }
+
       leader.begin(leaderEpoch, startOffset);
       this.#settleMissingHead(leader);
       if (this.#commit(leader)) this.#changed();

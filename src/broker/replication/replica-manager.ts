@@ -111,6 +111,7 @@ export class ReplicaManager {
     this.#localBrokerId = localBrokerId;
     this.#image = image;
     this.#imageAtStart = image();
+
     this.#isrChanges = new IsrChanges({ brokerId: localBrokerId, brokerEpoch, clock, logger, alterPartitions });
     const alterIsr: LeaderPorts['alterIsr'] = (change) => this.#isrChanges.alter(change);
     this.#leaders = {
@@ -124,6 +125,7 @@ export class ReplicaManager {
       isrCounts: this.isrCounts,
       totalTraffic: this.totalTraffic,
     };
+
     const throttle = (role: ReplicationThrottleOptions['role']) =>
       new ReplicationThrottle({
         ...options.throttle,
@@ -133,6 +135,7 @@ export class ReplicaManager {
         bytesPerSecond: () => options.throttle.bytesPerSecond(role),
       });
     this.throttles = { leader: throttle('leader'), follower: throttle('follower') };
+
     this.#logs = logs;
     this.#uncleanEpoch = options.uncleanEpoch;
     this.#logger = logger;
@@ -334,16 +337,19 @@ export class ReplicaManager {
     const name = partitionName({ topic, partition });
     const assigned = directories[replicas.indexOf(this.#localBrokerId)] ?? DirectoryId.UNASSIGNED;
     const topicPartition = { topic, partition };
+
     const unreadable = this.#logs.whyUnreadable(topicPartition);
     const hasLog = this.#logs.get(topicPartition) !== undefined || unreadable !== undefined;
     if (!this.#hasStarted && !hasLog && this.#hadLog(topic, topicId, registration, assigned)) {
       this.#missing.set(name, topicId);
     }
+
     const home = this.#logs.directories().find(({ id, isOffline }) => id === assigned && !isOffline);
     // The controller knows only of whole directories that are offline, and would otherwise keep this replica as leader.
     const reportLost = (): void => {
       if (home !== undefined) this.#onMisplaced({ topicId, partition, directoryId: DirectoryId.LOST });
     };
+
     // The replica stays offline unless an unclean election has chosen another leader from which it can replicate.
     if (this.#missing.get(name) === topicId && !this.#isLedElsewhere(registration.isr)) {
       this.#offline.set(name, { topicPartition, ...MISSING });
@@ -351,6 +357,7 @@ export class ReplicaManager {
       return undefined;
     }
     this.#missing.delete(name);
+
     try {
       const wanted = assigned === DirectoryId.UNASSIGNED ? undefined : assigned;
       const log = await this.#logs.getOrCreate({ topic, partition }, topicId, wanted);

@@ -1,7 +1,3 @@
-/**
- * Throttles replication to out-of-sync replicas, so that a reassignment leaves bandwidth for clients. There is one
- * instance for the leader side and one for the follower side. Corresponds to Kafka's `ReplicationQuotaManager`.
- */
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Partition } from './partition.ts';
 
@@ -22,6 +18,10 @@ interface Window {
   bytes: number;
 }
 
+/**
+ * Throttles replication to out-of-sync replicas, so that a reassignment leaves bandwidth for clients. There is one
+ * instance for the leader side and one for the follower side. Corresponds to Kafka's `ReplicationQuotaManager`.
+ */
 export class ReplicationThrottle {
   readonly #options: ReplicationThrottleOptions;
   #windows: Window[] = [];

@@ -1,7 +1,3 @@
-/**
- * Slowly reads all segments in the background to detect disk corruption while an intact copy still exists
- * elsewhere. If a reader finds a corrupt batch, that segment is verified immediately (ADR 0087).
- */
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -35,6 +31,10 @@ export interface ScrubOptions {
   readonly bytesPerSecond: number;
 }
 
+/**
+ * Slowly reads all segments in the background to detect disk corruption while an intact copy still exists
+ * elsewhere. If a reader finds a corrupt batch, that segment is verified immediately (ADR 0087).
+ */
 export class Scrub {
   readonly #options: ScrubOptions;
   readonly #tasks: BackgroundTasks;
@@ -118,6 +118,7 @@ export class Scrub {
       const waitMs = throttle.spend(bytes, bytesPerSecond);
       if (waitMs > 0) await sleep(clock, waitMs, signal, 'upkeep');
     };
+
     const all = [...replicas.all()].flatMap((partition) =>
       partition.log.tiered.sealedFrom(partition.log.localStartOffset).map((sealed) => ({ partition, sealed })),
     );
@@ -131,6 +132,7 @@ export class Scrub {
         if (!signal.aborted) logger.error({ err, segment: sealed.segment.path('.log') }, 'failed to scrub a segment');
       });
     }
+
     // Recovery skips the checkpointed part of an active segment, so nothing else would verify it (ADR 0221).
     for (const { log, name } of [...replicas.all()]) {
       if (signal.aborted || log.isClosed) continue;

@@ -1,8 +1,3 @@
-/**
- * Verifies sealed segments, and overwrites corrupt ranges with the same batches from another replica or from remote
- * storage. Offsets and positions do not change, so the replica keeps its role and its indexes (ADR 0087).
- */
-
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
@@ -63,6 +58,10 @@ interface Corruption extends Check {
   readonly reason: string;
 }
 
+/**
+ * Verifies sealed segments, and overwrites corrupt ranges with the same batches from another replica or from remote
+ * storage. Offsets and positions do not change, so the replica keeps its role and its indexes (ADR 0087).
+ */
 export class SegmentRepair {
   readonly #options: SegmentRepairOptions;
   readonly #corrupt = new Map<Segment, Corruption>();

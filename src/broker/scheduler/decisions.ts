@@ -93,8 +93,10 @@ export class Scheduling {
     ) {
       throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
     }
+
     this.#firstId ??= this.#begin(situation);
     const result = this.#firstId;
+
     const decided: SchedulerRecord[] = [];
     let batchBytes = 0;
     let stepBytes = 0;
@@ -105,11 +107,13 @@ export class Scheduling {
       stepBytes += batchBytes;
       batchBytes = 0;
     };
+
     while (!this.isDone) {
       const { key, value, headers }: Record = this.#records.next().value;
       const { isDelay, ms } = scheduleOf(headers);
       const dueMs = isDelay ? nowMs + ms : ms;
       const payload = { key, value, headers: headers.filter((header) => !isScheduleHeader(header)) };
+
       // A large message gets its own batch, or each of the small ones before it would have to read it too.
       if (batchBytes > 0 && sizeOf(payload) > BATCH_BYTES) endBatch();
       decided.push({
@@ -120,10 +124,12 @@ export class Scheduling {
         heldDueMs: isDelay ? dueMs - heldMs : undefined,
       });
       batchBytes += sizeOf(payload);
+
       if (batchBytes < BATCH_BYTES && !this.isDone) continue;
       endBatch();
       if (this.isLarge && (stepBytes >= STEP_BYTES || decided.length >= STEP_MESSAGES)) break;
     }
+
     return { records: decided, response: result };
   }
 

@@ -1,10 +1,3 @@
-/**
- * Appends due messages to their target partitions exactly once. Before a batch is sent, the producer ID and sequence
- * number that it will use are committed to the scheduler's log. After a failover, the new leader resends the same
- * batch, and the target partition discards it if it is a duplicate. Targets are handled independently, but share a
- * limited number of permits, of which each owner gets a share (ADR 0151).
- */
-
 import { setMaxListeners } from 'node:events';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -144,6 +137,12 @@ interface Progress {
   resumeMs: number;
 }
 
+/**
+ * Appends due messages to their target partitions exactly once. Before a batch is sent, the producer ID and sequence
+ * number that it will use are committed to the scheduler's log. After a failover, the new leader resends the same
+ * batch, and the target partition discards it if it is a duplicate. Targets are handled independently, but share a
+ * limited number of permits, of which each owner gets a share (ADR 0151).
+ */
 export class Deliveries {
   readonly #state: SchedulerState;
   readonly #log: SchedulerLog;
@@ -279,11 +278,13 @@ export class Deliveries {
     const { topicId, partition } = target.key;
     const topic = image().topicsById.get(topicId);
     if (topic === undefined) return inTurn(() => this.#drop(target));
+
     const messages = await (target.delivery === null
       ? this.#begin(target, topic, progress, permittedBytes)
       : this.#resume(target));
     const { delivery } = target;
     if (delivery === null) return;
+
     const { producerId, baseSequence, ids } = delivery;
     const batch = await inTurn(() => {
       // Use the delivery time as the record timestamp, so that the retention period starts when the message is delivered.
@@ -293,11 +294,13 @@ export class Deliveries {
         { producerId, producerEpoch: 0, baseSequence },
       );
     });
+
     // Take the producer out of the pool while the batch is being sent. If the outcome of the send is never learned, the
     // producer's next sequence number is unknown, so the producer must not be reused.
     const name = partitionKey(target.key);
     const isOwn = this.#producers.get(name)?.producerId === producerId;
     this.#producers.delete(name);
+
     try {
       const leaderId = image().topicsById.get(topicId)?.partitions.get(partition)?.leader ?? -1;
       await produce(leaderId, topic, partition, batch);
@@ -306,6 +309,7 @@ export class Deliveries {
       if (!REJECTIONS.has(toKafkaError(failure).error)) throw failure;
       return this.#rejected(target, ids, progress, toKafkaError(failure));
     }
+
     if (isOwn) {
       this.#producers.set(name, {
         ...target.key,
@@ -313,9 +317,11 @@ export class Deliveries {
         baseSequence: incrementSequence(baseSequence, ids.length),
       });
     }
+
     progress.maxMessages = MAX_MESSAGES;
     stats.delivered += ids.length;
     for (const { dueMs } of messages) stats.lateness.took(Math.max(0, clock.now() - dueMs));
+
     // Delete the messages and their delivery record in one atomic batch, so that a new leader never finds a delivery
     // whose messages are gone. There is no need to wait for the commit, because the next delivery is written after this
     // batch in the same log. If this write is lost, the scheduler partition is reloaded and the delivery is repeated.
@@ -338,25 +344,30 @@ export class Deliveries {
     const chosen = new Map<number, ScheduledMessage>();
     let room = Math.min(MAX_BYTES, maxMessageBytes(topic.name) - BATCH_HEADER_BYTES);
     progress.beganMs = dueClock.now();
+
     for (const id of await inTurn(() => index.due(target.number, progress.beganMs, progress.maxMessages))) {
       const entry = index.get(id);
       if (entry === undefined) continue;
       if (entry.bytes > (chosen.size > 0 ? room : permittedBytes)) break;
+
       const message = await read(entry.offset).catch((failure: unknown) => {
         if (toKafkaError(failure).error !== 'CORRUPT_MESSAGE') throw failure;
         this.#postpone(target, id, failure);
       });
       if (message === undefined) continue;
+
       // If a message was scheduled during a clock jump, its due time in the index may be too early.
       if (message.dueMs > clock.now()) {
         index.postpone(id, message.dueMs);
         continue;
       }
+
       room -= entry.bytes;
       chosen.set(id, message);
     }
     release();
     if (chosen.size === 0) return [];
+
     const name = partitionKey(target.key);
     const producer = this.#producers.get(name) ?? {
       ...target.key,
@@ -364,6 +375,7 @@ export class Deliveries {
       baseSequence: 0,
     };
     this.#producers.set(name, producer);
+
     await this.#log.write(() => {
       for (const id of chosen.keys()) if (index.get(id) === undefined) chosen.delete(id);
       return chosen.size === 0

@@ -1,9 +1,3 @@
-/**
- * An index of scheduled messages by ID and, within each target partition, by due time. To save memory, it stores no
- * payloads and creates no object per message: each message occupies one slot in a set of typed arrays, about 56 bytes
- * in total. The slots have no gaps, so the arrays shrink as messages are deleted. A deletion moves another message to
- * the freed slot, so slot numbers must not leave this file.
- */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
 export interface IndexEntry {
@@ -95,6 +89,12 @@ class DueQueue {
   }
 }
 
+/**
+ * An index of scheduled messages by ID and, within each target partition, by due time. To save memory, it stores no
+ * payloads and creates no object per message: each message occupies one slot in a set of typed arrays, about 56 bytes
+ * in total. The slots have no gaps, so the arrays shrink as messages are deleted. A deletion moves another message to
+ * the freed slot, so slot numbers must not leave this file.
+ */
 export class MessageIndex {
   readonly #ids = new Column(Float64Array);
   readonly #offsets = new Column(Float64Array);

@@ -1,8 +1,3 @@
-/**
- * Stores delayed messages in the __scheduled_messages partitions that this broker leads, and appends them to their
- * targets when they are due (ADR 0098).
- */
-
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -61,6 +56,10 @@ export interface MessageSchedulerOptions
   readonly producerIdExpirationMs: () => number;
 }
 
+/**
+ * Stores delayed messages in the __scheduled_messages partitions that this broker leads, and appends them to their
+ * targets when they are due (ADR 0098).
+ */
 export class MessageScheduler implements Coordinator {
   readonly stats: SchedulerStats = { delivered: 0, dropped: 0, failures: 0, lateness: new TimeHistogram() };
   readonly #options: MessageSchedulerOptions;
@@ -152,28 +151,33 @@ export class MessageScheduler implements Coordinator {
       const message = `this broker has not loaded partition ${partition} of ${SCHEDULED_MESSAGES_TOPIC} or the target topic`;
       throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message);
     }
+
     // The log lets coordinators use the disk's reserve, which is not meant for new messages. The sender retries after
     // this error, and so reaches the replica that takes over.
     if (request.batch !== null && isDiskFull(partition)) {
       const message = `the disk of ${SCHEDULED_MESSAGES_TOPIC}-${partition} is nearly full; free disk space`;
       throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message);
     }
+
     const scheduling = request.batch === null || request.isCopy ? undefined : new Scheduling(request);
     let firstShard: SchedulerShard | undefined;
     const decide = (shard: SchedulerShard) => {
       firstShard ??= shard;
       // This also fails if the partition has been reloaded since the first step.
       firstShard.checkCurrent();
+
       const { state } = shard;
       if (transactionalId !== null) {
         state.checkToken(request);
         const token = state.join(request, random);
         if (request.batch === null) return { records: [], response: token };
       }
+
       const heldMs = expiryClock.deliveryLagMs;
       const refusal = this.#refusal(request, request.isAppended);
       const refusalToResume = () => this.#refusal(request, true);
       const situation = { state, nowMs: clock.now(), random, heldMs, refusal, refusalToResume };
+
       if (request.isCopy) {
         if (isMirrorTopic(image(), topicId)) return storeCopies(situation, request);
         throw new KafkaError('INVALID_TOPIC_EXCEPTION', 'delayed messages can be copied only into a mirror topic');
@@ -182,6 +186,7 @@ export class MessageScheduler implements Coordinator {
       if (request.cancelledId >= 0) return cancel(situation, request);
       return { records: [], response: state.find(request)?.count ?? 0 };
     };
+
     const write = async (onDecided = (): void => {}): Promise<number> => {
       const operation = (shard: SchedulerShard) => {
         const decision = decide(shard);
@@ -189,6 +194,7 @@ export class MessageScheduler implements Coordinator {
         return decision;
       };
       if (transactionalId === null) return this.#runtime.write('schedule', partition, operation);
+
       // Clients are unaware of the scheduler's partition, so the broker adds it to the transaction on their behalf.
       // With a token, that has already happened, and doing it again could begin another transaction.
       this.#loaded.get(partition)?.state.checkToken(request);
@@ -196,6 +202,7 @@ export class MessageScheduler implements Coordinator {
       const producer = { transactionalId, producerId, producerEpoch, addsPartition, isOngoing: request.isAppended };
       return this.#runtime.writeInTransaction('schedule', partition, producer, operation);
     };
+
     const isLarge = scheduling?.isLarge === true;
     const result = await (isLarge || this.#backlogs.isBusy(String(partition))
       ? this.#afterBacklog(partition, async () => (isLarge ? this.#inSteps(scheduling, write) : [write()]))

@@ -1,4 +1,3 @@
-/** Limits the time and memory that clients' requests to the message scheduler take at once (ADR 0126). */
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
@@ -19,6 +18,7 @@ const ALL_LARGE_BYTES = 8 * 1024 ** 2;
 
 type Queued = Pick<SchedulerRequest, 'owner' | 'batch'> & Partial<Pick<SchedulerRequest, 'transactionalId'>>;
 
+/** Limits the time and memory that clients' requests to the message scheduler take at once (ADR 0126). */
 export class RequestQueue {
   readonly #timeBudget: TimeBudget;
   /** Keyed by scheduler partition and owner. */

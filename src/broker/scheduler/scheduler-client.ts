@@ -1,8 +1,3 @@
-/**
- * Sends requests from the leader of a target partition to the scheduler responsible for that partition. Each request is
- * encoded as a single record in a Produce request for __scheduled_messages; the scheduler executes the record instead
- * of appending it.
- */
 import { setMaxListeners } from 'node:events';
 import { ErrorCode, errorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import type { produce } from '../../../protocol/produce.ts';
@@ -50,6 +45,11 @@ interface Hooks {
   readonly check?: () => void;
 }
 
+/**
+ * Sends requests from the leader of a target partition to the scheduler responsible for that partition. Each request is
+ * encoded as a single record in a Produce request for __scheduled_messages; the scheduler executes the record instead
+ * of appending it.
+ */
 export class SchedulerClient {
   readonly #options: SchedulerClientOptions;
   readonly #queue: RequestQueue;
@@ -137,6 +137,7 @@ export class SchedulerClient {
     const { clock } = this.#options;
     const { signal } = this.#stopping;
     if (request.cancelledId !== undefined && !this.#exists) return 0;
+
     let isValid = false;
     const send = (fields: Partial<SchedulerRequest>): Promise<number> => {
       signal.throwIfAborted();
@@ -148,6 +149,7 @@ export class SchedulerClient {
       });
       return unlessAborted(this.#send(target, request.owner ?? '', batch, check), signal);
     };
+
     const isQuery = request.batch === undefined && request.cancelledId === undefined;
     const isIdempotent = isQuery || request.isCopy === true || (request.producerId ?? -1) >= 0;
     const backoffMs = (failure: unknown, retries: number): number => {
@@ -162,6 +164,7 @@ export class SchedulerClient {
       const why = `the scheduler of ${target.name} is unavailable: ${message}`;
       throw new KafkaError('REQUEST_TIMED_OUT', why, { cause: failure });
     };
+
     const attempt = (fields: Partial<SchedulerRequest>): Promise<number> =>
       this.#queue.attempt({ owner: sender, batch: fields.batch ?? null }, () => send(fields));
     // The records must be in the same transaction as the rest of their batch. If `check` finds that one still open after
@@ -180,6 +183,7 @@ export class SchedulerClient {
     const { image, partitionFor, createTopic, send } = this.#options;
     if (!this.#exists) await createTopic();
     check();
+
     const topic = image().topicsByName.get(SCHEDULED_MESSAGES_TOPIC);
     const partition = partitionFor(target.name);
     const leaderId = topic?.partitions.get(partition)?.leader ?? -1;
@@ -187,16 +191,19 @@ export class SchedulerClient {
     if (topic === undefined || image().brokers.get(leaderId)?.fenced !== false) {
       throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${where} has no leader`);
     }
+
     const { errorCode, errorMessage, baseOffset } = await send(leaderId, topic, partition, batch);
     const refuse = (error: KafkaError): KafkaError => {
       this.#refusals.set(target, (this.#refusals.get(target) ?? new Map()).set(owner, { error, isProbing: false }));
       return error;
     };
+
     if (errorCode === ErrorCode.NONE) {
       if (errorMessage === null) this.#refusals.get(target)?.delete(owner);
       else refuse(new KafkaError('POLICY_VIOLATION', errorMessage));
       return baseOffset;
     }
+
     const error = errorName(errorCode);
     // The scheduler's broker has not yet received the metadata for __scheduled_messages.
     if (error === 'UNKNOWN_TOPIC_ID') throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${where} is being created`);

@@ -1,5 +1,3 @@
-/** One loaded __scheduled_messages partition, as managed by the coordinator runtime. */
-
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, recordBytes, recordsIn } from '../../../protocol/records/batch.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
@@ -43,6 +41,7 @@ export interface ShardHost {
   readonly onStale: () => void;
 }
 
+/** One loaded __scheduled_messages partition, as managed by the coordinator runtime. */
 export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
   readonly state = new SchedulerState();
   readonly deliveries: Deliveries;
@@ -132,11 +131,13 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
     const name = partitionName(partition);
     let held: readonly Buffer[] = [];
     let batch: BatchView | undefined;
+
     const release = (): void => {
       batch = undefined;
       for (const buffer of held) buffers.release(buffer);
       held = [];
     };
+
     const read = async (offset: number): Promise<ScheduledMessage> => {
       if (batch === undefined || offset < batch.baseOffset || offset > batch.lastOffset) {
         release();
@@ -150,6 +151,7 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
       }
       return this.#inTurn(() => decode(offset));
     };
+
     const decode = (offset: number): ScheduledMessage => {
       if (batch === undefined) {
         [batch] = verifiedBatches(held.length === 1 ? held[0]! : Buffer.concat(held), name, offset);
@@ -159,6 +161,7 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
       if (decoded?.kind === 'message' && decoded.value !== null) return decoded.value;
       throw new CorruptBatchError(name, offset, 'the scheduled message is missing');
     };
+
     return { read, release };
   }
 }

@@ -1,4 +1,3 @@
-/** The state of one __scheduled_messages partition. It changes only through `replay`, `join` and `endTransaction`. */
 import { createHash } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../../protocol/records/record.ts';
@@ -39,6 +38,7 @@ export interface Target {
   delivery: Delivery | null;
 }
 
+/** The state of one __scheduled_messages partition. It changes only through `replay`, `join` and `endTransaction`. */
 export class SchedulerState {
   readonly index = new MessageIndex();
   readonly usage = new Usage();

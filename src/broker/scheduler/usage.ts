@@ -148,17 +148,20 @@ export function refusalOf(
       usages.reduce((all, usage) => all + (amountOf(usage)?.[unit] ?? 0), 0);
     const limit = limits[unit];
     let total = sum((usage) => usage.total);
+
     // After a failover, a payer holds the shares that it had on several brokers. Others must not pay for that excess.
     const share = SHARES.owner * limit;
     for (const other of new Set(total > share ? usages.map(({ largest }) => largest[unit]) : [])) {
       if (other !== payer) total -= Math.max(0, sum((usage) => usage.of(other)) - share);
     }
+
     const held = payer === '' ? 0 : sum((usage) => usage.of(payer));
     const isOverShare =
       held > 0 &&
       (held >= shares.owner * (limit - (total - held)) ||
         (payer !== COPIES && sum((usage) => usage.of(payer, topicId)) >= shares.topic * limit));
     if (total < shares.total * limit && !isOverShare) continue;
+
     const rule =
       payer === COPIES
         ? 'Restores and mirrors together may have three quarters of what others leave'
@@ -167,5 +170,6 @@ export function refusalOf(
       unit === 'messages' ? `, and counts ${ENTRY_WEIGHT} for each recent idempotent producer of a partition` : '';
     return `too many scheduled messages: a broker holds at most ${limit} ${unit}${producers}. ${rule}. Cancel some, or raise samsa.scheduler.max.${unit}`;
   }
+
   return null;
 }

@@ -1,13 +1,3 @@
-/**
- * Decides whether a principal may perform an operation on a resource, like Kafka's `StandardAuthorizer`:
- * - super users may do everything;
- * - a matching DENY takes precedence over a matching ALLOW;
- * - access to a resource without ACLs depends on `allow.everyone.if.no.acl.found`.
- *
- * Unlike in Kafka, reading __scheduled_messages also needs ClusterAction, because it holds the records of all topics,
- * and the topics that queues create implicitly are never open for lack of an ACL (ADR 0127).
- */
-
 import { LRUCache } from 'lru-cache';
 import {
   type Acl,
@@ -76,6 +66,15 @@ const MAX_DECISIONS_BYTES = 8 * 1024 * 1024;
 /** The estimated size of a cached decision, excluding its strings. */
 const DECISION_BYTES = 200;
 
+/**
+ * Decides whether a principal may perform an operation on a resource, like Kafka's `StandardAuthorizer`:
+ * - super users may do everything;
+ * - a matching DENY takes precedence over a matching ALLOW;
+ * - access to a resource without ACLs depends on `allow.everyone.if.no.acl.found`.
+ *
+ * Unlike in Kafka, reading __scheduled_messages also needs ClusterAction, because it holds the records of all topics,
+ * and the topics that queues create implicitly are never open for lack of an ACL (ADR 0127).
+ */
 export class Authorizer {
   readonly #options: AuthorizerOptions;
   #acls: ReadonlyMap<string, Acl> | undefined;
@@ -184,6 +183,7 @@ export class Authorizer {
       );
       if (!asNode.isAllowed) return asNode;
     }
+
     const decision = (isAllowed: boolean, by: AccessDecision['by']) => ({
       isAllowed,
       operation,
@@ -191,6 +191,7 @@ export class Authorizer {
       name,
       by,
     });
+
     let hasEntries = false;
     let allowing: Acl | undefined;
     for (const acls of this.#index.forResource(resourceType, name)) {
@@ -202,6 +203,7 @@ export class Authorizer {
         } else if (coversAllow(acl, operation)) allowing ??= acl;
       }
     }
+
     if (allowing === undefined && (hasEntries || !this.#options.allowIfNoAcl || this.#needsAcl(resourceType, name))) {
       return decision(false, 'no ACL');
     }
@@ -245,6 +247,7 @@ function covers(deny: Acl, allow: Acl): boolean {
   return allow.patternType === PatternType.LITERAL && allow.resourceName === deny.resourceName;
 }
 
+/** The ACLs of one resource type, indexed by resource name. */
 class TypeIndex {
   readonly literal = new Map<string, Acl[]>();
   /** Prefixed ACLs, sorted so that a name's prefixes can be searched from longest to shortest. */

@@ -1,7 +1,3 @@
-/**
- * Tracks the expiry dates of the certificates in a node's keystores, and the renewals that it has refused. Reports them
- * in the log, as a metric, in health checks and to `samsa doctor`.
- */
 import { X509Certificate } from 'node:crypto';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -31,6 +27,10 @@ interface Tracked extends TrackedCertificate {
   readonly warnFromMs: number;
 }
 
+/**
+ * Tracks the expiry dates of the certificates in a node's keystores, and the renewals that it has refused. Reports them
+ * in the log, as a metric, in health checks and to `samsa doctor`.
+ */
 export class CertificateExpiry {
   readonly #nodeId: number;
   readonly #clock: Clock;

@@ -1,7 +1,4 @@
-/**
- * Certificates, truststores and principal mapping for the TLS listeners, loaded at startup and whenever a config or
- * a file changes. This module is imported only if there are TLS listeners.
- */
+/** This module is imported only if there are TLS listeners. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -28,6 +25,10 @@ interface Listener {
   current: ListenerTls;
 }
 
+/**
+ * Certificates, truststores and principal mapping for the TLS listeners, loaded at startup and whenever a config or a
+ * file changes.
+ */
 export class ListenersTls {
   readonly #listeners: readonly Listener[];
   readonly #clock: Clock;

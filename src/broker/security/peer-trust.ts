@@ -17,14 +17,17 @@ export async function checkPeersAccept<Tls extends ListenerTls | ClientTls>(
 ): Promise<void> {
   const isForNodes = [config.interBrokerListenerName, ...config.controllerListenerNames].includes(listener);
   if (!isForNodes || current.cert === undefined || JSON.stringify(current) === JSON.stringify(next)) return;
+
   const { clientAuth, truststore } = sslConfig(settings, listener, config.securityProtocols.get(listener) !== 'SSL');
   const isInUse = { server: config.listeners.some(({ name }) => name === listener), client: clientAuth !== 'none' };
   const before = await trialHandshake(current);
   const after = await trialHandshake(next);
+
   // Other nodes may still have certificates like the current one. That does not hold if a dynamic config overrides the
   // truststore, because a restarted node begins with its static configs, which may predate a CA rotation.
   const isStatic = JSON.stringify(truststore) === JSON.stringify(sslConfig(config.settings, listener).truststore);
   const mixed = isStatic ? await trialHandshake(current, next) : after;
+
   for (const role of ['server', 'client'] as const) {
     if (!isInUse[role] || before[role] !== undefined) continue;
     if (after[role] !== undefined) {

@@ -31,6 +31,7 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
   for (const batch of batches) {
     const { firstOffset, lastOffset, acknowledgeTypes: types, errorMessage = null, isUnused = false } = batch;
     const error = errorMessage === null ? undefined : Buffer.from(errorMessage.slice(0, MAX_ERROR_LENGTH));
+
     const fault = faultOf(batch, previousOffset, mayRenew);
     if (fault !== undefined) {
       throw new KafkaError(
@@ -41,6 +42,8 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
     if (firstOffset === previousOffset && ranges.length > 0) {
       throw new KafkaError('INVALID_RECORD_STATE', `offset ${firstOffset} is acknowledged twice`);
     }
+
+    // Consecutive offsets with the same acknowledgement type form one range.
     let start = 0;
     for (let at = 1; at < types.length; at++) {
       if (types[at] === types[start]) continue;
@@ -56,6 +59,7 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
     ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]!, error, isUnused });
     previousOffset = lastOffset;
   }
+
   return ranges;
 }
 

@@ -121,14 +121,17 @@ export function acquire(
   const archived = window.change(gapsIn(read, deliverable), (run) =>
     run.deliveryState === RecordState.AVAILABLE ? inState(run, RecordState.ARCHIVED) : run,
   );
+
   const { memberId } = demand;
   // The window's size does not limit the locks if it was loaded from stored states, which can be far apart.
   const held = window.count((run) => run.deliveryState === RecordState.ACQUIRED);
   const maxCount = Math.min(demand.maxRecords, settings.maxRecordLocks - held) + MAX_RECORDS_BEYOND_LIMIT;
   const chosen = choose(window, read, deliverable, { ...demand, maxCount }, settings.deliveryCountLimit);
+
   const verified = chosen.filter(({ deliveryCount }) => mayBeLastAttempt || deliveryCount > 0);
   const corruptOffset = overlapping(verified, deliverable).find(({ view }) => !view.isValid())?.firstOffset;
   const mustWait = corruptOffset !== undefined && settings.deadLetters === undefined;
+
   const locked = window.change(mustWait ? before(corruptOffset, chosen) : chosen, (run) => ({
     ...run,
     deliveryState: RecordState.ACQUIRED,
@@ -136,6 +139,7 @@ export function acquire(
     memberId,
     dueMs,
   }));
+
   const acquired = locked.map(({ firstOffset, lastOffset, deliveryCount }) => ({
     firstOffset,
     lastOffset,
@@ -211,9 +215,11 @@ function choose(
   let count = 0;
   let stopOffset = read.lastOffset;
   let subset: { readonly of: OffsetRange; readonly size: number } | undefined;
+
   for (const run of window.runs) {
     if (run.firstOffset > stopOffset || count === subset?.size || count >= maxCount) break;
     if (run.lastOffset < read.firstOffset || !isAcquirable(run)) continue;
+
     const { deliveryCount, batch } = run;
     if (subset !== undefined && batch !== subset.of) break;
     if (deliveryCount >= suspectFrom) {
@@ -222,6 +228,7 @@ function choose(
       const halved = Math.floor(sizeOf(batch) / 2 ** (deliveryCount - suspectFrom + 1));
       subset ??= { of: batch, size: isLastDelivery ? 1 : Math.max(1, halved) };
     }
+
     const firstOffset = Math.max(run.firstOffset, read.firstOffset);
     const fullAt = firstOffset + maxRecords - count - 1;
     if (count < maxRecords && fullAt <= Math.min(run.lastOffset, stopOffset)) {
@@ -229,9 +236,11 @@ function choose(
     }
     let lastOffset = Math.min(run.lastOffset, stopOffset, firstOffset + maxCount - count - 1);
     if (subset !== undefined) lastOffset = Math.min(lastOffset, firstOffset + subset.size - count - 1);
+
     chosen.push({ firstOffset, lastOffset, deliveryCount });
     count += lastOffset - firstOffset + 1;
   }
+
   return chosen;
 }
 

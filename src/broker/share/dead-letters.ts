@@ -94,12 +94,14 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   const { group, partition, signal } = dead;
   const { memory, clock } = ports;
   const progress = { client: group.client, offset: 0, readsFrom: 0 };
+
   // Retries wait outside `attempt`, so that they hold no memory.
   for (let failedReads = 0, failedWrites = 0; progress.offset !== END; ) {
     const { deadLetters } = group.settings();
     // There is nothing more to write if the dead-letter topic was removed from the group config after these records were
     // marked for archiving.
     if (deadLetters === undefined) return;
+
     const { topic, copiesRecords } = deadLetters;
     const attempt = async () => {
       await prepareTopic(topic, ports);
@@ -108,10 +110,12 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       const target = { ...deadLetters, maxBytes };
       return memory.run(progress.client, () => writePart(dead, progress, target, ports), { signal, weight: bytes });
     };
+
     const { offset } = progress;
     const outcome = await attempt().catch(toKafkaError);
     signal.throwIfAborted();
     if (progress.offset !== offset) failedReads = failedWrites = 0;
+
     if (outcome instanceof KafkaError && !isRetriable(outcome.error) && !ALSO_TRANSIENT.includes(outcome.error)) {
       const rest = dead.runs.map((run) => Math.max(0, run.lastOffset + 1 - Math.max(run.firstOffset, progress.offset)));
       return drop(
@@ -121,6 +125,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
         ports,
       );
     }
+
     if (progress.offset !== END) dead.checkState();
     if (outcome instanceof KafkaError) {
       const records = `records of ${partition.name} in share group ${group.id}`;
@@ -184,6 +189,7 @@ async function writePart(
   // A record may fit once its headers are left out.
   const maxOriginalBytes = (copiesRecords ? maxRecordsBytes : 0) + MAX_BYTES;
   const deadlineMs = clock.monotonic() + MAX_PART_MS;
+
   // Each letter keeps all the originals in memory that were read with its own.
   let readBytes = 0;
   let letters: NewRecord[] = [];
@@ -193,6 +199,7 @@ async function writePart(
     if (letters.length > 0) await sendOrSplit(dead, topic, letters, compression, ports);
     [letters, bytes, compression, progress.offset] = [[], 0, 'none', nextOffset];
   };
+
   const firstOffset = Math.max(progress.offset, dead.runs[0]!.firstOffset);
   let originals = unknown(progress.readsFrom);
   const hasAuthorizer = Boolean(ports.settings().text('authorizer.class.name'));
@@ -210,23 +217,28 @@ async function writePart(
         originals = read;
         readBytes += originals.bytes ?? 0;
       }
+
       const { byOffset, nextOffset } = originals;
       if (byOffset?.has(offset) === false) {
         offset = Math.min(nextOffset, ...[...byOffset.keys()].filter((each) => each > offset)) - 1;
         continue;
       }
+
       const original = copiesRecords ? byOffset?.get(offset) : undefined;
       const bare = { timestamp: clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const candidates = lettersFor(bare, original, run.error, hasAuthorizer);
       const letter = candidates.find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
+
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull) await flush(offset);
       if (isFull && offset > firstOffset && clock.monotonic() > deadlineMs) return true;
+
       if (copiesRecords && compression === 'none') compression = originals.compression ?? 'none';
       letters.push(letter);
       bytes += bytesOf(letter);
     }
   }
+
   await flush(END);
   return true;
 }
@@ -345,6 +357,7 @@ async function readOriginals(
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
   await nextTurn(ports.clock);
   if (offset < partition.log.logStartOffset) return none(partition.log.logStartOffset);
+
   // Read up to the log end offset, because a new leader's high watermark may not have caught up yet.
   const limits = { client: requester.client, maxBytes: 1, isolation: 'logEnd' } as const;
   const { reads, release } = await readLogs([{ partition, fetchOffset: offset, maxBytes: 1 }], limits, ports);
@@ -353,11 +366,13 @@ async function readOriginals(
     release();
     return none(offset);
   }
+
   const { error } = reads[0]!;
   if (error?.error === 'KAFKA_STORAGE_ERROR' || error?.error === 'REPLICA_NOT_AVAILABLE') {
     release();
     return undefined;
   }
+
   try {
     const [batch] = reads[0]!.data.records.flatMap(allBatches);
     // Do not copy records from a corrupt batch, because the copies would get a valid checksum that hides the
@@ -365,11 +380,13 @@ async function readOriginals(
     if (batch === undefined || !batch.isValid()) return unknown(offset + 1);
     if (batch.magic >= 2 && offset < batch.baseOffset) return none(batch.baseOffset);
     if (batch.isControl) return none(batch.nextOffset);
+
     const limits = { fromOffset: offset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
     const copy = await ports.excerptFor(requester)(batch.bytes(), {
       ...limits,
       maxRecordBytes: Math.min(maxRecordBytes, MAX_ORIGINAL_BYTES),
     });
+
     // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
     return {
@@ -419,11 +436,13 @@ async function send(
           .run(compressionJob, { batch: plain, compression }, { client: dead.group.client })
           .catch(() => plain);
   const batch = packed.length < plain.length ? bufferOf(packed) : plain;
+
   const counts = dead.group.deadLetters;
   const topic = ports.image().topicsByName.get(name);
   // The next attempt creates the topic again if it may.
   if (topic === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `the topic ${name} was deleted`);
   const partition = dead.partition.topicPartition.partition % topic.partitions.size;
+
   counts.requests++;
   try {
     await ports.produce(topic.partitions.get(partition)!.leader, topic, partition, batch);

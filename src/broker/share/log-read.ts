@@ -46,6 +46,7 @@ export function readLogs(
     };
     partitions.set(request, partition);
   }
+
   const options = {
     client,
     maxWaitMs: 0,
@@ -60,6 +61,7 @@ export function readLogs(
     mayStayInFile: false,
     find: (request: FetchPartition) => partitions.get(request)!,
   };
+
   let release = (): void => {};
   const response = {
     responseTurn: isConnected,
@@ -70,6 +72,7 @@ export function readLogs(
     waitEnded: () => {},
     hasRecords: false,
   };
+
   const reads = new Fetch([...partitions.keys()], options, response, ports).start();
   const resultOf = (found: FetchReads): LogRead => ({
     reads: found ?? wanted.map(({ partition }) => failedRead(abandoned(), partition)),

@@ -1,8 +1,3 @@
-/**
- * Decides from which offset, and how many bytes, a share partition reads from its log. A request limits the number of
- * records while a log read is limited in bytes, so the read size has to be estimated.
- */
-
 import type { Requester } from '../../common/platform/workers/executor.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { Isolation } from '../log/log.ts';
@@ -49,6 +44,10 @@ export async function firstOffsetOf(
   return Math.min(found?.offset ?? highWatermark, highWatermark);
 }
 
+/**
+ * Decides from which offset, and how many bytes, a share partition reads from its log. A request limits the number of
+ * records while a log read is limited in bytes, so the read size has to be estimated.
+ */
 export class ReadPlanner {
   #bytesPerOffset: number | undefined;
 

@@ -1,7 +1,3 @@
-/**
- * Handles one ShareFetch request: acquires records from the member's share partitions, or waits if none are available.
- * Corresponds to Kafka's `DelayedShareFetch`.
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { isPromise, SyncPromise } from '../../common/async/sync-promise.ts';
 import type { FetchOutcome } from '../replication/fetch.ts';
@@ -52,6 +48,10 @@ interface Planned {
   readonly next: NextRead;
 }
 
+/**
+ * Handles one ShareFetch request: acquires records from the member's share partitions, or waits if none are available.
+ * Corresponds to Kafka's `DelayedShareFetch`.
+ */
 export class ShareFetch extends SyncPromise<ShareFetchResult> {
   readonly #shares: readonly SharePartition[];
   readonly #options: ShareFetchOptions;
@@ -142,6 +142,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       this.#waitOrFinish();
       return;
     }
+
     const wanted = plan.map(({ share: { partition }, next }) => ({
       partition,
       fetchOffset: next.fetchOffset,
@@ -151,10 +152,12 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     const isConnected = () => this.#response.responseTurn() !== false;
     const read = readLogs(wanted, { client, maxBytes, isolation }, this.#ports, isConnected);
     const isFull = left <= 0;
+
     if (!isPromise(read)) {
       this.#take(plan, read, isFull);
       return;
     }
+
     const reservations = plan.map(({ share }) => share.reserve());
     const endReservations = (): void => {
       for (const end of reservations) end();
@@ -174,6 +177,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     const isEnough =
       isFull || bytes >= Math.min(minBytes, maxBytes, MAX_READ_BYTES) || clock.monotonic() >= this.#deadlineMs;
     let left = isEnough && mayAcquire() ? this.#options.maxRecords : 0;
+
     let hasBytes = false;
     try {
       plan.forEach(({ share, next }, i) => {
@@ -181,6 +185,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
         // Do not report OFFSET_OUT_OF_RANGE to the client. It only means that the log start offset advanced during the
         // read, and the next attempt will read from the new start offset.
         if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
+
         // Count the partition as empty only if no other partition has returned data. Otherwise, the read may have
         // returned nothing simply because the fetch had reached its size limit.
         const wasEmpty = read.recordsBytes === 0 && !hasBytes;
@@ -189,6 +194,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
         // result.
         const isComing = read.pending !== undefined && bytes === 0;
         if (!isComing && (wasEmpty || !isEnough)) this.#tried.set(share, { ...next, wasEmpty });
+
         if (left <= 0 || read.recordsBytes === 0) return;
         const acquisition = share.acquire(
           { ...this.#options, maxRecords: left + this.#prefetchFrom(share) },
@@ -205,6 +211,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       if (this.#result.size > 0) this.#response.onResponseSent(release);
       else release();
     }
+
     if (this.#result.size > 0) this.resolve(this.#result);
     // Yield to the event loop, because there may be gigabytes of aborted records to skip.
     else clock.nextTurn(() => this.#guarded(() => this.#waitOrFinish()));
@@ -251,12 +258,14 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       forget();
       this.#response.waitEnded();
     };
+
     const forget = this.#response.onDisconnect(() => {
       if (isOver) return;
       unpark();
       end();
       this.resolve(this.#result);
     });
+
     // See `Fetch` for why this is not assigned directly.
     const wakeUp = (): void => {
       unpark();
@@ -264,6 +273,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       this.#attempt();
     };
     this.#wakeUp = wakeUp;
+
     const unpark = this.#ports.parked.park({
       operation: 'ShareFetch',
       keys: [...byKey.keys()],

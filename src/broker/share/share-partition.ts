@@ -1,7 +1,3 @@
-/**
- * The leader's state for a partition that one share group consumes. Locks exist only in memory. All other record state
- * changes are persisted by the share coordinator, and an acknowledgement takes effect only once persisted (ADR 0052).
- */
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
@@ -36,6 +32,10 @@ const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   INVALID_REQUEST: 'UNKNOWN_SERVER_ERROR',
 };
 
+/**
+ * The leader's state for a partition that one share group consumes. Locks exist only in memory. All other record state
+ * changes are persisted by the share coordinator, and an acknowledgement takes effect only once persisted (ADR 0052).
+ */
 export class SharePartition {
   readonly group: ShareGroup;
   readonly partition: Partition;
@@ -263,6 +263,7 @@ export class SharePartition {
   ): Acquisition | KafkaError | undefined {
     const window = this.#window;
     if (this.#failure !== undefined || this.#isLoading || fetchOffset > window.endOffset) return undefined;
+
     let isCorrupt = false;
     const found = foundBatches(data, () => {
       isCorrupt = true;
@@ -272,16 +273,19 @@ export class SharePartition {
       return isCorrupt ? new CorruptBatchError(this.partition.name, fetchOffset, 'invalid header') : undefined;
     }
     this.#planner.learn(found, recordsBytes);
+
     const settings = this.group.settings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
     const mayBeLastAttempt = this.#isRetryTopic || settings.hasOneAttempt;
     const read = { fetchOffset, found };
     const acquisition = acquire(window, read, demand, settings, dueMs, mayBeLastAttempt);
+
     // Persist archived offsets, because the group's lag is computed from the persisted state.
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
     this.#setTimer();
     const { corruptOffset, acquired } = acquisition;
     if (acquired.length > 0) this.acquiredMs = dueMs - settings.lockDurationMs;
+
     if (corruptOffset === undefined) return acquisition;
     this.partition.log.reportCorruption(corruptOffset);
     return acquired.length > 0 ? acquisition : new CorruptBatchError(this.partition.name, corruptOffset);
@@ -335,6 +339,7 @@ export class SharePartition {
         `offset ${lastOffset} was not delivered by the current leader of ${this.partition.name}`,
       );
     }
+
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
     const failing = failingWithError();
     const edit = (run: Run, { type, error, isUnused }: Acknowledgement): Run => {
@@ -345,6 +350,7 @@ export class SharePartition {
           `this member does not hold the acquisition lock for offset ${run.firstOffset}: ${why}`,
         );
       }
+
       switch (type) {
         case AcknowledgeType.ACCEPT:
           return { ...run, nextState: ACKNOWLEDGED };
@@ -362,6 +368,7 @@ export class SharePartition {
           throw new KafkaError('INVALID_RECORD_STATE', 'Renewing acquisition locks is not enabled for the group.');
       }
     };
+
     return this.#window.change(acknowledgements, edit);
   }
 
@@ -452,6 +459,7 @@ export class SharePartition {
     const window = this.#window;
     const { startOffset } = window;
     const completeCount = window.count(({ nextState, deliveryState }) => isComplete(nextState ?? deliveryState));
+
     this.#writes++;
     try {
       await this.#ports.persister.write(this.#key, {

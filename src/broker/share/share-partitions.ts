@@ -1,5 +1,3 @@
-/** Manages a broker's share partitions and share sessions. Corresponds to Kafka's `SharePartitionManager`. */
-
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
@@ -28,6 +26,7 @@ export interface ServedGroup extends ShareGroup {
   readonly partitions: Map<Partition, SharePartition>;
 }
 
+/** Manages a broker's share partitions and share sessions. Corresponds to Kafka's `SharePartitionManager`. */
 export class SharePartitions {
   readonly ports: SharePorts;
   readonly sessions: ShareSessions;

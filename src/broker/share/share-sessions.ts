@@ -1,8 +1,3 @@
-/**
- * Share sessions (KIP-932): the partitions that a member fetches from this broker, and the epoch of its next request. A
- * session ends with the connection that opened it.
- */
-
 import { FINAL_EPOCH, nextSessionEpoch } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type PartitionId, partitionKey } from '../../../protocol/topic-partition.ts';
@@ -45,6 +40,10 @@ export interface ShareSessionsOptions {
   readonly onEnd: (member: ShareMember, isGraceful: boolean) => void;
 }
 
+/**
+ * Share sessions (KIP-932): the partitions that a member fetches from this broker, and the epoch of its next request. A
+ * session ends with the connection that opened it.
+ */
 export class ShareSessions {
   readonly #options: ShareSessionsOptions;
   readonly #byGroup = new Map<string, Map<string, ShareSession>>();

@@ -73,6 +73,10 @@ function newRun(batch: OffsetRange, deliveryState: number, deliveryCount: number
   };
 }
 
+/**
+ * The in-flight records of a share partition, stored as ranges of consecutive offsets with the same delivery state. The
+ * start offset advances as the first records reach a terminal state.
+ */
 export class Window {
   #runs: readonly Run[] = [];
   #startOffset: number;

@@ -1,8 +1,3 @@
-/**
- * Writes to and reads from `__remote_log_metadata`. Each partition is read on demand, up to its current end. A write
- * changes the in-memory state only once it has been read back from the topic, so all brokers see the same state
- * transitions in the same order.
- */
 import { CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, NO_LEADER } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { produce } from '../../../protocol/produce.ts';
@@ -62,6 +57,11 @@ interface Followed {
   next: Promise<void> | undefined;
 }
 
+/**
+ * Writes to and reads from `__remote_log_metadata`. Each partition is read on demand, up to its current end. A write
+ * changes the in-memory state only once it has been read back from the topic, so all brokers see the same state
+ * transitions in the same order.
+ */
 export class MetadataTopic {
   readonly #ports: MetadataTopicPorts;
   readonly #state = new RemoteMetadata();

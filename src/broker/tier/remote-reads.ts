@@ -1,7 +1,3 @@
-/**
- * Reads from remote storage on behalf of fetches. A read outlives the fetch that started it, and its result is kept for
- * the next fetch from that offset, so fetches need not block and slow reads still complete.
- */
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import { fitted } from '../../common/collections/kept-copy.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -54,6 +50,10 @@ interface Read extends PendingRead {
   expiry?: Timer;
 }
 
+/**
+ * Reads from remote storage on behalf of fetches. A read outlives the fetch that started it, and its result is kept for
+ * the next fetch from that offset, so fetches need not block and slow reads still complete.
+ */
 export class RemoteReads {
   readonly #ports: RemoteReadsPorts;
   readonly #reads = new Map<string, Read>();

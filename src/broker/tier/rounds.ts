@@ -1,5 +1,3 @@
-/** Runs a background task periodically and when woken, and retries failures with backoff. Runs never overlap. */
-
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -11,6 +9,7 @@ export interface RoundsPorts {
   readonly config: () => BrokerConfig;
 }
 
+/** Runs a background task periodically and when woken, and retries failures with backoff. Runs never overlap. */
 export class Rounds {
   readonly #ports: RoundsPorts;
   readonly #run: () => Promise<void>;

@@ -1,5 +1,3 @@
-/** Deletes segments from remote storage, in steps that any broker can resume after a crash. */
-
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -22,6 +20,7 @@ interface DeletionPorts {
   readonly slots: Semaphore;
 }
 
+/** Deletes segments from remote storage, in steps that any broker can resume after a crash. */
 export class SegmentDeletion {
   readonly #ports: DeletionPorts;
   /** Segments in the `deleteStarted` state whose objects this broker has already deleted once. */

@@ -1,7 +1,3 @@
-/**
- * Manages a broker's tiered storage (KIP-405, ADR 0058) by attaching a `RemotePart` to each tiered replica. Corresponds
- * to Kafka's `RemoteLogManager`.
- */
 import { setMaxListeners } from 'node:events';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../protocol/samsa/broker-reports.ts';
@@ -52,6 +48,10 @@ export interface TierOptions
 /** A failure is reported as a problem only after it has lasted this long. */
 const PROBLEM_AFTER_MS = 60_000;
 
+/**
+ * Manages a broker's tiered storage (KIP-405, ADR 0058) by attaching a `RemotePart` to each tiered replica. Corresponds
+ * to Kafka's `RemoteLogManager`.
+ */
 export class Tier {
   readonly #options: TierOptions;
   readonly #ports: TierPorts;
@@ -76,6 +76,7 @@ export class Tier {
     const { nodeId, clock, random, logger, config, replicas } = options;
     this.#options = options;
     this.#closing = closing;
+
     const metadata = new MetadataTopic(options);
     const warnings = new RepeatedWarnings(clock);
     const slots = new Semaphore({ total: () => config().remoteLogManagerExpirationThreadPoolSize });
@@ -97,12 +98,14 @@ export class Tier {
         if (!closing.signal.aborted) warnings.warn(kind, (leftOut) => logger.warn({ ...details, leftOut }, message));
       },
     };
+
     this.#leftovers = new Rounds(this.#ports, () =>
       deleteLeftovers({ ...options, ...this.#ports }, closing.signal).catch((err) => {
         this.#ports.warn('leftovers', { err }, 'deleting the remote segments of a deleted topic failed; retrying');
         throw err;
       }),
     );
+
     replicas.onPartitionChange((partition) => this.#partitions.get(partition)?.changed());
   }
 
@@ -259,6 +262,7 @@ async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Prom
     const markedMs = metadata.markedForDeletionMs(partition);
     return markedMs === undefined || expiryClock.now() - markedMs < graceMs();
   };
+
   const partitions = (await metadata.catchUpWithOwn()).filter((partition) => isLeftOver(partition, image()));
   const unmarked = partitions.filter((each) => isProtected(each) && metadata.markedForDeletionMs(each) === undefined);
   const segments: RemoteSegment[] = partitions
@@ -266,15 +270,18 @@ async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Prom
     .flatMap((partition) => metadata.segmentsOf(partition))
     .filter((segment) => !deletion.isWaiting(segment));
   if (segments.length === 0 && unmarked.length === 0) return;
+
   // If this broker's metadata were stale, a newly created topic would appear to have been deleted. Wait long enough for
   // a deposed controller to step down, and then catch up with the active controller.
   await sleep(clock, 2 * config().controllerQuorumFetchTimeoutMs, signal);
   await ports.catchUpWithController();
+
   for (const partition of unmarked.filter(isProtected)) {
     await metadata.markForDeletion(partition);
     const fields = { partition: partitionName(partition), topicId: partition.topicId, graceMs: graceMs() };
     logger.info(fields, 'keeping the remote segments of a deleted topic for the grace period; see samsa restore');
   }
+
   const results = await Promise.allSettled(
     Array.from({ length: MAX_CONCURRENT_DELETIONS }, async () => {
       for (let next = segments.shift(); next !== undefined; next = segments.shift()) {

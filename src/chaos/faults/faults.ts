@@ -58,18 +58,22 @@ function atMoment(
       hasRecords: step === 'fetch' || undefined,
       ...effect,
     }));
+
     if (!run.input.isUpfront && !(await run.warmUp())) return NOT_REACHED;
     const trap = await Trap.set(run, faults);
     if (run.input.isUpfront) await run.start();
+
     const { app } = run;
     const isFetch = trial.targets[0]?.step === 'fetch';
     const signalled =
       signal === undefined || isFetch ? undefined : trap.whenFired().then((hasFired) => hasFired && app.signal(signal));
+
     // The first wave of input should trigger a fault at the first request. Wait longer before releasing more, so that
     // some input is left for during and after the fault.
     const waitsLonger = trial.nth === 1 || !reference.profile.commits;
     const quietMs = run.timing.settleMs + (waitsLonger ? 1.5 * reference.longestSilenceMs : 0);
     if (!(await feedUntil(run, quietMs, trap.hasFired))) return NOT_REACHED;
+
     await signalled;
     if (isFetch) {
       await trap.remove();
@@ -320,11 +324,13 @@ async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference):
   // application must fence it. Abort only transactions that would block the second instance.
   const inputs = reference.profile.steps.filter(({ step }) => step === 'fetch');
   await run.expire(({ topics, hasOffsets }) => hasOffsets || inputs.some(({ topic }) => topics.has(topic!)));
+
   // Remove the faults that have not fired, so that they do not hold the second instance's requests.
   await trap.disarm();
   await run.start(2);
   await run.input.releaseDuringFault();
   const second = run.app;
+
   // Do not wait for `--drive` requests, which go to the paused instance. The second instance may also be blocked by its
   // locks.
   const hasFinished = async (quietMs: number): Promise<boolean> =>
@@ -336,6 +342,7 @@ async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference):
     const why = ending === 'exited' ? endOf(second) : 'did not finish';
     return `a second instance ${why}; use CHAOS_INSTANCE to give it its own ports and directories`;
   }
+
   await run.act('SIGCONT');
   zombie.signal('SIGCONT');
   await trap.remove();
@@ -344,6 +351,7 @@ async function pause(run: Run, trap: Trap, _trial: Trial, reference: Reference):
   if (hasDatabase(run.setup.flags)) {
     await run.timing.wait('the second instance', () => hasFinished(1.5 * reference.longestSilenceMs));
   }
+
   await run.act('the second instance shuts down');
   second.signal('SIGTERM');
   await second.kill(GRACE_MS);

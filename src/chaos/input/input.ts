@@ -1,4 +1,3 @@
-/** The input of one run, released in three waves: before, during and after the fault. */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -49,6 +48,7 @@ interface InputHost {
   onRelease(): void;
 }
 
+/** The input of one run, released in three waves: before, during and after the fault. */
 export class Input {
   /** False if the application finds its own input, as in a table or a file. */
   readonly isVisible: boolean;

@@ -1,4 +1,3 @@
-/** Runs `--drive` once per request, one at a time and in the background. */
 import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { ProcessTree } from '../processes/process-tree.ts';
@@ -23,6 +22,7 @@ export interface RequestHost {
   onOutcome(request: number, outcome: RequestOutcome): Promise<void>;
 }
 
+/** Runs `--drive` once per request, one at a time and in the background. */
 export class Requests {
   readonly outcomes = new Map<number, RequestOutcome>();
   /** The latest attempt that failed. */

@@ -1,10 +1,10 @@
-/** One instance of the application. If it consists of several services, they start, fail and restart together. */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { logLines, type ProcessTree, type Signal } from './process-tree.ts';
 
 const MAX_ERROR_LINES = 8;
 const LAST_LINES = 5;
 
+/** One instance of the application. If it consists of several services, they start, fail and restart together. */
 export class Application {
   readonly services: readonly ProcessTree[];
   readonly ended: Promise<unknown>;

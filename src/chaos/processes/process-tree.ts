@@ -1,4 +1,3 @@
-/** A child process and its descendants. Samsa itself never signals anything else. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
@@ -29,6 +28,7 @@ export interface Host extends Pick<Setup, 'clock' | 'signal' | 'onOutput' | 'env
   readonly signalCommand?: string | undefined;
 }
 
+/** A child process and its descendants. Samsa itself never signals anything else. */
 export class ProcessTree {
   /** The root's exit code or signal, once all processes have ended. */
   exit: number | string | undefined;
@@ -62,6 +62,7 @@ export class ProcessTree {
     this.#child = child;
     this.#descendants = new Descendants(child.pid!);
     this.#setup = setup;
+
     for (const stream of [child.stdout!, child.stderr!]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
         this.#log = (this.#log + text).slice(-LOG_CHARACTERS);
@@ -71,17 +72,20 @@ export class ProcessTree {
     child.stdout!.on('data', (text: string) => {
       if (this.stdout.length < MAX_STDOUT_CHARACTERS) this.stdout += text;
     });
+
     const kill = (): void => this.signal('SIGKILL');
     process.on('exit', kill);
     setup.signal.addEventListener('abort', kill);
     const dismissWatchdog = startWatchdog(child.pid!, setup);
     child.once('exit', () => void this.#watchRootId().then(dismissWatchdog));
+
     // Wait for the output to close, because a wrapper such as `sh -c` exits before the application that it started.
     this.ended = once(child, 'close').then(async ([code, signal]) => {
       // After SIGTERM, an application that writes its output elsewhere may still be shutting down.
       if (!this.#isTerminating) this.#signalProcesses('SIGKILL');
       while (!this.#isAbandoned && this.#groups()?.length) await sleep(setup.clock, POLL_MS);
       this.#signalProcesses('SIGKILL');
+
       this.exit = code ?? signal;
       dismissWatchdog();
       process.off('exit', kill);

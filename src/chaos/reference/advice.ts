@@ -81,6 +81,7 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
   const address = history.hasConnected ? undefined : otherAddress(run);
   const notConnected = `the application did not connect to ${broker.ready.bootstrapServers}`;
   const reset = isRepeated ? `\nThe first run worked. ${RESET_ADVICE}` : '';
+
   if (address !== undefined) {
     const { host, port } = address;
     const fix = /^(localhost|127\.)/.test(host)
@@ -88,6 +89,7 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
       : 'Pass it $KAFKA_BOOTSTRAP_SERVERS in its command, in whichever variable or argument it reads.';
     return `${notConnected}, and its log mentions ${host}:${port}. ${fix}`;
   }
+
   if (app.exit) return `the application ${endOf(app)} without any fault.${reset}`;
   if (requests.failure !== undefined && !requests.acknowledged.includes(requests.failure.request)) {
     const { request } = requests.failure;
@@ -98,11 +100,13 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
   if (ending === 'busy') {
     return whyBusy(run);
   }
+
   const lines = inputLines(run);
   if (!history.hasConnected && (input.isVisible || lines.length === 0)) {
     const advice = 'Make it read KAFKA_BOOTSTRAP_SERVERS, or pass the port that it uses with --port.';
     return `${notConnected}. ${advice} If it is slow to start, raise --timeout.`;
   }
+
   if (history.hasRecords) return `the application stopped making progress without any fault. ${CRASH_ADVICE}${reset}`;
   const advice = lines.length > 0 ? linesToAdd(...lines) : 'Declare input records, or send requests with --drive.';
   return `the application read and wrote no record.${reset || ` If it is just slow, raise --settle. ${advice}`}`;

@@ -135,6 +135,7 @@ function disagreement(expected: Expected, difference: Difference, traits: Readon
     entries.length > 0
       ? [`${listLine('ignore', entries)}   # only if it may vary; an amount that varies suggests a race condition`]
       : [];
+
   const options = [
     ...ignore,
     'before: COMMAND   # if a run leaves state behind',
@@ -146,6 +147,7 @@ function disagreement(expected: Expected, difference: Difference, traits: Readon
           `topics: [{ name: ${topic}, configs: { cleanup.policy: compact } }]   # if only each key's last record matters`,
         ]),
   ];
+
   const lines = [
     `two runs without faults wrote different ${isRecord({ topic }) ? 'records' : 'output'}, so there is no reference to compare with.`,
     ...missing.slice(0, 2).map((item) => `  only in one:   ${describeItem(item, unexpected)}`),

@@ -58,6 +58,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
   const requests = laterRequests(setup.flags);
   const isDriven = requests.length > 0;
   const waves = wavesOf(records, requests);
+
   const first = await takeSample(setup, {
     expectation: { ...NOTHING_KNOWN, init },
     waves: wavesOf(
@@ -65,6 +66,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
       requests.filter((request) => request !== OMITTED_REQUEST),
     ),
   });
+
   // The second run sends one request at a time, to see what each of them causes.
   const singly = [
     ...(records.length > 0 ? [{ records, requests: [] }] : []),
@@ -76,12 +78,14 @@ export async function establishReference(setup: Setup): Promise<Reference> {
     earlier: first,
     ...(isDriven ? { waves: singly, isComplete: hasShareOf(first.outputs, causes) } : { waves }),
   });
+
   const traits = new Set(HABITS.filter((trait) => second.history.traits.has(trait)));
   if ([...first.history.joinedGroups].some((group) => !second.history.joinedGroups.has(group))) {
     traits.add('random-group');
   }
   // Only the first run starts without committed offsets.
   if (first.history.traits.has('lists-latest')) traits.add('lists-latest');
+
   const outputs = Array.from(new Set([...first.outputs.keys(), ...second.outputs.keys()]), (topic) =>
     expectedOf(setup, second, topic, isDriven ? causes : undefined),
   );
@@ -106,6 +110,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
     outputs,
     sample: second,
   };
+
   // With `--drive`, the first run omitted a request. A third run is needed to find the fields that vary with identical
   // input.
   const agreed = (isDriven ? await confirmReference(setup, reference) : reference).outputs.map((expected) => {

@@ -69,6 +69,7 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     const isUp = await run.warmUp(watch);
     if (!input.isUpfront) history.steps.clear();
     const readDependencies = watchDependencies(run);
+
     const isReady = (): boolean => {
       watch();
       return run.isReady;
@@ -76,21 +77,26 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     let ending: Ending = isUp ? await run.timing.wait('the application to start', isReady) : 'stalled';
     const startedMs = setup.clock.monotonic();
     if (ending === 'done') ending = await feed(run, sampling, snapshots);
+
     const exits = run.app.exit === 0;
     const isEarlyExit = exits && !input.isUpfront && !input.isDriven && (input.hasMore || run.unfetched !== undefined);
     if (isEarlyExit) return { ...expectation, isBatch: true };
+
     const hasFailedRequest = run.requests.acknowledged.length < run.requests.outcomes.size;
     if (!(ending === 'done' || exits) || !history.hasRecords || hasFailedRequest) {
       throw notWorking(run, ending, isRepeated);
     }
+
     // The input arrived before a consumer that starts at the latest offset was ready. Record its partitions, so that
     // the next run waits until it fetches them.
     if (expectation.partitions === undefined && history.traits.has('skipped-input')) return learn(run, expectation);
+
     const workMs = setup.clock.monotonic() - run.timing.stalledMs - startedMs;
     const dependencies = readDependencies();
     return { ...(await conclude(run, expectation, isRepeated)), dependencies, history, exits, workMs, snapshots };
   });
   if ('expectation' in result) return result;
+
   const sample = await takeSample(setup, { ...sampling, expectation: result });
   if (!result.isBatch) sample.history.traits.add('lists-latest');
   return sample;
@@ -122,6 +128,7 @@ async function feed(run: Run, { earlier, isComplete, isPaced }: Sampling, snapsh
     snapshots.push(outputs);
     await input.release();
   };
+
   while (isComplete !== undefined && input.hasMore) {
     const outstanding = awaiting((outputs) => isComplete(outputs, snapshots));
     const ending = await run.finish('reference', {
@@ -132,6 +139,7 @@ async function feed(run: Run, { earlier, isComplete, isPaced }: Sampling, snapsh
     if (ending !== 'done') return ending;
     await releaseInput();
   }
+
   // Only a long silence shows that the first run has finished. Later ones know how much output to expect.
   const isAsEarlier = (outputs: Outputs): boolean =>
     !isPaced &&
@@ -151,16 +159,19 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   const steps = Array.from(history.steps.values(), (counted) => ({ ...counted }));
   const groups = [...history.committingGroups];
   const { longestSilenceMs } = run;
+
   const reading = await readOutputs(run);
   await checkUserCommands(run, reading, isRepeated);
   const { findings } = await run.broker.call<Pick<Sample, 'findings'>>('GET', '/findings');
   const nothingToCompare = noOutput(run, isRepeated);
+
   await run.stop();
   const backlog = groups.length > 0 ? await run.backlog() : undefined;
   if (backlog !== undefined) {
     const advice = `It must commit the offset after the last record. ${CRASH_ADVICE} If it is just slow, raise --settle.`;
     throw new UntestableError(`the application stopped making progress: ${backlog}. ${advice}`, run.log);
   }
+
   const written = [...history.writtenTopics];
   const { output: topics = written.filter((topic) => !isOfStreams(topic, history)), check } = setup.flags;
   const unwritten = topics.find((topic) => !written.includes(topic));
@@ -170,9 +181,11 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   if (topics.length === 0 && check === undefined && [...reading.outputs.values()].flat().every(isRecord)) {
     throw nothingToCompare;
   }
+
   if (written.some((topic) => isOfStreams(topic, history) && topic.includes('changelog'))) {
     history.traits.add('state-store');
   }
+
   // Some applications flush only when they shut down.
   const all = [...reading.outputs, ...(await readWrites(run))];
   return {

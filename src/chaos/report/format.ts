@@ -70,6 +70,7 @@ export function conclusion({ status, properties, warnings, excused, notTested, r
       status === wanted ? [`${text} [${problem}]`, `  ${advice}`] : [],
     ),
   ];
+
   const skipped = countOf(runs, 'skipped');
   const made = count(runs.length - skipped, 'run');
   const hasDuplicates = properties.some(({ problem }) => problem === 'duplicated' || problem === 'repeated');
@@ -85,6 +86,7 @@ export function conclusion({ status, properties, warnings, excused, notTested, r
     untestable: [],
     incomplete: [],
   };
+
   return [
     ...Object.entries(HEADINGS).flatMap(([each, heading]) => section(heading, having(each))),
     ...section('Excused or ignored:', excused),

@@ -22,6 +22,7 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
     const distinct = groupBy(properties, ({ property, status, problem }) => `${property} ${status} ${problem}`);
     return Array.from(distinct.values(), ([first]) => ({ ...first!, fault }));
   });
+
   return Object.keys(CHECKERS).flatMap((property) => {
     const byStatus = groupBy(
       all.filter((each) => each.property === property),
@@ -31,14 +32,17 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
     return (bad.length > 0 ? bad : ([byStatus.has('held') ? 'held' : 'not-tested'] as const)).flatMap((status) => {
       const alike = byStatus.get(status);
       if (alike === undefined) return [];
+
       const { problem, summary } = alike[0]!;
       if (status === 'not-tested') return { property, status, problem, summary };
       if (status === 'held') return { property, status, problem, summary: count(alike.length, 'run') };
+
       const byProblem = Array.from(
         groupBy(alike, (each) => each.problem),
         ([name, each]) => `${name} in ${describeRuns(each)}`,
       );
       if (status !== 'undecided') return { property, status, problem, summary: byProblem.join('; ') };
+
       const ids = new Set(alike.map(({ fault }) => fault));
       const held = byStatus.get('held')?.length ?? 0;
       return {
@@ -106,17 +110,20 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     runs.filter((run) => !tested.has(situationOf(run))),
     situationOf,
   );
+
   const isUnproxied = (flags.state ?? flags.check) !== undefined && flags.proxy === undefined;
   const commitsRarely = profile.steps.some(
     ({ step, count }) =>
       step === 'commit' && count < waves.filter(({ records, requests }) => records.length + requests.length > 0).length,
   );
+
   const alike = outputs.find((each) => each.items.length > 1 && new Set(each.items.map(identifier(each))).size === 1);
   const updated = outputs.find(({ isTable, superseded }) => isTable || superseded.length > 0);
   const [before = [], during = [], after = []] = waves.map(({ records }) =>
     records.flatMap(({ key }) => key?.base64 ?? []),
   );
   const isOverwritten = [before, during].some((keys) => keys.length > 0 && keys.every((key) => after.includes(key)));
+
   return [
     ...Array.from(skipped, ([fault, [run]]) => `${fault} (${run!.notes.join('; ')})`),
     !profile.signals && 'terminate and pause (Windows has no such signals)',

@@ -1,4 +1,3 @@
-/** What an application has done in one run, according to the broker's trace. */
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -104,6 +103,7 @@ const TRANSACTIONAL_WRITES = ['Produce', 'AddPartitionsToTxn', 'AddOffsetsToTxn'
 /** The timeline keeps only this many requests. */
 const MAX_ENTRIES = 10_000;
 
+/** What an application has done in one run, according to the broker's trace. */
 export class History {
   readonly timeline: (Entry & { timeMs: number })[] = [];
   readonly steps = new Map<string, StepCount>();
@@ -193,18 +193,22 @@ export class History {
     const { api, client, topics, transactionalId, error } = request;
     const isSystem = topics.length > 0 && topics.every((topic) => isInternalTopic(topic) || topic === SCHEMAS_TOPIC);
     if (isSystem) return;
+
     const step = STEPS[api];
     const isApplied = error === null && request.outcome === 'completed';
     const isLatest = !this.#earlierConnections.has(client.connectionId);
+
     this.apis.add(api);
     this.#connections.add(client.connectionId);
     for (const topic of topics) this.namedTopics.add(topic);
     for (const trait of traitsOf(request)) this.traits.add(trait);
+
     this.#addToGroup(request, isApplied);
     if (isApplied && transactionalId !== null) {
       if (TRANSACTIONAL_WRITES.includes(api)) this.#addToTransaction(transactionalId, request);
       else if (api === 'EndTxn' || api === 'InitProducerId') this.openTransactions.delete(transactionalId);
     }
+
     if (step === 'fetch' || step === 'produce') this.hasStarted ||= isLatest;
     if (step === 'fetch') this.#addFetch(request, isLatest);
     for (const topic of step === 'produce' ? topics : []) {
@@ -212,11 +216,13 @@ export class History {
       getOrInsert(this.producers, topic, () => []).push(client.connectionId);
     }
     if (step === 'commit') this.commits++;
+
     // Empty fetches and commits that cover no new record are not counted, so no fault aims at them.
     if (!this.#isActivity(request, isApplied)) {
       if (error !== null || api === 'LeaveGroup') this.#journal.add('kafka', describe(request), request.timestampMs);
       return;
     }
+
     if (step !== undefined) this.#count(step, request);
     if (isApplied && COMMITS.includes(api)) this.evictions = 0;
     this.activity++;

@@ -1,4 +1,3 @@
-/** An HTTP API that the application calls: a stub, or a proxy for the team's own mock. It records what the calls change. */
 import { isUtf8 } from 'node:buffer';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type OutgoingHttpHeaders, request, type ServerResponse } from 'node:http';
@@ -28,6 +27,7 @@ export function isWrite(line: string): boolean {
   return !SAFE_METHODS.some((method) => line.startsWith(`${method} `));
 }
 
+/** An HTTP API that the application calls: a stub, or a proxy for the team's own mock. It records what the calls change. */
 export class HttpApi {
   /** The name of its output. */
   readonly name: string;

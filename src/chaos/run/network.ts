@@ -1,4 +1,3 @@
-/** Connects the application to the broker and to its dependencies, through proxies that a fault can interrupt. */
 import { hostAndPort } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
@@ -25,6 +24,7 @@ export interface Dependency {
   readonly api?: HttpApi;
 }
 
+/** Connects the application to the broker and to its dependencies, through proxies that a fault can interrupt. */
 export class Network {
   /** Undefined for a cluster and for custom listeners, which the application reaches directly. */
   kafka: TcpProxy | undefined;

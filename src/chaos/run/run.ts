@@ -1,4 +1,3 @@
-/** One run of the application on a fresh broker: the controls that a fault needs, and the signs of progress. */
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -47,6 +46,7 @@ export interface Expectation {
   readonly outputs?: readonly Expected[];
 }
 
+/** One run of the application on a fresh broker: the controls that a fault needs, and the signs of progress. */
 export class Run {
   readonly setup: Setup;
   readonly network: Network;
@@ -109,6 +109,7 @@ export class Run {
     this.stateChanges = new StateChanges(flags.ignore);
     this.journal = new Journal(clock);
     this.history = new History(flags.output, this.journal, clock);
+
     this.timing = new Timing({
       clock,
       flags,
@@ -117,6 +118,7 @@ export class Run {
       hasExited: () => this.app.exit !== undefined,
       poll: () => this.#tick(),
     });
+
     this.requests = new Requests({
       clock,
       attempt: (request) => this.#execute(flags.drive!, this.timing.timeoutMs / 2, { CHAOS_REQUEST: String(request) }),
@@ -131,14 +133,17 @@ export class Run {
         this.timing.noteProgress();
       },
     });
+
     const onRelease = (): void => {
       this.commitsAtRelease = this.history.commits;
       this.timing.noteProgress();
     };
+
     for (const api of network.dependencies.flatMap(({ api }) => api ?? [])) {
       api.onCall = (text) => this.history.record({ text, isAction: false }, 'api');
       api.onWrite = (items, isApplied) => this.#noteWrite(items, isApplied);
     }
+
     const { requests, journal } = this;
     this.input = new Input(waves, expected.isBatch, { broker, clock, requests, journal, onRelease });
   }

@@ -1,10 +1,3 @@
-/**
- * Decides how long a run waits, and when it is over. All limits count from the application's last progress.
- *
- *   starting → feeding → working → committing → confirming → done
- *
- * The phase is derived anew at each poll, so a restart or late activity takes a run back to an earlier one.
- */
 import type { Clock } from '../../common/platform/clock.ts';
 import type { ChaosFlags } from '../options.ts';
 
@@ -76,6 +69,13 @@ interface Phase {
 
 export type Condition = () => boolean | Promise<boolean>;
 
+/**
+ * Decides how long a run waits, and when it is over. All limits count from the application's last progress.
+ *
+ *   starting → feeding → working → committing → confirming → done
+ *
+ * The phase is derived anew at each poll, so a restart or late activity takes a run back to an earlier one.
+ */
 export class Timing {
   readonly settleMs: number;
   /** Describes the current wait, for the progress display. */
@@ -173,6 +173,7 @@ export class Timing {
       if (await signs.isUnhealthy()) return 'unhealthy';
       if (!signs.isReady() && this.stalledMs < this.timeoutMs) return stalls('the application to start');
       if (signs.request() !== undefined) return stalls(`request ${signs.request()} to succeed`);
+
       if (signs.hasMoreInput()) {
         if (isIdle() || (await signs.hasTakenInput())) {
           await signs.releaseInput();
@@ -180,6 +181,7 @@ export class Timing {
         }
         return stalls('the application to fetch its input');
       }
+
       // Reading the outputs runs the user's commands, so it is done once per settle period.
       if (isSettled() && (latest === undefined || clock.monotonic() - latest.atMs >= this.settleMs)) {
         latest = {
@@ -189,12 +191,14 @@ export class Timing {
         };
       }
       if (!isSettled() || latest === undefined) return stalls('the application to finish');
+
       const { outstanding, hasBacklog } = latest;
       const hasMovedOn = isIdle() && outstanding === undefined && this.retriedCall === undefined && signs.hasMovedOn();
       if (hasBacklog && !hasMovedOn) {
         if (mode === 'reference') return ends('a commit', this.#capped(Math.max(LATEST_COMMIT_MS, this.idleMs)));
         return stalls('a commit', mode === 'brief' ? this.idleMs : this.timeoutMs);
       }
+
       if (this.#mayRetry) {
         return stalls('the application to stop retrying');
       }

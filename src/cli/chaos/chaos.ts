@@ -45,6 +45,7 @@ export async function chaos(command: readonly string[], given: ChaosFlags, host:
   const interruption = new AbortController();
   const interrupt = (signal: Parameters<typeof exitCodeOf>[0]): void => interruption.abort(exitCodeOf(signal));
   const stopSignals = new StopSignals(host.signals, interrupt, interrupt);
+
   const progress = new Output(host.stderr, false);
   let { commands, flags }: Pick<Config, 'commands' | 'flags'> = { commands: [command], flags: given };
   let campaign: Campaign | undefined;
@@ -56,6 +57,7 @@ export async function chaos(command: readonly string[], given: ChaosFlags, host:
       replayCommand: (fault) => runnable(replayCommand(command, given, fault), host),
       onResult: (status, text) => progress.line(`${progress.style(MARKS[status][0], MARKS[status][1])} ${text}`),
     });
+
     await campaign.run();
     const { runs } = campaign.results;
     const reason = runs.some(isFailed) ? undefined : whyUndecided(runs);
@@ -63,6 +65,7 @@ export async function chaos(command: readonly string[], given: ChaosFlags, host:
   } catch (failure) {
     error = errorOf(failure);
   }
+
   const { aborted, reason: signalCode } = interruption.signal;
   const results = campaign?.results ?? NO_RESULTS;
   const status = [...results.runs, ...results.warnings].some(isFailed)
@@ -72,9 +75,11 @@ export async function chaos(command: readonly string[], given: ChaosFlags, host:
       : 'untestable';
   if (aborted) error = { message: 'interrupted, so the report is incomplete', log: [] };
   const report: Report = { status: aborted ? 'incomplete' : status, error, ...results };
+
   print(report, new Output(host.stdout, flags.json === true), progress);
   const isWritten =
     flags.junit === undefined || (await write(flags.junit, junitXml(report, commands.flat().join(' ')), 'w', progress));
+
   stopSignals.dispose();
   return aborted ? signalCode : EXIT_CODES[status === 'passed' && !isWritten ? 'untestable' : status];
 }

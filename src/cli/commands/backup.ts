@@ -138,6 +138,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     skipActiveGroups: flags.skipActiveGroups,
     dryRun,
   };
+
   return withStore(session, flags.from, async (store, transfer) => {
     const result = await restoreFrom(cluster, store, { ...options, ...transfer }).catch((failure: unknown) => {
       if (!(failure instanceof DamagedObject)) throw failure;
@@ -146,12 +147,14 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
         'or --no-history if they belong to __consumer_offsets, __transaction_state or __scheduled_messages';
       throw new BackupError(`${failure.message}. ${advice}`, { cause: failure });
     });
+
     const { backupId, topics, groups, acls, schemaRecords, warnings } = result;
     finish(session, { ...result, changed: !dryRun }, warnings);
     const rows = topics.flatMap(({ topic, from, partitions }) => partitions.map((each) => ({ topic, from, ...each })));
     if (!output.isJson) output.table(rows, ['topic', 'from', 'partition', 'start', 'end']);
     if (!output.isJson && acls > 0) printAcls(output, result.aclRules);
     if (!output.isJson && result.quotas.length > 0) printQuotas(output, result.quotas);
+
     const content = [
       count(topics.length, 'topic'),
       count(groups.length, 'group'),

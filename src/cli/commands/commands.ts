@@ -27,6 +27,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
       const args = [...this.processedArgs, flags] as never[];
       host.done(await actions.withCluster(flags, host.environment(), (session) => select(actions)(session, ...args)));
     };
+
   addChaosCommand(program);
   addTopicCommands(program, run);
   addGroupCommands(program, run);
@@ -41,6 +42,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   addProduceCommand(program, run);
   addConsumeCommands(program, run);
   addTraceCommands(program, run);
+
   withClientOptions(program.command('doctor'))
     .description('find out why a client cannot connect, or what is wrong with an application')
     .argument('[host:port]', "the client's bootstrap address (default: the value of -b)")
@@ -69,14 +71,17 @@ function addTraceCommands(program: Command, run: Run): void {
 
 function addTopicCommands(program: Command, run: Run): void {
   const topic = program.command('topic').description('list, describe, create, alter and delete topics');
+
   withClientOptions(topic.command('list'))
     .description('list topics with their sizes')
     .option('--internal', 'include system topics, such as __consumer_offsets and _schemas')
     .action(run((actions) => actions.listTopics));
+
   withClientOptions(topic.command('describe'))
     .description('show leaders, replicas, offsets and configuration of topics')
     .argument('<topic...>')
     .action(run((actions) => actions.describeTopics));
+
   withClientOptions(topic.command('create'))
     .description('create a topic')
     .argument('<topic>')
@@ -86,6 +91,7 @@ function addTopicCommands(program: Command, run: Run): void {
     .option('--if-not-exists', 'do not fail if the topic exists')
     .option('--validate-only', 'only check whether the topic could be created')
     .action(run((actions) => actions.createTopic));
+
   withMoveOptions(withClientOptions(topic.command('alter')))
     .description('change the partitions, replicas and configuration of topics')
     .argument('<topic...>', "names, or patterns such as 'orders*'")
@@ -95,6 +101,7 @@ function addTopicCommands(program: Command, run: Run): void {
     .option('--unset <key>', 'a configuration value to reset to its default', collect)
     .option(...FORCE)
     .action(run((actions) => actions.alterTopics));
+
   withClientOptions(topic.command('delete'))
     .description('delete topics and their records')
     .argument('<topic...>')
@@ -107,15 +114,18 @@ function addTopicCommands(program: Command, run: Run): void {
 
 function addGroupCommands(program: Command, run: Run): void {
   const group = program.command('group').description('show consumer lag, reset offsets and delete groups');
+
   withClientOptions(group.command('list'))
     .description('list groups with their state and lag')
     .option('--type <type>', 'only groups of this type, such as classic, consumer, streams or share', collect)
     .option('--state <state>', 'only groups in this state, such as Stable or Empty', collect)
     .action(run((actions) => actions.listGroups));
+
   withClientOptions(group.command('describe'))
     .description('show group offsets, lag and members')
     .argument('<group...>')
     .action(run((actions) => actions.describeGroups));
+
   withClientOptions(group.command('reset'))
     .description('reset the offsets of an empty group')
     .argument('<group>')
@@ -126,10 +136,12 @@ function addGroupCommands(program: Command, run: Run): void {
     .option('-t, --topic <topic>', 'only this topic, or its partitions as in orders:0,2 (default: all)', collect)
     .option('--dry-run', 'only show what would change')
     .action(run((actions) => actions.resetGroup));
+
   withClientOptions(group.command('delete'))
     .description('delete empty groups and their offsets')
     .argument('<group...>')
     .action(run((actions) => actions.deleteGroups));
+
   withClientOptions(group.command('delete-offsets'))
     .description('delete the offsets of topics that a consumer group no longer reads')
     .argument('<group>')
@@ -177,20 +189,25 @@ function addSchemaCommands(program: Command, run: Run): void {
       )
       .option('-r, --reference <name=subject@version>', 'a schema that this one imports or refers to', collect)
       .option('--normalize', 'normalize the schema first');
+
   command('list')
     .description('list subjects with their latest version and compatibility level')
     .action(run((actions) => actions.listSchemas));
+
   command('show')
     .description('print a schema')
     .argument('<subject>', 'SUBJECT for its latest version, SUBJECT@VERSION, or a schema ID')
     .action(run((actions) => actions.showSchema));
+
   withFile('register')
     .description('add a version to a subject, if it is compatible')
     .option(...force)
     .action(run((actions) => actions.registerSchema));
+
   withFile('check')
     .description('check compatibility without registering; exits with 1 if incompatible')
     .action(run((actions) => actions.checkSchema));
+
   command('compatibility')
     .description("show or change a subject's compatibility level")
     .argument('<subject>')
@@ -204,6 +221,7 @@ function addConfigCommands(program: Command, run: Run): void {
     .command('config')
     .summary('show and change topic, broker and group configs')
     .description('show and change the configuration of topics, brokers, broker-loggers, groups and client-metrics');
+
   withClientOptions(config.command('get'))
     .description('show the values that are set, and their sources')
     .argument('<type>', 'topic, broker, broker-logger, group or client-metrics')
@@ -212,6 +230,7 @@ function addConfigCommands(program: Command, run: Run): void {
     .option('-a, --all', 'with defaults')
     .option('--doc', 'include descriptions')
     .action(run((actions) => actions.getConfig));
+
   withClientOptions(config.command('set'))
     .description('change configurations')
     .argument('<type>')
@@ -222,6 +241,7 @@ function addConfigCommands(program: Command, run: Run): void {
     .option('--validate-only', 'only check whether the change would be accepted')
     .option(...FORCE)
     .action(run((actions) => actions.setConfig));
+
   withClientOptions(config.command('unset'))
     .description('reset values to their defaults')
     .argument('<type>')
@@ -276,29 +296,36 @@ function addUserCommands(program: Command, run: Run): void {
 
 function addClusterCommands(program: Command, run: Run, host: CommandHost): void {
   const cluster = program.command('cluster').description('show brokers, quorum and disks; balance and remove brokers');
+
   withClientOptions(cluster.command('describe', { isDefault: true }))
     .description('show nodes, lagging replicas and suggested fixes (default)')
     .action(run((actions) => actions.describeCluster));
+
   withClientOptions(cluster.command('quorum'))
     .description('show the controllers and their lag')
     .action(run((actions) => actions.describeQuorum));
+
   withClientOptions(cluster.command('log-dirs'))
     .description('show the size and partition count of each log directory')
     .action(run((actions) => actions.describeLogDirs));
+
   withMoveOptions(withClientOptions(cluster.command('balance')))
     .description('balance replicas, bytes, traffic and leaders across brokers and racks')
     .option('--sample <time>', 'how long to sample traffic; 0 ignores traffic', '3s')
     .option('--stop', 'cancel all reassignments and remove their throttles')
     .action(run((actions) => actions.balance));
+
   withMoveOptions(withClientOptions(cluster.command('remove')))
     .description('drain a node, remove it from the quorum and unregister it')
     .argument('<id>', 'its node.id', integer)
     .option('--no-wait', 'exit once the node can be shut down; rerun the command afterwards')
     .action(run((actions) => actions.removeNode));
+
   withMoveOptions(withClientOptions(cluster.command('replace')))
     .description('restore the quorum membership and replicas of a node that lost its disk')
     .argument('<id>', 'its node.id', integer)
     .action(run((actions) => actions.replaceNode));
+
   withDryRun(cluster.command('recover'))
     .description(
       'recover the cluster from the stopped nodes on this machine after a majority of the voters is permanently lost',
@@ -320,11 +347,13 @@ function addClusterCommands(program: Command, run: Run, host: CommandHost): void
       const { recover } = await import('./cluster/recover.ts');
       host.done(await recover(file, flags, host.environment()));
     });
+
   addAdminCommands(cluster, run);
 }
 
 function addMirrorCommands(program: Command, run: Run): void {
   const mirror = program.command('mirror').description('copy topics from another cluster, with the same offsets');
+
   withDryRun(withClientOptions(mirror.command('start')))
     .description('create a mirror, or resume a stopped one')
     .argument('<name>')
@@ -339,10 +368,12 @@ function addMirrorCommands(program: Command, run: Run): void {
     .option(...SCHEMAS_TOPIC)
     .option('--no-check', 'skip checking the source cluster from this machine')
     .action(run((actions) => actions.startMirror));
+
   withClientOptions(mirror.command('status'))
     .description('show the state and lag of each topic')
     .argument('[name]', 'the mirror (default: all mirrors)')
     .action(run((actions) => actions.mirrorStatus));
+
   withDryRun(withClientOptions(mirror.command('promote')))
     .description('wait until the mirror has caught up, then make its topics writable')
     .argument('<name>')
@@ -358,6 +389,7 @@ function addMirrorCommands(program: Command, run: Run): void {
       (text) => integer(plainValue('idle.seconds', text)),
     )
     .action(run((actions) => actions.promoteMirror));
+
   withDryRun(withClientOptions(mirror.command('stop')))
     .description('stop copying, and leave the topics read-only')
     .argument('<name>')
@@ -372,6 +404,7 @@ function addBackupCommands(program: Command, run: Run): void {
     collect,
   ] as const;
   const backup = program.command('backup').description('back up a running cluster; list, verify and prune backups');
+
   withDryRun(withClientOptions(backup.command('create', { isDefault: true })))
     .description('copy new records, and all configs, group offsets, ACLs and schemas (default)')
     .requiredOption('--to <location>', location)
@@ -379,20 +412,25 @@ function addBackupCommands(program: Command, run: Run): void {
     .option('--full', 'copy all records again, instead of only the new ones')
     .option(...SCHEMAS_TOPIC)
     .action(run((actions) => actions.backup));
+
   const offline = (name: string): Command =>
     backup.command(name).argument('<location>', location).option('-J, --json', 'print JSON');
+
   offline('list')
     .description('list the backups in a location')
     .action(run((actions) => actions.listBackups));
+
   offline('verify')
     .description('read every object in the backups, or in a tiered storage bucket, and report the damaged ones')
     .option('--backup <id>', 'only this backup')
     .action(run((actions) => actions.verifyBackups));
+
   withDryRun(offline('prune'))
     .description('delete old backups, after verifying the backups that will be kept')
     .option('--keep <n>', 'keep this many of the newest backups', integer)
     .option('--keep-since <time>', 'keep what a restore to this time or later needs: a date, or 30d for 30 days ago')
     .action(run((actions) => actions.pruneBackups));
+
   withDryRun(withClientOptions(program.command('restore')))
     .description('restore topics at their original offsets, from backups or a tiered storage bucket')
     .requiredOption('--from <location>', location)
@@ -447,6 +485,7 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--proto-message <name>', 'the Protobuf message type (default: the first in the schema)')
     .option(...SCHEMAS_TOPIC)
     .action(run((actions) => actions.produce));
+
   withClientOptions(program.command('cancel'))
     .description('cancel delayed messages')
     .argument('<id...>', 'the message IDs printed by samsa produce --delay')

@@ -113,6 +113,7 @@ export async function getConfig(
   const options = { keys: keys.length === 0 ? null : keys, documentation: flags.doc === true };
   const entries = await configEntries(cluster, wanted, options).catch(rethrowFor(wanted));
   const shown = entries.filter(({ isSet }) => flags.all === true || keys.length > 0 || isSet).sort(byText('name'));
+
   if (output.isJson) {
     output.json(
       shown.map(({ name, value, source, isReadOnly, documentation }) => ({
@@ -125,6 +126,7 @@ export async function getConfig(
     );
     return;
   }
+
   if (shown.length === 0) output.line('nothing is set; use --all to show the defaults');
   for (const { name, value, source, isSensitive, documentation } of shown) {
     const text = isSensitive ? '(hidden)' : (value ?? '(none)');

@@ -112,6 +112,7 @@ async function consumePartitions(
   const offsets = await resolveOffsets(cluster, partitions, start, isolation);
   const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...timeoutOf(session, flags) });
   reader.assign(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each))! })));
+
   const signal = session.printSignal();
   const reportWait = transactionWaitReporter(session, flags);
   let left = flags.count ?? Number.POSITIVE_INFINITY;
@@ -121,6 +122,7 @@ async function consumePartitions(
       offsets.set(partitionName(batch), batch.nextOffset);
       left = await printBatch({ ...batch, messages: await select(batch.messages) }, left, print);
       reportWait(batch);
+
       // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
       // arrived after the command started, as kcat does.
       if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) {
@@ -198,6 +200,7 @@ async function consumeAsMember(
   if (flags.search !== undefined) {
     throw new UsageError('--search cannot be used with --group: the group would lose the messages that do not match');
   }
+
   const start = parseOffset(flags.offset ?? 'earliest');
   if (start.kind !== 'earliest' && start.kind !== 'latest') {
     throw new UsageError(
@@ -205,8 +208,10 @@ async function consumeAsMember(
         'To change the offsets of a group, use samsa group reset.',
     );
   }
+
   // Fail fast if the topic does not exist; a group member would wait for it indefinitely.
   for (const topic of topics) await cluster.topic(topic);
+
   const isolation = flags.isolation ?? DEFAULT_ISOLATION;
   const consumer = new GroupConsumer(cluster, {
     groupId: flags.group,
@@ -215,6 +220,7 @@ async function consumeAsMember(
     offsetReset: start.kind,
     ...timeoutOf(session, flags),
   });
+
   const signal = session.printSignal();
   const reportWait = transactionWaitReporter(session, flags);
   let left = flags.count ?? Number.POSITIVE_INFINITY;
@@ -226,12 +232,14 @@ async function consumeAsMember(
         if (flags.exitAtEnd === true || !isTransientFailure(failure)) throw failure;
         return [];
       });
+
       for (const batch of batches) {
         left = await printBatch(batch, left, print, (offset) => consumer.seek(batch, offset));
         reportWait(batch);
         if (batch.nextOffset >= batch.endOffset) atEnd.set(partitionName(batch), batch);
         else atEnd.delete(partitionName(batch));
       }
+
       const mine = consumer.assignment();
       if (flags.exitAtEnd === true && mine.length > 0 && mine.every((each) => atEnd.has(partitionName(each)))) {
         for (const batch of atEnd.values()) {

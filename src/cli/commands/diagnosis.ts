@@ -137,6 +137,7 @@ async function* examineCluster(
     };
     return;
   }
+
   const metadata = await requestMetadata(connection);
   if (metadata instanceof Error) {
     yield {
@@ -146,6 +147,7 @@ async function* examineCluster(
     };
     return;
   }
+
   const { clusterId, brokers, controllerId } = metadata;
   yield ok(`cluster ${clusterId}, ${count(brokers.length, 'broker')}`);
   if (controllerId < 0) {
@@ -155,10 +157,12 @@ async function* examineCluster(
       advice: 'Check the quorum with samsa cluster quorum.',
     };
   }
+
   const reachable = new Set<number>();
   for (const broker of brokers) {
     if (yield* examineBroker(address, broker, metadata, config, ports)) reachable.add(broker.nodeId);
   }
+
   const { topics } = metadata;
   const minIsrs = await topicConfigs(
     connection,
@@ -167,6 +171,7 @@ async function* examineCluster(
   );
   const live = new Set(brokers.map(({ nodeId }) => nodeId));
   const registered = new Set((await describeBrokers(connection)).brokers.map(({ brokerId }) => brokerId));
+
   const cluster = new Cluster({ ...config, bootstrapServers: [address] }, ports);
   try {
     const { logDirs } = await queryLogDirs(cluster, reachable, { timeoutMs: TIMEOUT_MS, withSizes: false });
@@ -177,6 +182,7 @@ async function* examineCluster(
     yield* reachable.size === brokers.length ? all : all.filter(({ status }) => status !== 'ok');
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
+
     // A Metadata response lists only live brokers, so a broker that is not listed may still belong to the cluster but
     // be down.
     const isReplicated = topics.some(({ partitions }) =>
@@ -186,6 +192,7 @@ async function* examineCluster(
       yield* await durabilityFindings(cluster, brokers[0]!.nodeId, TIMEOUT_MS);
     }
     yield* await applicationFindings(cluster, reachable);
+
     const hosts = new Map(brokers.map(({ nodeId, host }) => [nodeId, host]));
     if (new Set(hosts.values()).size < 2 || reachable.size < brokers.length) return;
     const quorum = await quorumOrReason(cluster, { live, registered }, TIMEOUT_MS);
@@ -212,6 +219,7 @@ async function* examineBroker(
     brokers.length === 1
       ? `${why} Set advertised.listeners of broker ${nodeId} to an address this machine can reach, for example ${text(given)}.`
       : `${why} If broker ${nodeId} is running, set its advertised.listeners to an address this machine can reach.`;
+
   if (host === '0.0.0.0' || host === '::') {
     yield { status: 'problem', text: name, advice: advise('Clients cannot connect to that address.') };
     return false;
@@ -224,6 +232,7 @@ async function* examineBroker(
     };
     return false;
   }
+
   try {
     await ports.network.lookup(host);
   } catch (failure) {
@@ -234,6 +243,7 @@ async function* examineBroker(
     };
     return false;
   }
+
   let connection: BrokerConnection;
   try {
     connection = await BrokerConnection.open(advertised, config, ports);
@@ -245,6 +255,7 @@ async function* examineBroker(
     yield { status: 'problem', text: `${name}, but ${sentence(failure)}`, advice: advise(why) };
     return false;
   }
+
   try {
     const response = await requestMetadata(connection);
     if (response instanceof Error) {
@@ -260,6 +271,7 @@ async function* examineBroker(
       };
       return false;
     }
+
     yield ok(`${name}, which responds`);
     return true;
   } finally {

@@ -25,11 +25,13 @@ export async function doctor(
 ): Promise<number> {
   const invocation = { env: environment.env, address: addressText ?? flags.bootstrapServer };
   const output = new Output(environment.stdout, flags.json === true, invocation);
+
   const findings: (Finding | ApplicationFinding)[] = [];
   try {
     const config = await loadClientConfig(flags, environment.env);
     const address = addressText === undefined ? config.bootstrapServers[0]! : parseAddress(addressText);
     const requestTimeoutMs = Math.min(config.requestTimeoutMs, TIMEOUT_MS);
+
     for await (const finding of diagnose(
       address,
       { ...config, requestTimeoutMs },
@@ -47,6 +49,7 @@ export async function doctor(
     environment.stderr.write(`samsa: ${failure.message}\n`);
     return ExitCode.USAGE;
   }
+
   output.json(findings);
   return findings.some(isFailing) ? ExitCode.FAILED : ExitCode.OK;
 }

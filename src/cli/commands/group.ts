@@ -52,6 +52,7 @@ export async function describeGroups(session: Session, groupIds: readonly string
       member: member?.memberId ?? null,
       host: member?.host ?? null,
     }));
+
     const { type, state, epoch, assignor, members } = group;
     const queue = type === 'share' ? await describeQueue(cluster, groupId) : undefined;
     // Findings about a group come from its coordinator, and those about a queue from its partition leaders.
@@ -60,8 +61,10 @@ export async function describeGroups(session: Session, groupIds: readonly string
     );
     described.push({ group: groupId, type, state, epoch, assignor, members, offsets, queue, findings });
   }
+
   output.json(described);
   if (output.isJson) return;
+
   for (const { group, type, state, epoch, members, offsets, queue, findings } of described) {
     const facts = [type, state, ...(epoch === null ? [] : [`epoch ${epoch}`]), count(members.length, 'member')];
     output.line(`${output.style('bold', group)}  ${facts.join('  ')}  lag ${lagText(offsets)}`);
@@ -69,6 +72,7 @@ export async function describeGroups(session: Session, groupIds: readonly string
     else if (offsets.length > 0) {
       output.table(offsets, ['topic', 'partition', 'offset', 'end', 'lag', 'member', 'host']);
     } else output.line('  no offsets');
+
     if (members.length > 0) printMembers(output, members);
     if (findings.length > 0) output.line();
     for (const finding of findings) output.finding(finding);

@@ -112,9 +112,11 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
   const { cluster, output, stderr, progress: bar } = session;
   const { force = false, dryRun = false, timeout } = flags;
   if (timeout === 0) throw new UsageError('--timeout must be at least 1 second');
+
   const late = new AbortController();
   const signal = AbortSignal.any([session.signal(), late.signal]);
   if (dryRun && !output.isJson) printStatus(output, await mirrors.describeMirror(cluster, name));
+
   const reported = new Set<string>();
   let mostLag = 0;
   let warnings: readonly string[] = [];
@@ -122,21 +124,25 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
     // Keep every note, because a status has none while the coordinator restarts, or once the promotion is decided.
     warnings = [...new Set([...warnings, ...notes])];
     if (dryRun) return;
+
     const stalled = topics.find(({ problem }) => problem !== null)?.problem ?? null;
     for (const line of [...notes, stalled, problems[0] ?? (waitingFor && `waiting for ${waitingFor}`)]) {
       if (line === null || reported.has(line)) continue;
       reported.add(line);
       stderr.write(`${line}\n`);
     }
+
     mostLag = Math.max(mostLag, lag ?? 0);
     if (lag !== null) bar.update({ label: 'catching up', done: mostLag - lag, total: mostLag });
   };
+
   const timer = timeout === undefined ? undefined : cluster.ports.clock.after(1000 * timeout, () => late.abort());
   try {
     const idleMs = flags.idle === undefined ? undefined : 1000 * flags.idle;
     const { topics, copied, notCopied } = await mirrors
       .promoteMirror(cluster, name, { force, idleMs, dryRun, signal, onProgress })
       .finally(() => bar.clear());
+
     output.json({ mirror: name, topics, copied, warnings, notCopied, dryRun });
     output.line(
       `${dryRun ? 'would promote' : 'promoted'} mirror ${name}, making ${count(topics.length, 'topic')} writable`,

@@ -1,5 +1,3 @@
-/** Prints results as aligned columns (coloured on a terminal) or as JSON. Control characters are escaped. */
-
 import { styleText } from 'node:util';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
@@ -20,6 +18,7 @@ type Style = Parameters<typeof styleText>[0];
 
 const MARKS = { ok: ['green', '✓'], note: ['cyan', 'i'], warning: ['yellow', '!'], problem: ['red', '✗'] } as const;
 
+/** Prints results as aligned columns (coloured on a terminal) or as JSON. Control characters are escaped. */
 export class Output {
   readonly isJson: boolean;
   readonly #stream: OutputStream;

@@ -336,11 +336,13 @@ async function* batchesOf(
 ): AsyncGenerator<Buffer[]> {
   // Close standard input when the signal is aborted, even if the user is in the middle of typing a line.
   if (stdin instanceof Readable) addAbortSignal(signal, stdin);
+
   let rest: Buffer = Buffer.alloc(0);
   // A failure of standard input also fails the iteration, so the callback has nothing to do.
   for await (const chunk of pipeline(stdin, new PassThrough({ readableHighWaterMark: READ_AHEAD_BYTES }), () => {})) {
     if (signal.aborted) return;
     rest = Buffer.concat([rest, chunk]);
+
     let lines: Buffer[] = [];
     let bytes = 0;
     let start = 0;
@@ -353,6 +355,7 @@ async function* batchesOf(
       lines = [];
       bytes = 0;
     }
+
     rest = rest.subarray(start);
     if (lines.length > 0) yield lines;
     if (chunk.length < READ_AHEAD_BYTES) await sleep(clock, LINGER_MS);

@@ -1,8 +1,3 @@
-/**
- * Encodes and decodes keys and values with schemas. The CLI reads the registry topic directly, so it needs no registry
- * URL and also works with Apache Kafka.
- */
-
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import { TimeBudget } from '../../common/async/time-budget.ts';
@@ -32,6 +27,10 @@ const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
  */
 const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 
+/**
+ * Encodes and decodes keys and values with schemas. The CLI reads the registry topic directly, so it needs no registry
+ * URL and also works with Apache Kafka.
+ */
 export class Schemas {
   readonly #cluster: Cluster;
   readonly #topic: string;

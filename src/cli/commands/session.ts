@@ -68,6 +68,7 @@ export async function withCluster(
   const { env } = environment;
   const clock = new SystemClock();
   const progress = new ProgressBar(environment.stderr, clock);
+
   // Escape control characters in errors too, since they quote names and messages from the cluster.
   const stderr = {
     write: (text: string) => {
@@ -75,6 +76,7 @@ export async function withCluster(
       return environment.stderr.write(printable(withRunnableCommands(text, { env })));
     },
   };
+
   try {
     cluster = new Cluster(await loadClientConfig(flags, env), {
       clock,

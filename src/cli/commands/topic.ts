@@ -213,8 +213,10 @@ export async function deleteTopics(
     const systemTopics = await systemTopicsOf(cluster);
     for (const name of names) systemTopics.refuse(name, 'deleting it');
   }
+
   const action = `the deletion of ${names.join(', ')}`;
   if (!dryRun && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
+
   const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs };
   const deletion = async () =>
     (await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION })).responses;
@@ -224,12 +226,14 @@ export async function deleteTopics(
     const error = isMissing && flags.ifExists === true ? null : topicErrorOf(response);
     return { topic: response.name ?? '', isMissing, deleted: !dryRun && response.errorCode === ErrorCode.NONE, error };
   });
+
   output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
   for (const { topic, isMissing, error } of outcomes) {
     if (error === null) {
       output.line(`${topic} ${isMissing ? 'does not exist' : dryRun ? 'would be deleted' : 'deleted'}`);
     }
   }
+
   const failed = outcomes.filter(({ error }) => error !== null);
   if (failed.length === 1 && failed[0]!.isMissing) throw failed[0]!.error;
   if (failed.length > 0) {

@@ -1,8 +1,8 @@
-/** Reads a file through a buffer of limited size, because a segment can be larger than the available memory. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
 const WINDOW_BYTES = 1024 ** 2;
 
+/** Reads a file through a buffer of limited size, because a segment can be larger than the available memory. */
 export class ByteSource {
   readonly path: string;
   readonly size: number;

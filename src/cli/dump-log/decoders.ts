@@ -164,6 +164,7 @@ export function clusterMetadataDecoder(): Decoder {
       [upperSnake(name), message],
     ]),
   );
+
   return (record) => {
     const { value } = record;
     try {
@@ -173,10 +174,12 @@ export function clusterMetadataDecoder(): Decoder {
       if (frameVersion !== METADATA_FRAME_VERSION) {
         throw new DecodeError(`it has unsupported frame version ${frameVersion}`);
       }
+
       const apiKey = reader.uvarint();
       const version = reader.uvarint();
       const found = types.get(apiKey);
       if (found === undefined) throw new DecodeError(`it is of type ${apiKey}, which is unknown to Kafka`);
+
       const [type, message] = found;
       const data = decoded(message, version, reader);
       if (reader.remaining > 0) throw new DecodeError(`${reader.remaining} trailing bytes follow it`);
@@ -224,6 +227,7 @@ export function remoteMetadataText({ type, value }: RemoteRecord): string {
       brokerId,
     });
   }
+
   const remoteLogSegmentId = text('RemoteLogSegmentId', { topicIdPartition, id: value.id });
   const custom = value.customMetadata;
   const customMetadata = custom === null ? 'Optional.empty' : `Optional[CustomMetadata{${custom.length} bytes}]`;
@@ -237,6 +241,7 @@ export function remoteMetadataText({ type, value }: RemoteRecord): string {
       brokerId,
     });
   }
+
   return text('RemoteLogSegmentMetadata', {
     remoteLogSegmentId,
     startOffset: value.startOffset,

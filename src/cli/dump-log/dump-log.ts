@@ -49,10 +49,12 @@ export async function dumpLogFiles(
     stderr.write(`samsa: ${error.message}\n`);
     return ExitCode.USAGE;
   }
+
   const out = new LineWriter(stdout);
   const errors = new LineWriter(stderr);
   const report = new KafkaReport();
   let exitCode: number = ExitCode.OK;
+
   for (const path of options.paths.flatMap((named) => [...filesIn(named)])) {
     await out.line(`Dumping ${path}`);
     const lines = dumpFile(path, options, report);
@@ -63,6 +65,7 @@ export async function dumpLogFiles(
       lines.return(undefined);
       break;
     }
+
     const verdict: Verdict | undefined = step.value;
     if (verdict === undefined) {
       await errors.line(`Ignoring unknown file ${path}`);
@@ -72,6 +75,7 @@ export async function dumpLogFiles(
     }
     await errors.flush();
   }
+
   for (const line of report.lines()) await errors.line(line);
   await errors.flush();
   return exitCode;

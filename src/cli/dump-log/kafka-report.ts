@@ -1,4 +1,3 @@
-/** Collects the offset and timestamp mismatches that `kafka-dump-log` reports at the end of its output. */
 import { resolve } from 'node:path';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
@@ -7,6 +6,7 @@ type Pairs = Map<string, string>;
 /** Maximum number of mismatches kept per file; a compacted log can have millions of offset gaps. */
 const MAX_PAIRS = 100_000;
 
+/** Collects the offset and timestamp mismatches that `kafka-dump-log` reports at the end of its output. */
 export class KafkaReport {
   readonly #indexMismatches = new Map<string, Pairs>();
   readonly #timeMismatches = new Map<string, [string, string][]>();

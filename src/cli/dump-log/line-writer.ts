@@ -1,8 +1,8 @@
-/** Writes lines to a stream in large chunks and awaits each write, so that a slow reader applies backpressure. */
 import { printable } from '../../common/platform/printable.ts';
 
 const CHUNK_CHARS = 65_536;
 
+/** Writes lines to a stream in large chunks and awaits each write, so that a slow reader applies backpressure. */
 export class LineWriter {
   readonly #stream: NodeJS.WritableStream;
   #pending = '';

@@ -38,6 +38,7 @@ export function* dumpLog(file: LogFile, options: LogOptions, report: KafkaReport
   return yield* new LogDump(file, options, report).run();
 }
 
+/** A single pass over one file, which yields the output lines and collects the counts and faults for its verdict. */
 class LogDump {
   readonly #file: LogFile;
   readonly #options: LogOptions;

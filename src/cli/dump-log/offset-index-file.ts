@@ -69,28 +69,33 @@ export function* dumpOffsetIndex(
     content: entriesText(used, index.count),
     remedy: remedyFor(log, isSane),
   });
+
   if (log === undefined) faults.add(NO_LOG);
   if (!isSane) faults.add('the entries are out of order or out of range, or the last entry is truncated');
   if (index.count === 0) {
     yield `${path} is empty.`;
     return verdict();
   }
+
   if (options.indexSanityCheck) {
     // Apply the sanity check that an Apache Kafka broker runs at startup, which is less strict than Samsa's.
     const passes = bytes.length % OFFSET_ENTRY_BYTES === 0 && index.at(index.count - 1).offset >= baseOffset;
     if (passes) yield `${path} passed sanity check.`;
     return verdict();
   }
+
   for (let entry = 0; entry < index.count; entry++) {
     const at = entry * OFFSET_ENTRY_BYTES;
     const note = (what: string): void => {
       if (entry < used) faults.add(what, at);
     };
+
     const { offset, position } = index.at(entry);
     if (entry > 0 && offset === baseOffset) {
       if (entry < used) faults.add(ZERO_WITHIN, at);
       break;
     }
+
     if (log !== undefined) {
       const found = position < 0 || position >= log.size ? undefined : walkBatches(log, position).next();
       if (found === undefined || found.done === true) {
@@ -101,8 +106,10 @@ export function* dumpOffsetIndex(
         note(`the entry for offset ${offset} points to the batch that ends at offset ${logOffset}`);
       }
     }
+
     if (!options.verifyIndexOnly) yield `offset: ${offset} position: ${position}`;
   }
+
   return verdict();
 }
 
@@ -132,33 +139,39 @@ export function* dumpTimeIndex(
   const { path, bytes, baseOffset, log } = file;
   const index = new TimeIndex(baseOffset, bytes);
   const offsets = new OffsetIndex(baseOffset, file.offsetIndexBytes);
+
   const faults = new Faults();
   const used = entriesBeforeZeros(bytes, ENTRY_BYTES);
   const isWhole = bytes.length % ENTRY_BYTES === 0;
   const isSane = isWhole && new TimeIndex(baseOffset, bytes.subarray(0, used * ENTRY_BYTES)).isSane();
   if (log === undefined) faults.add(NO_LOG);
   if (!isSane) faults.add('the entries are out of order, or the last entry is truncated');
+
   const verdict = (): Verdict => ({
     faults: faults.list(),
     content: entriesText(used, index.count),
     remedy: remedyFor(log, isSane),
   });
+
   if (options.indexSanityCheck) {
     if (passesKafkasCheck(bytes, index, baseOffset)) yield `${path} passed sanity check.`;
     return verdict();
   }
+
   let before = -1n;
   for (let entry = 0; entry < index.count; entry++) {
     const at = entry * ENTRY_BYTES;
     const note = (what: string): void => {
       if (entry < used) faults.add(what, at);
     };
+
     const { offset } = index.at(entry);
     const timestamp = bytes.readBigInt64BE(at);
     if (entry > 0 && offset === baseOffset) {
       if (entry < used) faults.add(ZERO_WITHIN, at);
       break;
     }
+
     if (log !== undefined) {
       const entries = offsets.countUpTo(offset);
       const found = batchAt(log, entries === 0 ? 0 : offsets.at(entries - 1).position, offset);
@@ -178,9 +191,11 @@ export function* dumpTimeIndex(
         }
       }
     }
+
     if (!options.verifyIndexOnly) yield `timestamp: ${timestamp} offset: ${offset}`;
     before = timestamp;
   }
+
   return verdict();
 }
 

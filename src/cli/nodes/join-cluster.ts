@@ -1,7 +1,3 @@
-/**
- * The requests that a machine sends to controllers to join a cluster, using the node's TLS and authentication settings
- * (ADR 0061).
- */
 import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
@@ -43,6 +39,10 @@ export interface FoundCluster {
   readonly controllers: readonly (Address & { readonly id: number })[];
 }
 
+/**
+ * Sends controllers the requests that a machine needs to join a cluster, using the node's TLS and authentication
+ * settings (ADR 0061).
+ */
 export class Controllers {
   readonly #config: BrokerConfig;
   readonly #ports: JoinPorts;

@@ -57,6 +57,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
   const config = options.load([]);
   checkNoSingleBroker(fs, config);
   checkNoForeignContent(fs, config);
+
   const remembered = readMachineState(fs, config);
   const host = options.host ?? configuredHost(config) ?? remembered?.host;
   if (host !== undefined && EVERY_ADDRESS.has(host)) {
@@ -64,6 +65,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
       `--host ${host} is not an address that other machines can connect to. Specify this machine's name or address.`,
     );
   }
+
   const given = options.join === undefined ? undefined : joinAddress(options.join, config);
   const known = distinct([...(given === undefined ? [] : [given]), ...(remembered?.controllers ?? [])]);
   const [stored] = storedNodes(fs, config);
@@ -72,17 +74,20 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
     if (number === FIRST_MACHINE) return undefined;
     throw new DirectoryError(`${fileOf(config)} is missing. Start once with --join and the address of another machine`);
   }
+
   const controllers = new Controllers(config, ports);
   const ownHost = async (other: Address | undefined): Promise<string> => {
     const own = host ?? (options.hasListeners ? brokerEndpoint(config).host : await localHostFor(other!, ports));
     checkReachable(own, options.load(machineDefaults(own)), other);
     return own;
   };
+
   try {
     if (stored === undefined && known.length > 0) {
       const joining = { config, controllers, ownHost, claim: remembered?.claim };
       return await controllers.withRetries(known, (address) => joinAt(address, joining, ports));
     }
+
     // On a restart, do not wait for the other machines to respond, because they may be starting too.
     let cluster = given && (await controllers.describe(given).catch(rethrowConfigError));
     if (cluster !== undefined && !sameClusterId(cluster.clusterId, stored?.clusterId ?? '')) {
@@ -103,6 +108,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
       );
       cluster = undefined;
     }
+
     const machine = { host: await ownHost(given), controllers: cluster === undefined ? known : addressesIn(cluster) };
     await writeMachineState(fs, config, machine);
     return { ...machine, number };

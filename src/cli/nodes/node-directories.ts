@@ -152,9 +152,11 @@ export async function formatNodes(
 ): Promise<string[]> {
   const known = nodes.flatMap(({ metadataLogDir }) => readMetaProperties(ports.fs, metadataLogDir) ?? []);
   if (known.length === nodes.length) return ['All of the log directories are already formatted.'];
+
   for (const { logDirs, metadataLogDir } of nodes) refuseForeignContent(ports.fs, [...logDirs, metadataLogDir]);
   const isBootstrapping = known.length === 0 && (machine?.controllers ?? []).length === 0;
   if (isBootstrapping && bootstrap.scram.length === 0) refuseScramWithoutUsers(config, nodes.length);
+
   const clusterId =
     (known[0] ?? storedNodes(ports.fs, config)[0] ?? machine)?.clusterId ??
     bootstrap.clusterId ??
@@ -165,6 +167,7 @@ export async function formatNodes(
     .map(({ nodeId, controllerEndpoint }) =>
       voterAt({ id: nodeId, directoryId: randomUuid(ports.random) }, controllerEndpoint),
     );
+
   // Format concurrently, because each node waits for several disk flushes.
   const lines = await Promise.all(
     nodes.map(({ nodeId, isController, controllerEndpoint, logDirs, metadataLogDir }) =>

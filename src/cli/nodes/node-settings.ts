@@ -88,6 +88,7 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
   const controllers = controllerCount(brokers);
   const { name, host: givenHost, port } = controllerListener(config);
   checkControllerProtocol(name, config.securityProtocols, config.listeners);
+
   const { ofListeners, ofHttp } = portsOf(config);
   const firstId = firstNodeOf(machine?.number ?? FIRST_MACHINE);
   const step = portStep([...ofListeners, ...ofHttp, port]);
@@ -99,6 +100,7 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
         'listeners and http.listeners: each broker uses higher ports than the previous one.',
     );
   }
+
   // If all controllers are on this machine, they can listen on localhost, because no other machine needs to reach them.
   const host = machine?.host ?? (EVERY_ADDRESS.has(givenHost ?? '') ? 'localhost' : givenHost!);
   const boundHost = machine === undefined ? host : (givenHost ?? host);
@@ -106,12 +108,14 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
   const own = Array.from({ length: controllers }, (_, index) => endpointOf(firstId + index));
   const servers = new Set([...own, ...(machine?.controllers ?? [])].map((each) => hostAndPort(each.host, each.port)));
   const choosesVoters = machine !== undefined && config.original('samsa.auto.voters') !== 'false';
+
   return Array.from({ length: brokers }, (_, index) => {
     const nodeId = firstId + index;
     const isController = index < controllers;
     const controllerEndpoint = endpointOf(nodeId);
     const logDirs = config.logDirs.map((directory) => join(directory, directoryOf(nodeId)));
     const metadataLogDir = join(config.metadataLogDir, directoryOf(nodeId));
+
     const clients = config.listeners.filter((listener) => listener.name !== name);
     const listeners = clients.map((each) => address(each.name, each.host ?? '', shifted(each.port, nodeId)));
     const advertised = config.advertisedListeners.map((each) =>
@@ -121,6 +125,7 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
     if (isAdvertised) advertised.push(address(name, host, controllerEndpoint.port));
     const urls = (endpoints: BrokerConfig['httpListeners']): string | undefined =>
       endpoints.map((each) => address(each.scheme, each.host, shifted(each.port, nodeId))).join() || undefined;
+
     const settings: Readonly<Record<string, string | number | undefined>> = {
       'node.id': nodeId,
       'broker.id': config.original('broker.id') === undefined ? undefined : nodeId,
@@ -138,6 +143,7 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
       'log.dirs': directoryList(...logDirs),
       'metadata.log.dir': metadataLogDir,
     };
+
     return {
       nodeId,
       isController,

@@ -50,6 +50,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
   const clock = new SystemClock();
   const output = await logOutput({ pretty: isTerminal, colors: stdout.hasColors?.() ?? false });
   const logger = await createPinoLogger({ level: isTerminal ? 'warn' : 'info', pretty: false, destination: output });
+
   let prepared: PreparedNodes;
   try {
     const defaults = [...options.defaults, ...(isTerminal ? [TERMINAL_LOG_LEVEL] : [])];
@@ -63,6 +64,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
   }
   const { config, defaults, nodes, joinAddress } = prepared;
   ignoreInGit([...config.logDirs, config.metadataLogDir]);
+
   const httpUrls = new Map<number, string>();
   const hasDefaultHttp =
     httpPort === undefined && defaults.includes(`${HTTP_LISTENERS}${config.original('http.listeners')}`);
@@ -98,6 +100,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
       logger.info({ readyMs }, `${count} nodes are ready after ${seconds} s; clients connect to ${addresses.join()}`);
       const hint = consoleHint(config);
       if (hint !== undefined) logger.info({}, hint);
+
       const [httpUrl] = nodes.flatMap(({ nodeId }) => httpUrls.get(nodeId) ?? []);
       printBanner(stdout, { config, readyMs, addresses, httpUrl, joinAddress, env });
       options.onReady?.();
@@ -105,6 +108,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
     clock,
     logger,
   });
+
   const following = new StopSignals(
     signals,
     (signal) => {

@@ -1,5 +1,3 @@
-/** Runs one process per node, restarts processes that die, and shuts them all down together. */
-
 import { setMaxListeners } from 'node:events';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -35,6 +33,7 @@ const MAX_BACKOFF_MS = 10_000;
 /** A node that stays up this long counts as recovered, which resets its backoff. */
 const STEADY_MS = 60_000;
 
+/** Runs one process per node, restarts processes that die, and shuts them all down together. */
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #running = new Map<number, NodeProcess>();
@@ -78,12 +77,14 @@ export class Supervisor {
       const process = launch(nodeId);
       this.#running.set(nodeId, process);
       void process.ready.then((address) => this.#isReady(nodeId, address));
+
       const end = await process.ended;
       this.#running.delete(nodeId);
       if (this.#isStopping) {
         if (end.code !== ExitCode.OK) this.#exitCode = ExitCode.FAILED;
         return;
       }
+
       const how = end.signal === null ? `exited with code ${end.code}` : `was killed by ${end.signal}`;
       if (!this.#ready.has(nodeId) && end.signal === null) {
         // Do not restart the node. It has already logged why it failed to start, and another attempt would fail the
@@ -100,6 +101,7 @@ export class Supervisor {
         }
         return;
       }
+
       if (clock.monotonic() - startedMs >= STEADY_MS) restarts = 0;
       const backoffMs = exponentialBackoff(MIN_BACKOFF_MS, MAX_BACKOFF_MS, restarts);
       logger.error({ node: nodeId }, `node ${nodeId} ${how}; restarting in ${backoffMs / 1000} s`);

@@ -134,6 +134,7 @@ interface KnownFault {
 function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
   // Fault IDs are never reused, so an ID left over from an earlier test cannot refer to a new fault.
   let lastId = 0;
+
   const describeFault = ({ id, fault, handle: { fired, held, request } }: KnownFault) => ({
     id,
     fired,
@@ -141,6 +142,7 @@ function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
     fault,
     request,
   });
+
   const faultOf = (request: Fields): KnownFault => {
     const found = faults.get(request.integer('id'));
     if (found !== undefined) return found;
@@ -149,6 +151,7 @@ function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
       `there is no fault ${request.integer('id')}; a reset removes all faults`,
     );
   };
+
   return [
     route('POST /faults', null, (request) => {
       if (faults.size >= MAX_FAULTS) throw new RangeError(`${MAX_FAULTS} faults were injected since the last reset`);
@@ -167,6 +170,7 @@ function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
         const { fired } = known.handle;
         if (fired < times) throw new Error(`the fault ${JSON.stringify(known.fault)} fired ${fired} of ${times} times`);
       };
+
       const polled = waiting(request, (options) => target.waitFor(check, options));
       // Respond at once, because the caller may have to stop a client that keeps working.
       await Promise.race([polled, known.handle.whenFired(times).catch(() => polled)]);
@@ -348,6 +352,7 @@ function clusterRoutes(target: Target): Route[] {
     if ('kill' in target) return target;
     throw new TypeError('this route needs a cluster: start Samsa with --brokers 3, or --brokers 1 for a single node');
   };
+
   const onBroker = (
     action: string,
     fields: readonly string[],
@@ -358,6 +363,7 @@ function clusterRoutes(target: Target): Route[] {
       await run(broker, request);
       return describeBroker(broker);
     });
+
   return [
     route('GET /topics/{topic}/partitions/{partition}/leader', ['timeoutMs'], async (request) => {
       const topic = request.string('topic');

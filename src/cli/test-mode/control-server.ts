@@ -1,7 +1,3 @@
-/**
- * The HTTP server of the control interface. It is separate from the brokers' HTTP servers, so it keeps working while
- * they are down, and it does not use Fastify, which takes longer to load than a broker takes to start (ADR 0097).
- */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -27,6 +23,10 @@ export interface Route {
   handle(request: Fields): unknown;
 }
 
+/**
+ * The HTTP server of the control interface. It is separate from the brokers' HTTP servers, so it keeps working while
+ * they are down, and it does not use Fastify, which takes longer to load than a broker takes to start (ADR 0097).
+ */
 export class ControlServer {
   readonly url: string;
   readonly #server: Server;

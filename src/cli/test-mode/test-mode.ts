@@ -55,22 +55,26 @@ export async function runTestMode(options: TestModeOptions): Promise<number> {
   });
   const stopSignals = new StopSignals(signals, stop, (signal) => signals.exit(exitCodeOf(signal)));
   const stopWatching = watchParent(options.parentPid, stop);
+
   // Stop if standard output fails, which happens when the parent process dies. If nobody can read the line that
   // announces the broker's addresses, nobody can use the broker either.
   stdout.on('error', stop);
   stderr.on('error', () => {});
+
   let target: Target | undefined;
   let server: ControlServer | undefined;
   try {
     server = await ControlServer.listen(controlAddress(options.control));
     const started = await startTarget(options);
     target = started;
+
     const fixed = { controlVersion: CONTROL_VERSION, version: packageJson.version, pid: process.pid };
     const controlUrl = server.url;
     const status = () => ({ ...fixed, controlUrl, ...describe(started) });
     server.serve(controlRoutes({ target, status, stop }));
     stdout.write(`${JSON.stringify(status())}\n`);
     options.onReady?.();
+
     await stopped;
     // `POST /shutdown` reports unmet faults itself. After a signal, only the exit code can.
     target.faults.verify();
@@ -107,6 +111,7 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
       'the brokers of a test cluster pick free ports, so --port and --http-port cannot be used with --brokers',
     );
   }
+
   const files = file === undefined ? [] : [file];
   const { given, warnings } = givenProperties({
     files,
@@ -116,13 +121,16 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
     httpPort,
     defaults: [...defaults, ...TEST_DEFAULTS],
   });
+
   // Reject unknown keys only if they come from `--set`. Configuration files and environment variables are often written
   // for other brokers, so unknown keys there only cause warnings.
   rejectUnknownKeys([...givenProperties({ set }).given.keys()]);
   // Resetting a test broker deletes all of its data, so it must never open a real log directory.
   for (const key of ['log.dir', 'log.dirs', 'metadata.log.dir']) if (storage === 'temporary') given.delete(key);
+
   const logger = lazyLogger(() => jsonLogger('debug', stderr));
   for (const warning of warnings) logger.warn({}, warning);
+
   const common = { configs: Object.fromEntries(given), init: options.init, env, logger, defersHttp: true };
   if (brokers === undefined) return launchBroker({ ...common, storage: storage ?? 'memory' });
   const { launchCluster } = await import('../../embedded/cluster/launch-cluster.ts');

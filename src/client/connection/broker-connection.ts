@@ -290,6 +290,7 @@ export class BrokerConnection {
       const offered = mechanisms.length === 0 ? 'none' : mechanisms.join(', ');
       throw new KafkaError(errorName(errorCode), `the broker does not support SASL ${mechanism}, only ${offered}`);
     }
+
     if (mechanism === 'PLAIN') {
       await this.#saslStep(`\0${sasl.username}\0${sasl.password}`);
     } else if (mechanism === 'OAUTHBEARER') {
@@ -300,6 +301,7 @@ export class BrokerConnection {
           : typeof given === 'function'
             ? await freshToken(given, this.#config.requestTimeoutMs, this.#clock)
             : await (await import('./oauth-token.ts')).tokenOf(given, { clock: this.#clock, random });
+
       const refusal = await this.#saslStep(`n,,\u0001auth=Bearer ${token}\u0001\u0001`);
       if (refusal !== '') {
         throw new KafkaError('SASL_AUTHENTICATION_FAILED', `the broker rejected the OAUTHBEARER token: ${refusal}`);

@@ -164,10 +164,12 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
   if (mechanism === undefined) {
     throw new ClientConfigError('SASL needs a mechanism: set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512');
   }
+
   const jaas = jaasOptions(properties.get('sasl.jaas.config') ?? '');
   if (mechanism === 'AWS_MSK_IAM' || properties.get('sasl.login.callback.handler.class')?.startsWith(MSK_PACKAGE)) {
     return mskCredentials(properties, jaas);
   }
+
   if (mechanism === 'OAUTHBEARER') {
     const token = jaas.get('token') ?? properties.get('sasl.oauthbearer.token');
     if (token !== undefined) return { mechanism, token };
@@ -178,11 +180,13 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
       'SASL OAUTHBEARER needs a token: set sasl.oauthbearer.token.endpoint.url to the address of your identity provider, or sasl.oauthbearer.token to a signed JWT',
     );
   }
+
   if (mechanism !== 'PLAIN' && mechanism !== 'SCRAM-SHA-256' && mechanism !== 'SCRAM-SHA-512') {
     throw new ClientConfigError(
       `sasl.mechanism=${mechanism} is not supported: use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER`,
     );
   }
+
   const username = jaas.get('username') ?? properties.get('sasl.username');
   const password = jaas.get('password') ?? properties.get('sasl.password');
   if (username === undefined || password === undefined) {
@@ -190,6 +194,7 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
       `SASL ${mechanism} needs a username and password: set sasl.jaas.config=… required username="alice" password="secret";`,
     );
   }
+
   const tokenAuth = jaas.get('tokenauth')?.toLowerCase() === 'true';
   return { mechanism, username, password, ...(tokenAuth ? { tokenAuth } : {}) };
 }

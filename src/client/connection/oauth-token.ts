@@ -72,11 +72,13 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
   const url = source.get('sasl.oauthbearer.token.endpoint.url');
   if (url === undefined) return unsignedToken(source, ports);
   if (url.startsWith('file:')) return (await readUrl(url, { timeoutMs: TIMEOUT_MS })).trim();
+
   const clientId = source.get('sasl.oauthbearer.client.credentials.client.id') ?? source.get('clientId');
   const secret = source.get('sasl.oauthbearer.client.credentials.client.secret') ?? source.get('clientSecret');
   const scope = source.get('sasl.oauthbearer.scope') ?? source.get('scope');
   const form = new URLSearchParams({ grant_type: 'client_credentials', ...(scope ? { scope } : {}) });
   const headers: Record<string, string> = { accept: 'application/json' };
+
   const assertion = await assertionOf(source, ports);
   if (assertion === undefined) {
     if (clientId === undefined || secret === undefined) {
@@ -92,6 +94,7 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
     form.set('client_assertion', assertion);
     if (clientId !== undefined) form.set('client_id', clientId);
   }
+
   const tls = await identityProviderTls(url, source);
   const token = tokenIn(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
   if (typeof token !== 'string') throw new Error('the response from the token endpoint has no access_token');

@@ -1,8 +1,3 @@
-/**
- * Implements client-side throttling (KIP-219): a client that exceeds its quota delays its next request to the same API.
- * Brokers also enforce the delay by muting the connection, but a request that waits on a muted connection may time out,
- * and an in-process client has no connection that could be muted.
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
@@ -16,6 +11,11 @@ interface Waiting {
   readonly requests: (() => void)[];
 }
 
+/**
+ * Implements client-side throttling (KIP-219): a client that exceeds its quota delays its next request to the same API.
+ * Brokers also enforce the delay by muting the connection, but a request that waits on a muted connection may time out,
+ * and an in-process client has no connection that could be muted.
+ */
 export class PacedLink implements BrokerLink {
   readonly #link: BrokerLink;
   readonly #throttles: Throttles;

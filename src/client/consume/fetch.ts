@@ -131,18 +131,21 @@ export class Fetcher {
     if (leaders.length === 1 && leaderless.size === 0) {
       return fetchFrom(this.#cluster, leaders[0]![0], options, this.#passedOver);
     }
+
     const { maxWaitMs = 0, signal, ...wanted } = options;
     const requests = leaders.map(([leader, partitions]) => {
       const request = { ...wanted, partitions };
       const send = (more: FetchWait) => fetchFrom(this.#cluster, leader, { ...request, ...more }, this.#passedOver);
       return { key: textKey(JSON.stringify([leader, request])), send };
     });
+
     // Skip any leader for which a long poll is still pending. That leader has no new messages, and another request
     // would be queued behind the long poll.
     const free = requests.filter(({ key }) => !this.#waiting.has(key));
     const fetched = (await Promise.all(free.map(({ send }) => send({ signal })))).flat();
     for (const [position, error] of leaderless) fetched.push(withoutMessages(position, error));
     if (maxWaitMs === 0 || !isIdle(fetched)) return fetched;
+
     const responses = requests.map(async ({ key, send }) => {
       const waiting =
         this.#waiting.get(key) ??
@@ -180,26 +183,32 @@ async function fetchFrom(
     })),
   };
   const sending = { maxVersion: FETCH_VERSION, timeoutMs: maxWaitMs + GRACE_MS, signal };
+
   try {
     const response = await cluster.toLeader(leader, led, FETCH, body, sending);
     throwIfFailed(response, 'Fetch');
+
     const positions = new Map(led.map((position) => [partitionName(position), position]));
     const responses = response.responses.flatMap(({ topic, partitions }) =>
       partitions.map((each) => ({ name: partitionName({ topic, partition: each.partitionIndex }), each })),
     );
     const budgetBytes = Math.max(MIN_BUDGET_BYTES, BUDGET_FACTOR * maxBytes);
     const unpacker = new Unpacker(cluster.ports, budgetBytes, options.maxObjects);
+
+    // Start at the partition where the previous fetch ran out of decompression budget, so that none is starved.
     const first = Math.max(
       0,
       responses.findIndex(({ name }) => name === passedOver.get(leader)),
     );
     passedOver.delete(leader);
+
     const fetched = new Array<FetchedPartition>(responses.length);
     for (let turn = 0; turn < responses.length; turn++) {
       const at = (first + turn) % responses.length;
       const { name, each } = responses[at]!;
       const position = positions.get(name)!;
       if (unpacker.isSpent && !passedOver.has(leader)) passedOver.set(leader, name);
+
       try {
         if (each.errorCode === ErrorCode.CORRUPT_MESSAGE) {
           throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
@@ -232,6 +241,7 @@ async function withMessages(
   const isCommitted = isolation === 'read_committed';
   const { highWatermark } = response;
   const endOffset = isCommitted ? response.lastStableOffset : highWatermark;
+
   // Batches that need no decompression are filtered as a whole, so that a large one is not fetched again for each excerpt.
   const stored = response.records;
   const skippedFrom = wants !== undefined && stored.length <= 2 * maxBytes ? uncompressedFrom(stored) : undefined;
@@ -247,10 +257,12 @@ async function withMessages(
       highWatermark,
     };
   }
+
   const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
   const abortedTransactions = isCommitted ? (response.abortedTransactions ?? []) : null;
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
   const bytes = await unpacker.uncompressed(response.records, wanted, isAborted);
+
   const isWanted = wants === undefined || (await wants(bytes));
   const { records, nextOffset, leftOut } = isWanted
     ? {
@@ -258,6 +270,7 @@ async function withMessages(
         leftOut: 0,
       }
     : passOver(bytes, position.offset);
+
   return {
     topic,
     partition,

@@ -62,6 +62,7 @@ export async function listOffsetsOnce(
   const timestamps = new Map<string, number>();
   const failures: unknown[] = [...leaderless.values()];
   const errors = new Set<ErrorName>();
+
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
     const body = {
       replicaId: CONSUMER_REPLICA_ID,
@@ -73,6 +74,7 @@ export async function listOffsetsOnce(
     };
     const options = timestamp === EARLIEST_PENDING_UPLOAD_TIMESTAMP ? {} : { maxVersion: LIST_OFFSETS_VERSION };
     const { topics } = await cluster.toLeader(leader, led, LIST_OFFSETS, body, options);
+
     for (const { name: topic, partitions: responses } of topics) {
       for (const { partitionIndex: partition, errorCode, offset, timestamp: timestampMs } of responses) {
         const name = partitionName({ topic, partition });
@@ -89,6 +91,7 @@ export async function listOffsetsOnce(
       }
     }
   };
+
   await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led).catch((reason) => failures.push(reason))));
   return { found, timestamps, failure: worstOf(failures) };
 }

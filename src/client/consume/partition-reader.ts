@@ -143,6 +143,7 @@ export class PartitionReader {
     const failures: unknown[] = [await this.locate()].filter((failure) => failure !== undefined);
     const known = positions.filter(({ offset }) => offset >= 0);
     if (known.length === 0) return failures[0];
+
     try {
       const fetched = await this.#fetcher.fetch({
         partitions: known,
@@ -151,6 +152,7 @@ export class PartitionReader {
         maxWaitMs: MAX_WAIT_MS,
         isolation: this.#isolation,
       });
+
       for (const { error, ...batch } of fetched) {
         const position = this.#positions.get(partitionName(batch));
         // Discard the result if the partition was unassigned, or its position was changed, while the fetch was in
@@ -166,6 +168,7 @@ export class PartitionReader {
     } catch (failure) {
       failures.push(failure);
     }
+
     return worstOf(failures);
   }
 }

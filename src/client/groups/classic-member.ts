@@ -136,6 +136,7 @@ export class ClassicMember implements MemberProtocol {
     for (const topic of (await this.#joins.retrying(() => this.#joins.metadata(topics))).topics) {
       if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throwIfTopicFailed(topic);
     }
+
     const joined = await this.#joins.toCoordinator(
       groupId,
       JOIN_GROUP,
@@ -153,9 +154,11 @@ export class ClassicMember implements MemberProtocol {
       },
       { timeoutMs: REBALANCE_TIMEOUT_MS + 5000 },
     );
+
     this.#generationId = joined.generationId;
     this.#joinedFor = topics;
     this.#leader.resign();
+
     const isLeader = joined.leader === this.#memberId && !joined.skipAssignment;
     const synced = await this.#joins.toCoordinator(
       groupId,

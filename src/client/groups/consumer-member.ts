@@ -212,6 +212,7 @@ export class ConsumerMember implements MemberProtocol {
     const topics = await this.#options.topics();
     this.#coordinator ??= await this.#heartbeats.coordinator(groupId);
     if (memberEpoch !== this.#epoch || (this.#isStopped && !this.hasId)) return;
+
     // Require version 1 or later, because version 0 was only a preview in Apache Kafka 3.7.
     if ((this.#coordinator.versionOf(consumerGroupHeartbeatRequest) ?? 0) < 1) {
       throw new KafkaError(
@@ -219,6 +220,7 @@ export class ConsumerMember implements MemberProtocol {
         `the coordinator of group ${groupId} supports only the classic protocol`,
       );
     }
+
     // Report assigned partitions as owned, because the caller may start consuming them while this request is in flight.
     const claimed = new Map([...this.#owned, ...this.#assigned]);
     const ids = Array.from(claimed.values(), ({ topicId, partition }) => ({ topic: topicId, partition }));
@@ -232,6 +234,7 @@ export class ConsumerMember implements MemberProtocol {
       topicPartitions: byTopic(ids).map(([topicId, partitions]) => ({ topicId, partitions })),
     });
     throwIfFailed(response, `group ${groupId}`);
+
     const assigned = await this.#withNames(response.assignment?.topicPartitions, topics);
     // Ignore the response if the epoch has changed in the meantime, which happens when a concurrent commit finds that
     // the member was fenced.

@@ -34,6 +34,7 @@ async function summarizeOnce(cluster: Cluster, topic: string | undefined): Promi
   const committed = new Map<string, readonly CommittedOffset[]>();
   const lags = new Map<string, readonly { readonly lag: number | null }[]>();
   const isWanted = (each: TopicPartition): boolean => topic === undefined || each.topic === topic;
+
   const ask = async (coordinator: number): Promise<void> => {
     const link = await cluster.broker(coordinator);
     const groups = listed.filter((each) => each.coordinator === coordinator);
@@ -44,11 +45,13 @@ async function summarizeOnce(cluster: Cluster, topic: string | undefined): Promi
       offsetsOfGroups(link, ids(false)),
       shareOffsetsOfGroups(link, ids(true)),
     ]);
+
     for (const [groupId, all] of described) members.set(groupId, all);
     for (const [groupId, all] of offsets) committed.set(groupId, all.filter(isWanted));
     for (const [groupId, all] of ofShares) lags.set(groupId, all.filter(isWanted));
   };
   await Promise.all([...new Set(listed.map(({ coordinator }) => coordinator))].map(ask));
+
   const consumers = listed.filter(({ groupId }) => committed.has(groupId));
   const progress = consumers.map(({ groupId }) => ({
     committed: committed.get(groupId)!,
@@ -63,6 +66,7 @@ async function summarizeOnce(cluster: Cluster, topic: string | undefined): Promi
     async (partitions, timestamp) => (await listOffsetsOnce(cluster, partitions, timestamp)).found,
   );
   for (const [at, { groupId }] of consumers.entries()) lags.set(groupId, ofConsumers[at]!);
+
   return listed
     .filter(({ groupId }) => topic === undefined || (lags.get(groupId) ?? []).length > 0)
     .map((group) => ({

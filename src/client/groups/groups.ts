@@ -185,8 +185,10 @@ export async function consumerLags(
   const topicsOf = (partitions: readonly TopicPartition[]): string[] => [
     ...new Set(partitions.map(({ topic }) => topic)),
   ];
+
   const names = topicsOf(groups.flatMap(named));
   if (names.length === 0) return groups.map(() => []);
+
   const partitionsByTopic = new Map(
     (await cluster.metadata(names)).topics.map(({ name, partitions }) => [
       name,
@@ -194,6 +196,7 @@ export async function consumerLags(
     ]),
   );
   const led = [...partitionsByTopic.values()].flat().filter(({ leaderId }) => leaderId >= 0);
+
   const positions = groups.map((group) => {
     const own = named(group);
     const all = [...own, ...topicsOf(own).flatMap((topic) => partitionsByTopic.get(topic) ?? [])];
@@ -206,12 +209,14 @@ export async function consumerLags(
   const uncommitted = new Set(
     positions.flatMap(({ offsets, partitions }) => [...partitions.keys()].filter((name) => !offsets.has(name))),
   );
+
   // Read the start offsets first, so that they cannot exceed the end offsets.
   const starts = await offsetsAt(
     led.filter((each) => uncommitted.has(partitionName(each))),
     EARLIEST_TIMESTAMP,
   );
   const ends = await offsetsAt(led, LATEST_TIMESTAMP);
+
   return positions.map(({ members, offsets, partitions }) => {
     const owners = new Map(
       members.flatMap((member) => member.partitions.map((each) => [partitionName(each), member] as const)),

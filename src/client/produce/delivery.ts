@@ -141,6 +141,7 @@ export class Delivery {
         wave.push(batches.shift()!);
         if (batches.length === 0) waiting.delete(partition);
       }
+
       const sent = send(
         wave.map(({ places, ...batch }) => ({
           ...batch,
@@ -149,12 +150,14 @@ export class Delivery {
         })),
       );
       const responses = await sent.catch(requestError);
+
       for (const batch of wave) {
         const { partition } = batch;
         const given = responses instanceof KafkaError ? responses : responses.get(partition);
         const response = given ?? pending(this.topic, partition);
         const error = response instanceof KafkaError ? response : errorOf(response);
         const behind = waiting.get(partition) ?? [];
+
         if (error !== null && this.#splitsOn(error) && batch.places.length > 1) {
           // It is safe to split the batch. If it was already written, the broker rejects both halves, because they
           // reuse its sequence numbers.
@@ -172,6 +175,7 @@ export class Delivery {
         }
       }
     }
+
     this.#waiting = unsettled;
     return this.#outcomes;
   }

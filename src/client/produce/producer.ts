@@ -174,6 +174,7 @@ export class Producer {
     const placed = batches.map((batch) => ({ topic, ...batch }));
     const { byLeader, leaderless } = await groupByLeader(this.#cluster, placed);
     for (const [{ partition }, error] of leaderless) results.set(partition, error);
+
     const appendTo = async (
       leader: number,
       led: readonly (PartitionBatch & { readonly topic: string })[],
@@ -185,6 +186,7 @@ export class Producer {
           ...identity?.stamp(topic, partition, isForScheduler),
         }),
       }));
+
       const transactionalId = identity?.transactionalId ?? null;
       const options = { maxVersion: PRODUCE_BY_NAME_VERSION, timeoutMs };
       try {
@@ -203,6 +205,7 @@ export class Producer {
         for (const { partition } of led) results.set(partition, error);
       }
     };
+
     await Promise.all([...byLeader].map(([leader, led]) => appendTo(leader, led)));
     identity?.responded(topic, batches, results);
     return results;

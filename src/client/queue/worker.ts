@@ -222,6 +222,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
    */
   async #handle(delivery: Delivery, receiveNext: () => void): Promise<void> {
     if (this.#isForced) return;
+
     const { lock } = delivery;
     const stop = new AbortController();
     const message = toQueueMessage<T>(delivery, stop.signal);
@@ -230,11 +231,13 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
       // Do not warn about a lost lock here; that is reported when the handler finishes.
       if (lock.refusal === undefined) this.#warn(toError(failure));
     });
+
     const { clock } = this.#cluster.ports;
     const startedMs = clock.monotonic();
     const ending = await this.#attempt(message, stop);
     this.#prefetch.handled(clock.monotonic() - startedMs);
     stopRenewing();
+
     const outcome: Outcome = 'result' in ending ? 'accept' : isReject(ending.failure) ? 'reject' : 'release';
     if (outcome === 'accept' && (this.#consumer.hasPrefetched || this.#consumer.piggybacks)) receiveNext();
     try {
@@ -247,10 +250,12 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
       if (!this.#safeEmit(() => this.emit('lost', message, error)) && !this.#isForced) this.#warn(error, 'lost');
       return;
     }
+
     if ('result' in ending) {
       this.#safeEmit(() => this.emit('completed', message, ending.result));
       return;
     }
+
     const error = toError(ending.failure);
     if (this.#safeEmit(() => this.emit('failed', message, error))) return;
     const sentence = `a handler failed; worker.on('failed', …) gets all such errors: ${error.stack ?? errorText(error)}`;

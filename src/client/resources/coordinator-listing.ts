@@ -35,12 +35,14 @@ export async function listCompletely<T>(
       `cannot list all ${what}, because the cluster has no live broker`,
     );
   }
+
   const listings = await Promise.all(
     before.brokers.map(async ({ nodeId }) => ({ nodeId, ...(await listAt(await cluster.broker(nodeId), nodeId)) })),
   );
   const items = listings.flatMap((each) => each.items);
   const claims = listings.map(({ coverage }) => coverage?.partitions ?? []);
   let numPartitions = listings.reduce((max, { coverage }) => Math.max(max, coverage?.numPartitions ?? 0), 0);
+
   const kafkaIds = new Set(listings.filter(({ coverage }) => coverage === null).map(({ nodeId }) => nodeId));
   if (kafkaIds.size > 0) {
     const earlier = partitionsOf(before, topic);
@@ -54,6 +56,7 @@ export async function listCompletely<T>(
       }
     }
   }
+
   // Marks the partitions that have a coordinator. Numbers that are out of range are ignored.
   const covered = new Uint8Array(claims.reduce((sum, { length }) => sum + length, 0));
   for (const partitions of claims) for (const partition of partitions) covered[partition] = 1;
@@ -64,6 +67,7 @@ export async function listCompletely<T>(
       `cannot list all ${what}, because partition ${partition} of ${topic} has no coordinator. Check with samsa cluster that its replicas are online`,
     );
   }
+
   return items;
 }
 

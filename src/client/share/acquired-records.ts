@@ -36,18 +36,22 @@ export async function recordsAt(
       if (isAfterCorrupt) found.set(offsets[next]!, 'corrupt');
     }
   };
+
   for (const batch of batches(bytes)) {
     if (next === offsets.length) break;
     if (!batch.isValid()) {
       isAfterCorrupt = true;
       continue;
     }
+
     if (batch.magic >= 2 || isAfterCorrupt) skipTo(batch.baseOffset);
     isAfterCorrupt = false;
     if (batch.isControl) continue;
+
     while (next < offsets.length && offsets[next]! <= batch.lastOffset) {
       const fromOffset = offsets[next]!;
       if (unpacker.isSpent) return { found, count: next };
+
       const limits = { fromOffset, maxRecords: offsets.length - next, maxBytes: EXCERPT_BYTES };
       const part = await unpacker.part(batch, limits);
       if (part instanceof KafkaError) {
@@ -56,6 +60,7 @@ export async function recordsAt(
         next++;
         continue;
       }
+
       // The broker sends the whole batch even if only one of its records was acquired.
       for (const record of inlineRecordsFrom(part, fromOffset)) {
         skipTo(record.offset);
@@ -65,6 +70,7 @@ export async function recordsAt(
       skipTo(Math.max(part.nextOffset, fromOffset + 1));
     }
   }
+
   skipTo(Number.POSITIVE_INFINITY);
   return { found, count: offsets.length };
 }

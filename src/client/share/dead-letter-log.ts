@@ -229,6 +229,7 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
   const kept = log.bounds.map(() => new Map<string, State>());
   let stateBytes = 0;
   const budget = new ScanBudget(state.topic, MAX_RESOLVED_BYTES, DELETE_ADVICE);
+
   if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
     const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
     for (let offset = start; offset < end; ) {
@@ -238,11 +239,13 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
         { isolation: 'read_committed', maxBytes: RESOLVED_READ_BYTES },
       );
       budget.spend(read.messages);
+
       for (const message of read.messages) {
         const key = String(message.key);
         const partition = partitionOfKey(log, key) ?? -1;
         const states = kept[partition];
         if (states === undefined) continue;
+
         const others = [...states.keys()].filter((each) => each !== key && each !== keyOf(log, partition));
         const isFull = others.length === MAX_PREDECESSORS && key !== keyOf(log, partition);
         const replaced = isFull ? others[0]! : key;
@@ -251,12 +254,14 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
           const excess = `${state.topic} has more than 1 MiB of state for queue ${log.queue}`;
           throw new KafkaError('MESSAGE_TOO_LARGE', `${excess}. ${DELETE_ADVICE}`);
         }
+
         states.delete(replaced);
         states.set(key, stateOf(message));
       }
       offset = read.nextOffset;
     }
   }
+
   const resolved: Range[][] = [];
   for (const [partition, states] of kept.entries()) {
     // The topic's own state includes what it has inherited.

@@ -103,10 +103,12 @@ export function deadLetterPage(
   return cluster.retrying(async () => {
     const log = await findLog(cluster, queue);
     if (log === undefined) return { letters: [], next: null };
+
     const wanted = log.bounds.map((range, partition) =>
       partition < last.partition ? [] : without([range], partition === last.partition ? [[0, last.offset + 1]] : []),
     );
     const open = await unresolved(cluster, log, wanted);
+
     const originals = new Originals(cluster, queue);
     const letters: StoredDeadLetter[] = [];
     const budget = new Budget(open, cluster.ports.clock);
@@ -117,11 +119,13 @@ export function deadLetterPage(
         if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES || isLate) {
           return { letters, next: letters.at(-1)!.id };
         }
+
         // Ignore a failure to read the original. A user without Read permission on the queue's topic can still see the
         // data in the dead letter itself.
         const original = await originals.of(letter).catch((failure: unknown) => void requestError(failure));
         letters.push(describe(letter, original));
       }
+
       if (budget.unread > 0 && (budget.isSpent || letters.length === limit)) {
         return { letters, next: idOf({ partition: chunk.partition, offset: chunk.covered.at(-1)![1] - 1 }) };
       }
@@ -187,8 +191,10 @@ export async function resolveDeadLetters(
       `queue ${queue} would process messages twice if the retry were interrupted: ${fix}`,
     );
   }
+
   const resolution = new Resolution(cluster, log, action, signal);
   await resolution.run(places);
+
   const { count, failureCount, firstFailure, headerlessCount, firstHeaderless } = resolution;
   const more = (total: number) => (total > 1 ? ` (and ${total - 1} more)` : '');
   const problems: string[] = [];
@@ -197,6 +203,7 @@ export async function resolveDeadLetters(
     const what = "was retried without the original's headers and timestamp, which it did not hold";
     problems.push(`dead letter ${firstHeaderless}${more(headerlessCount)} ${what}`);
   }
+
   if (problems.length === 0) return { count };
   if (failureCount === 0) return { count, warning: problems[0]! };
   const done = `${count} ${action === 'retry' ? 'retried' : 'discarded'}`;
@@ -273,6 +280,7 @@ class Resolution {
         covered = without(covered, [[letter.offset, Number.POSITIVE_INFINITY]]);
         break;
       }
+
       const restored = await this.#cluster.retrying(() => this.#originals.toRetry(letter, () => this.#prepare()));
       if (typeof restored === 'string') {
         kept.push(letter);
@@ -282,10 +290,12 @@ class Resolution {
       retries.set(letter.offset, toRetry(restored.message, 0));
       if (!restored.hasHeaders) headerless.add(letter);
     }
+
     // Also mark the offsets of other queues' dead letters as resolved for this queue. This keeps the number of ranges
     // small and the dead letter count exact.
     const done = without(covered, rangesOf(kept));
     if (done.length === 0) return covered;
+
     const producer = await this.#prepare();
     const span = await this.#cluster.retrying(() => spanOf(this.#cluster, this.#log, partition));
     const commit = () =>
@@ -295,6 +305,7 @@ class Resolution {
         const resolved = stored[partition]!;
         const open = without(done, resolved);
         if (open.length === 0) return [];
+
         const fresh = letters.filter(({ offset }) => contains(open, offset));
         // Treat offsets that have been deleted from the log as resolved, so that the ranges of old dead letters merge
         // into a single range.
@@ -307,12 +318,14 @@ class Resolution {
         );
         return fresh;
       });
+
     const committed = await retry(
       this.#cluster.ports.clock,
       commit,
       (...args) => this.#backoffMs(...args),
       this.#signal,
     );
+
     this.count += committed.length;
     for (const letter of committed) {
       if (headerless.has(letter) && this.headerlessCount++ === 0) this.firstHeaderless = idOf(letter);

@@ -61,11 +61,13 @@ export function planFetches<S extends Source>(
   const idle = sources.filter(({ isBusy }) => !isBusy).sort((a, b) => a.askedMs - b.askedMs);
   const isAnyFull = sources.some(({ hasMessages }) => hasMessages);
   let fullLeft = idle.filter(({ hasMessages }) => hasMessages).length;
+
   const fetches: PlannedFetch<S>[] = [];
   let againMs = Number.POSITIVE_INFINITY;
   for (const source of idle) {
     const due = free.filter(({ dueMs, asked }) => dueMs <= nowMs && !asked.has(source.nodeId));
     const notDue = free.filter(({ dueMs }) => dueMs > nowMs);
+
     let count = 1;
     let waitMs = 0;
     if (sources.length === 1) [count, waitMs] = [notDue.length, LONG_WAIT_MS];
@@ -75,14 +77,17 @@ export function planFetches<S extends Source>(
       count = 0;
       if (notDue.length > 0) againMs = Math.min(againMs, source.askedMs + PROBE_MS);
     }
+
     const receivers = new Set([...due, ...notDue.slice(0, count)]);
     if (receivers.size === 0) continue;
     free = free.filter((each) => !receivers.has(each));
+
     for (const { dueMs } of receivers) waitMs = Math.min(waitMs, Math.max(0, dueMs - nowMs));
     if (source.holdingSinceMs !== undefined) {
       waitMs = Math.min(waitMs, HOLDING_WAIT_MS, Math.max(MIN_HOLDING_WAIT_MS, (nowMs - source.holdingSinceMs) / 2));
     }
     fetches.push({ source, receivers: [...receivers], waitMs: Math.ceil(waitMs) });
   }
+
   return { fetches, againMs };
 }

@@ -48,6 +48,7 @@ export function jobCounts(
     );
     const known = exists ? await deliveriesOf(cluster, queue, partitions) : undefined;
     const bounds = await boundsOf(cluster, partitions);
+
     let waiting = 0;
     let active = 0;
     let delayed = 0;
@@ -55,17 +56,20 @@ export function jobCounts(
       const [start, end] = bounds[at]!;
       const stored = offsets.get(partitionName(each));
       const deliveries = known?.get(partitionName(each));
+
       let lag = stored?.lag ?? end - start;
       if (each.topic === retryTopic) {
         lag = await retryBacklog(cluster, each, [start, end], stored, deliveries?.startOffset);
       } else if (lag > 0 && (stored?.offset ?? null) === null) {
         if (await skipsBacklog(cluster, queue, exists, startAt)) lag = 0;
       }
+
       const held = deliveries?.holders.reduce((sum, { count }) => sum + count, 0) ?? 0;
       active += held;
       delayed += deliveries?.delayed ?? 0;
       waiting += Math.max(0, lag - held - (deliveries?.delayed ?? 0));
     }
+
     delayed += await scheduledCount(cluster, [...new Set([...topics, retryTopic])]);
     return { waiting, active, delayed, dead: await countDeadLetters(cluster, queue) };
   });

@@ -67,6 +67,7 @@ export class LeaderSearch {
     const { brokers, topics } = await this.#metadata();
     this.#allIds = brokers.map(({ nodeId }) => nodeId);
     this.#nextIds = this.#nextIds.filter((nodeId) => this.#allIds.includes(nodeId));
+
     const before = this.#newest;
     this.#newest = new Map();
     const byLeader = new Map<number, TopicIdPartition[]>();
@@ -81,11 +82,14 @@ export class LeaderSearch {
       }
       if (error !== null && isFinal(error)) throw error;
       missing ??= error;
+
       for (const reported of partitions) {
         const partition = { topic, topicId, partition: reported.partitionIndex };
         const known = before.get(partitionKey(partition));
+        // A broker's metadata may be stale, so keep the leader with the highest known epoch.
         const newest = known !== undefined && known.leaderEpoch > reported.leaderEpoch ? known : reported;
         this.#newest.set(partitionKey(partition), newest);
+
         const led = byLeader.get(newest.leaderId) ?? [];
         led.push(partition);
         if (newest.leaderId >= 0) byLeader.set(newest.leaderId, led);
@@ -95,6 +99,7 @@ export class LeaderSearch {
         }
       }
     }
+
     return { byLeader, missing: missing ?? undefined };
   }
 

@@ -146,15 +146,18 @@ export async function prepareQueue(
   const isNew = !(await isShareGroup(cluster, groupId));
   const defaults = (isNew ? OF_NEW_QUEUES : []).filter(([name]) => !wanted.has(name));
   if (wanted.size === 0 && defaults.length === 0) return;
+
   if (settings.deadLetterTopic) {
     const sources = topics ?? [groupId, ...(isNew ? [] : await consumedTopics(cluster, groupId))];
     await prepareDeadLetters(cluster, settings.deadLetterTopic, sources);
   }
+
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
   const changes = new Map(wanted);
   /** Configs set by another client, possibly a worker starting concurrently. */
   const recent = new Map<string, string>();
   let needsPermission = wanted.size > 0;
+
   try {
     const current = new Map((await describeConfigs(cluster, resource)).map((config) => [config.name, config]));
     for (const [name, value] of wanted) {
@@ -163,6 +166,7 @@ export async function prepareQueue(
       }
     }
     needsPermission = changes.size > 0;
+
     for (const [name, value] of defaults) {
       if (current.get(name)?.configSource !== ConfigSource.GROUP_CONFIG) changes.set(name, value);
     }
@@ -170,6 +174,7 @@ export async function prepareQueue(
       const config = current.get(name);
       if (config?.configSource === ConfigSource.GROUP_CONFIG && config.value !== null) recent.set(name, config.value);
     }
+
     const operations = [...changes].map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
     const outdated = LONG_SETTINGS.filter(
       ({ setting, key }) =>
@@ -194,6 +199,7 @@ export async function prepareQueue(
       );
     }
     if (cause instanceof KafkaError && cause.error === 'INVALID_CONFIG') throw withOptionNames(cause);
+
     if (!(cause instanceof KafkaError) || cause.error !== 'GROUP_AUTHORIZATION_FAILED') throw cause;
     const lack = `this user lacks the permissions DescribeConfigs and AlterConfigs for group ${groupId}`;
     if (needsPermission) {
@@ -202,6 +208,7 @@ export async function prepareQueue(
     const effect = `unless the group has ${CONFIG_OF.startAt}=earliest, the new queue skips messages that were sent before now`;
     return warn(new KafkaError(cause.error, `${effect}: ${lack}`, { cause }));
   }
+
   const awaited = new Map([...recent, ...changes]);
   if (awaited.size > 0) await untilBrokersHave(cluster, groupId, awaited);
 }

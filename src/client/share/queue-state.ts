@@ -83,6 +83,7 @@ export interface QueueState extends QueueCounts {
 export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
+
   const [stored, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId)]);
   const retries = await retryLogOf(cluster, groupId, stored).catch(unknown);
   const topics = new Set([...stored.map(({ topic }) => topic), retryTopicOf(groupId)]);
@@ -91,6 +92,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
     deliveriesOf(cluster, groupId, [...stored, ...unread]),
     scheduledCount(cluster, [...topics]).catch(unknown),
   ]);
+
   const offsets = retries === null ? stored : await withRetryBacklog(cluster, stored, retries, known);
   const partitions = offsets.map(({ topic, partition, offset, lag }) => {
     const deliveries = known.get(partitionName({ topic, partition }));
@@ -98,10 +100,12 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
     const waiting = lag === null ? null : Math.max(0, lag - (inFlight ?? 0));
     return { topic, partition, offset, waiting, inFlight, retrying: deliveries?.retrying ?? null };
   });
+
   const held = new Map<string, number>();
   for (const { holders } of known.values()) {
     for (const { memberId, count } of holders) held.set(memberId, (held.get(memberId) ?? 0) + count);
   }
+
   const often = offsets.flatMap(({ topic, partition }) =>
     (known.get(partitionName({ topic, partition }))?.mostDelivered ?? []).map(
       ({ offset, deliveryCount, isAcquired, dueMs }): RetryingMessage => ({
@@ -114,6 +118,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
       }),
     ),
   );
+
   return {
     queue: groupId,
     state,
@@ -202,6 +207,7 @@ export async function deliveriesOf(
     const topics = byTopic(led).map(([topicName, indexes]) => ({ topicName, partitions: indexes }));
     const body = { groups: [{ groupId, topics }], asksLeader: true, asksStates };
     const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_GROUP_OFFSETS, body);
+
     for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
       for (const response of responses) {
         const { partitionIndex: partition, startOffset, deliveries, states } = response;
@@ -212,9 +218,11 @@ export async function deliveriesOf(
       }
     }
   };
+
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
   const size = asksStates ? PARTITIONS_WITH_STATES : PARTITIONS_PER_REQUEST;
   if (asksStates) for (const error of leaderless.values()) throw error;
+
   await Promise.all(
     [...byLeader].map(async ([leader, led]) => {
       for (let at = 0; at < led.length; at += size) {

@@ -1,4 +1,3 @@
-/** Tracks pending `ShareConsumer.receive` calls. */
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Delivery } from './lock.ts';
 
@@ -33,6 +32,7 @@ export interface Receiver {
   reject(reason: unknown): void;
 }
 
+/** Tracks pending `ShareConsumer.receive` calls. */
 export class Receivers {
   readonly #clock: Clock;
   /** The pending receivers, oldest first. */
@@ -59,6 +59,7 @@ export class Receivers {
 
   add({ max, waitMs = Number.POSITIVE_INFINITY, signal }: ReceiveOptions): Promise<readonly Delivery[]> {
     if (signal?.aborted === true) return Promise.resolve([]);
+
     const ready: Delivery[] = [];
     for (const delivery of this.#unclaimed) {
       if (ready.length === max) break;
@@ -67,6 +68,7 @@ export class Receivers {
     }
     if (!this.hasUnclaimed) this.#releaseTimer?.cancel();
     if (ready.length > 0) return Promise.resolve(ready);
+
     return new Promise((resolve, reject) => {
       const abort = (): void => receiver.resolve([]);
       const ending =
@@ -76,6 +78,7 @@ export class Receivers {
           signal?.removeEventListener('abort', abort);
           settle(value);
         };
+
       const receiver: Receiver = {
         max,
         dueMs: this.#clock.monotonic() + waitMs,

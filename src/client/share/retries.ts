@@ -1,8 +1,3 @@
-/**
- * Implements retries that are delayed or that exceed the broker's limits. The worker schedules a copy of the message
- * for delivery to the queue's retry topic, and then accepts the original. If the original waited in its share partition
- * instead, it would hold up the messages behind it (ADR 0098).
- */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -32,6 +27,11 @@ export interface RetriesOptions {
   readonly onTrouble: (failure: unknown) => void;
 }
 
+/**
+ * Implements retries that are delayed or that exceed the broker's limits. The worker schedules a copy of the message
+ * for delivery to the queue's retry topic, and then accepts the original. If the original waited in its share partition
+ * instead, it would hold up the messages behind it (ADR 0098).
+ */
 export class Retries {
   readonly #cluster: Cluster;
   readonly #options: RetriesOptions;

@@ -128,6 +128,7 @@ export class ShareConsumer {
     this.#options = options;
     this.#receivers = new Receivers(this.#clock);
     this.#backoff = new Backoff(this.#clock, cluster.config.retryBackoffMaxMs);
+
     this.#search = new LeaderSearch(this.#cluster, topics, retryTopicOf(groupId), createsTopics);
     this.#retries = new Retries(this.#cluster, {
       groupId,
@@ -138,6 +139,7 @@ export class ShareConsumer {
       },
       onTrouble: (failure) => this.#trouble(failure),
     });
+
     this.#started = new Promise((resolve) => {
       this.#resolveStarted = resolve;
     });
@@ -347,6 +349,7 @@ export class ShareConsumer {
     leader.isFetching = !piggybacks;
     leader.hasWaited = waitMs > 0;
     for (const receiver of receivers) receiver.askingAt = nodeId;
+
     const releaseReceivers = (): void => {
       for (const receiver of receivers) if (receiver.askingAt === nodeId) receiver.askingAt = undefined;
     };
@@ -356,22 +359,26 @@ export class ShareConsumer {
       if (!this.#isResting) void this.#lookUp();
       this.#plan();
     });
+
     try {
       const wanted = receivers.reduce((sum, { max }) => sum + max, 0);
       const maxRecords = Math.min(wanted, this.#options.maxFetchRecords?.() ?? wanted);
       const prefetch = leader.streak >= BACKLOG_FETCHES ? (this.#options.prefetch?.() ?? 0) : 0;
       const { partitions } = leader;
       const { deliveries, isEmpty, errors } = await session.fetch(partitions, maxRecords, waitMs, piggybacks, prefetch);
+
       if (this.#corrupt.size > 0) for (const each of partitions) this.#corrupt.delete(partitionKey(each));
       leader.hasMessages = !isEmpty;
       leader.streak = isEmpty ? 0 : leader.streak + 1;
       if (!isEmpty) leader.deliveredMs = this.#clock.monotonic();
       else if (errors.length === 0) for (const { asked } of receivers) asked.add(nodeId);
+
       const admitted = deliveries.flatMap((each) => this.#retries.admit(each));
       // Hand out redeliveries first, so that only first deliveries wait in the prefetch buffer.
       if (prefetch > 0) admitted.sort((a, b) => b.deliveryCount - a.deliveryCount);
       this.#receivers.deliver(admitted, receivers, prefetch > 0);
       if (this.hasEnded || this.#cluster.ports.keepsNoRecords === true) this.#receivers.releaseUnclaimed();
+
       // Stop fetching the failed partitions until the next leader lookup.
       const failed = new Set(errors.map(([partition]) => partitionKey(partition)));
       if (failed.size > 0) leader.partitions = leader.partitions.filter((each) => !failed.has(partitionKey(each)));
@@ -424,6 +431,7 @@ export class ShareConsumer {
     const startedMs = this.#clock.monotonic();
     this.#isResting = false;
     this.#lookUpAfter(LOOK_UP_MS);
+
     try {
       const subscribed = this.#search.topics.length;
       const { byLeader, missing } = await this.#search.find();
@@ -431,10 +439,12 @@ export class ShareConsumer {
       if (this.#search.topics.length > subscribed) this.#member.hurry();
       if (missing !== undefined) this.#failed(missing, startedMs, false);
       if (!this.#isStarted && this.#member.assignment.size === 0) return;
+
       if (this.#corrupt.size > 0) {
         const existing = new Set([...byLeader.values()].flat().map(partitionKey));
         for (const key of this.#corrupt.keys()) if (!existing.has(key)) this.#corrupt.delete(key);
       }
+
       for (const nodeId of byLeader.keys()) if (!this.#leaders.has(nodeId)) this.#addLeader(nodeId);
       for (const leader of this.#leaders.values()) {
         leader.partitions = byLeader.get(leader.nodeId) ?? [];
@@ -442,6 +452,7 @@ export class ShareConsumer {
         leader.session.close();
         this.#leaders.delete(leader.nodeId);
       }
+
       this.#isStarted = true;
       this.#resolveStarted();
       this.#plan();

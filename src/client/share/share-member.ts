@@ -133,9 +133,11 @@ export class ShareMember {
     if (coordinator.versionOf(shareGroupHeartbeatRequest) === undefined) throw withoutShareGroups();
     if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) await beforeJoin();
     if (this.#isStopped) return 0;
+
     // Always send the topics, so that every response includes the assignment and a lost response is harmless.
     const body = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: [...topics()] };
     const response = await coordinator.send(SHARE_GROUP_HEARTBEAT, body);
+
     const error = errorOf(response, `group ${groupId}`);
     if (error !== null && memberEpoch !== JOIN_GROUP_MEMBER_EPOCH && FORGOTTEN.includes(error.error)) {
       this.#epoch = JOIN_GROUP_MEMBER_EPOCH;
@@ -148,6 +150,7 @@ export class ShareMember {
       throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', sentence, { cause: error });
     }
     if (error !== null) throw error;
+
     this.#hasJoined = true;
     this.#epoch = response.memberEpoch;
     const assigned = response.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>

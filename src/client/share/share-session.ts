@@ -204,6 +204,7 @@ export class ShareSession {
   ): Promise<ShareFetched> {
     const { groupId, memberId } = this.#options;
     const link = await this.#connect();
+
     const wanted = new Map(partitions.map((each) => [partitionKey(each), each]));
     const listed = [...wanted].filter(([key]) => !this.#partitions.has(key) || carried.has(key));
     const removed = [...this.#partitions.values()].filter((each) => !wanted.has(partitionKey(each)));
@@ -224,6 +225,7 @@ export class ShareSession {
       ),
       forgottenTopicsData: byTopicId(removed.map(({ topicId, partition }) => [topicId, partition])),
     };
+
     // When the connection closes, the broker immediately redelivers the records to other members, so running handlers
     // must be notified that their locks are lost.
     const onClose = (failure: Error): void => {
@@ -232,12 +234,14 @@ export class ShareSession {
     const options = body.shareSessionEpoch === INITIAL_EPOCH ? { opensSession: true, onClose } : {};
     const response = await link.send(SHARE_FETCH, body, options);
     throwIfFailed(response, `group ${groupId}`);
+
     this.#partitions = wanted;
     const results = resultsOf(response.responses, (each) => ({
       errorCode: each.acknowledgeErrorCode,
       errorMessage: each.acknowledgeErrorMessage,
     }));
     const mustPause = this.#settle(carried, results, response.acquisitionLockTimeoutMs);
+
     const errors: [TopicIdPartition, KafkaError][] = [];
     for (const { topicId, partitions: responses } of response.responses) {
       for (const each of responses) {
@@ -254,6 +258,7 @@ export class ShareSession {
         }
       }
     }
+
     if (mustPause) await sleep(this.#cluster.ports.clock, RETRY_MS);
     if (this.#cluster.ports.keepsNoRecords !== true) return this.#unpack(Number.POSITIVE_INFINITY, errors);
     const fetched = await this.#unpack(Number.POSITIVE_INFINITY, errors, SHARED_BUDGET_BYTES, QUEUE_MAX_OBJECTS);
@@ -335,11 +340,13 @@ export class ShareSession {
     const { partition, batches, records } = packed;
     const offsets = records.slice(0, maxRecords).map(({ lock }) => lock.offset);
     const { found, count } = await recordsAt(batches, offsets, unpacker);
+
     const corrupt = offsets.find((offset) => found.get(offset) === 'corrupt');
     if (corrupt !== undefined) {
       errors.push([partition, new CorruptBatchError(partitionName(partition), corrupt)]);
       this.#options.cluster.ports.onCorruption?.(this.#options.nodeId, partition, corrupt);
     }
+
     return records.splice(0, count).flatMap(({ deliveryCount, lock }) => {
       const record = found.get(lock.offset);
       if (record instanceof KafkaError) {
@@ -351,6 +358,7 @@ export class ShareSession {
         this.#dismiss(lock, record === undefined ? 'gap' : 'release');
         return [];
       }
+
       const { offset, timestamp, key, value, headers } = record;
       const message = {
         topic: partition.topic,

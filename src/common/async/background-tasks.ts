@@ -1,7 +1,7 @@
-/** Runs background tasks, either once or periodically. A failure is logged and does not prevent later runs. */
 import type { Clock, Timer } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 
+/** Runs background tasks, either once or periodically. A failure is logged and does not prevent later runs. */
 export class BackgroundTasks {
   readonly #clock: Clock;
   readonly #logger: Logger;

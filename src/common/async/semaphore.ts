@@ -55,6 +55,7 @@ export class Semaphore {
   }
 }
 
+/** Counts the permits in use against one limit, and queues the tasks that do not fit. */
 class Permits {
   readonly #limit: () => number;
   readonly #queue = new WaitQueue();

@@ -1,9 +1,9 @@
-/** A rate limiter shared by several callers, which limits their combined average throughput. */
 import type { Clock } from '../platform/clock.ts';
 
 /** The maximum amount of idle time that counts as credit towards a later burst, as in Kafka's `Throttler`. */
 const PERIOD_MS = 300;
 
+/** A rate limiter shared by several callers, which limits their combined average throughput. */
 export class Throttle {
   readonly #clock: Clock;
   /**

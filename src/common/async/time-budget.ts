@@ -170,6 +170,7 @@ export class Slices {
   }
 }
 
+/** A FIFO queue for one class of work, which runs a limited number of items per event loop turn. */
 class WorkQueue {
   readonly #clock: Clock;
   readonly #partsPerTurn: number;

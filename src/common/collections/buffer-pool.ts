@@ -1,10 +1,3 @@
-/**
- * A pool of reference-counted buffers. Allocating large buffers per request would create garbage as fast as requests
- * arrive, and V8 would spend half of the broker's time collecting it (ADR 0006).
- *
- * A buffer that is never released is simply garbage collected. A buffer that is released too early is overwritten while
- * still in use. So pair each `release` with one `take` or `retain` by the same owner, and when in doubt do not release.
- */
 import { freeMemory } from '../platform/free-memory.ts';
 import { isSmallSlice } from './kept-copy.ts';
 
@@ -36,6 +29,13 @@ interface Slab {
   users: number;
 }
 
+/**
+ * A pool of reference-counted buffers. Allocating large buffers per request would create garbage as fast as requests
+ * arrive, and V8 would spend half of the broker's time collecting it (ADR 0006).
+ *
+ * A buffer that is never released is simply garbage collected. A buffer that is released too early is overwritten while
+ * still in use. So pair each `release` with one `take` or `retain` by the same owner, and when in doubt do not release.
+ */
 export class BufferPool {
   readonly #maxFreeBytes: number;
   readonly #overwriteFreed: number | undefined;

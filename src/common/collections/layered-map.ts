@@ -28,6 +28,7 @@ export function withChanges<K, V>(from: ReadonlyMap<K, V>, changes: ReadonlyMap<
   return merged;
 }
 
+/** A read-only view of a base map with changes applied. A change to `undefined` hides the base entry. */
 class LayeredMap<K, V> implements ReadonlyMap<K, V> {
   readonly size: number;
   readonly #base: ReadonlyMap<K, V>;

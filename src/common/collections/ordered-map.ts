@@ -1,8 +1,3 @@
-/**
- * A map sorted by key: a B+ tree. Full nodes split and empty ones are removed, but nodes are never merged (Sen and
- * Tarjan, "Deletion without rebalancing in multiway search trees"). This keeps the common case, deletion from the
- * front, cheap. The height stays logarithmic in the number of insertions.
- */
 const MAX_KEYS = 32;
 
 interface Leaf<K, V> {
@@ -22,6 +17,11 @@ interface Branch<K, V> {
 
 type Node<K, V> = Leaf<K, V> | Branch<K, V>;
 
+/**
+ * A map sorted by key: a B+ tree. Full nodes split and empty ones are removed, but nodes are never merged (Sen and
+ * Tarjan, "Deletion without rebalancing in multiway search trees"). This keeps the common case, deletion from the
+ * front, cheap. The height stays logarithmic in the number of insertions.
+ */
 export class OrderedMap<K, V> {
   readonly #compare: (a: K, b: K) => number;
   #root: Node<K, V> = newLeaf();

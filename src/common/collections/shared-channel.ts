@@ -21,6 +21,7 @@ const VALUE_PART = 2;
 
 export type ChannelMessage<Value> = { readonly bytes: Buffer } | { readonly value: Value };
 
+/** The sending end of a channel between two threads. A `ChannelReader` on the same memory receives its messages. */
 export class ChannelWriter<Value> {
   /** The maximum message size in bytes. */
   readonly maxBytes: number;
@@ -98,6 +99,7 @@ export class ChannelWriter<Value> {
   }
 }
 
+/** The receiving end of a channel between two threads. It reads what a `ChannelWriter` on the same memory sends. */
 export class ChannelReader<Value> {
   readonly #ring: RingReader;
   readonly #some: Wait;

@@ -39,6 +39,7 @@ export function newRing(bytes: number): SharedArrayBuffer {
   return new SharedArrayBuffer(CONTROL_BYTES + capacity);
 }
 
+/** The base class of both ends of a ring, which holds the views of the shared memory and the wakeup signals. */
 class RingEnd {
   readonly maxMessageBytes: number;
   protected readonly words: Int32Array;
@@ -94,6 +95,7 @@ class RingEnd {
   }
 }
 
+/** The producer's end of a ring. Its messages become visible to the reader only once they are published. */
 export class RingWriter extends RingEnd {
   /**
    * The position at which the next message will be written. Messages between the published position and this one are
@@ -203,6 +205,7 @@ export class RingWriter extends RingEnd {
   }
 }
 
+/** The consumer's end of a ring. A message that it has read stays valid until it is released. */
 export class RingReader extends RingEnd {
   /**
    * The position after the last message that was read. `release` lets the writer reuse the memory before this position.

@@ -1,11 +1,10 @@
+export const SIGNAL_WORDS = 2;
+
 /**
  * An eventcount: a synchronization primitive that lets a thread sleep until another thread has changed shared memory.
  * The event loop thread waits asynchronously, while other threads may block. Each signal has at most one waiter. No
  * wakeup is ever lost, and when there is no waiter, `raise` costs only one atomic load.
  */
-
-export const SIGNAL_WORDS = 2;
-
 export class SharedSignal {
   readonly #words: Int32Array;
   readonly #count: number;

@@ -1,9 +1,3 @@
-/**
- * Multiplexes many timers onto a single timer of the underlying clock, by keeping them in a heap. Every delayed fetch,
- * session and write has a timer, and nearly all of them are cancelled before they fire. Cancelled ("dead") entries stay
- * in the heap until they make up half of it, so creating and cancelling a timer each take constant time
- * (`bench/micro/timers.ts`).
- */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 import { Heap } from './heap.ts';
 
@@ -15,6 +9,12 @@ const MIN_DEAD_TO_SWEEP = 64;
  */
 const LATE_MS = 50;
 
+/**
+ * Multiplexes many timers onto a single timer of the underlying clock, by keeping them in a heap. Every delayed fetch,
+ * session and write has a timer, and nearly all of them are cancelled before they fire. Cancelled ("dead") entries stay
+ * in the heap until they make up half of it, so creating and cancelling a timer each take constant time
+ * (`bench/micro/timers.ts`).
+ */
 export class TimerHeap implements Clock {
   readonly #clock: Clock;
   /** The `TimerKind` shared by all timers in this heap. The underlying timer is created with the same kind. */

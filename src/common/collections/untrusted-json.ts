@@ -5,6 +5,7 @@
 import { JsonScanner, Token } from './json-scanner.ts';
 import { MAX_KEY_LENGTH } from './safe-keys.ts';
 
+/** Thrown if a JSON property name exceeds the length limit. */
 export class PropertyNameTooLong extends SyntaxError {
   override readonly name = 'PropertyNameTooLong';
 }

@@ -60,6 +60,7 @@ export function survivesReset(name: string): boolean {
   return SYSTEM_TOPICS.get(name)?.survivesReset === true;
 }
 
+/** Identifies a cluster's system topics, including its configured schemas topic, and guards them against data loss. */
 export class SystemTopics {
   readonly #schemasTopic: string;
   readonly #advice: string;

@@ -6,6 +6,7 @@ const BUCKETS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 
 /** The quantiles that common JMX exporter configurations publish for Kafka's histograms. */
 const QUANTILES = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999'] as const;
 
+/** A histogram of durations with fixed buckets, reported as Prometheus samples or as estimated quantiles. */
 export class TimeHistogram {
   /** Non-cumulative counts for each of `BUCKETS_MS`, plus the overflow bucket. */
   readonly #counts = new Array<number>(BUCKETS_MS.length + 1).fill(0);

@@ -109,6 +109,7 @@ export class ClientSocket implements Receiver {
   static connect(options: ClientSocketOptions): Promise<ClientSocket> {
     const { host, port, tls, clock, network, connectTimeoutMs, memory } = options;
     const peer = hostAndPort(host, port);
+
     return new Promise((resolve, reject) => {
       const timer = clock.after(connectTimeoutMs, () => {
         settle();
@@ -117,6 +118,7 @@ export class ClientSocket implements Receiver {
           new ConnectionError(`no connection to ${peer} within ${connectTimeoutMs} ms`, { isConnectTimeout: true }),
         );
       });
+
       const onError = (cause: Error): void => {
         settle();
         socket.destroy();
@@ -125,22 +127,26 @@ export class ClientSocket implements Receiver {
       // Treat an early close as an error, because a server that does not use TLS may simply close the connection during
       // the handshake.
       const onClose = (): void => onError(new Error('the connection was closed before it was established'));
+
       const onConnect = (): void => {
         settle();
         client = new ClientSocket(socket, peer, options);
         resolve(client);
       };
+
       const settle = (): void => {
         timer.cancel();
         socket.off('error', onError).off('close', onClose);
         // Ignore later errors from an abandoned socket.
         socket.on('error', () => {});
       };
+
       let client: ClientSocket | undefined;
       const receiver = memory && {
         readBuffer: () => client?.readBuffer() ?? memory.readBuffer,
         received: (bytes: number, buffer: Buffer) => client?.received(bytes, buffer),
       };
+
       let socket: Socket;
       try {
         socket = network.connect({ host, port, tls, receiver }, onConnect);

@@ -1,7 +1,3 @@
-/**
- * Decides which new connections are admitted, and when. Corresponds to Kafka's `ConnectionQuotas` (KIP-402, KIP-612).
- */
-
 import { FairPool } from '../collections/fair-pool.ts';
 import { SampledRate, type Windows } from '../collections/sampled-rate.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
@@ -53,6 +49,9 @@ interface Listener {
   open: number;
 }
 
+/**
+ * Decides which new connections are admitted, and when. Corresponds to Kafka's `ConnectionQuotas` (KIP-402, KIP-612).
+ */
 export class ConnectionQuotas {
   limits: ConnectionLimits;
   readonly #options: ConnectionQuotasOptions;

@@ -1,11 +1,3 @@
-/**
- * Runs the Java regular expressions (`java.util.regex`) in Kafka configs on RE2, which matches in linear time. Patterns
- * with lookahead, lookbehind or backreferences fall back to JavaScript. Patterns that neither engine can run with Java
- * semantics are rejected.
- *
- * Two differences remain: `(?i)` applies to all letters, not just ASCII; and `\1` matches the empty string if its group
- * did not participate, whereas Java fails to match.
- */
 import { compileRe2 } from './re2.ts';
 
 /** A match's position and groups; group 0 is the whole match. Non-participating groups are undefined. */
@@ -22,6 +14,14 @@ interface Engine {
   findAll(text: string): Iterable<Found>;
 }
 
+/**
+ * Runs the Java regular expressions (`java.util.regex`) in Kafka configs on RE2, which matches in linear time. Patterns
+ * with lookahead, lookbehind or backreferences fall back to JavaScript. Patterns that neither engine can run with Java
+ * semantics are rejected.
+ *
+ * Two differences remain: `(?i)` applies to all letters, not just ASCII; and `\1` matches the empty string if its group
+ * did not participate, whereas Java fails to match.
+ */
 export class JavaPattern {
   readonly #engine: Engine;
 

@@ -10,6 +10,7 @@ import { Re2Error } from './re2.ts';
 const MAX_TEXTS = 2000;
 const MAX_CHARACTERS = 512 * 1024;
 
+/** Thrown if a pattern is invalid or too expensive to evaluate, or if the sandbox is busy. */
 export class PatternError extends Error {
   override readonly name = 'PatternError';
   /** The reason for the failure. Only `BUSY` is retriable. */

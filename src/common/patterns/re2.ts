@@ -13,6 +13,7 @@ const require = createRequire(import.meta.url);
  */
 const MAX_INSTRUCTIONS = 100_000;
 
+/** Thrown if a pattern is not valid RE2 syntax, or compiles to a program that is too large. */
 export class Re2Error extends SyntaxError {
   override readonly name = 'Re2Error';
   /** The error description, without the pattern. */

@@ -44,6 +44,7 @@ export function steadyMs(clock: Clock): number {
 /** The maximum delay of a Node timer. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
+/** The real clock, backed by the system time and Node's timers. */
 export class SystemClock implements Clock {
   now(): number {
     return now();

@@ -11,9 +11,11 @@ const REGISTRY = Symbol.for('opentelemetry.js.api.1');
 export async function openTelemetry(): Promise<Tracing | undefined> {
   const registered: unknown = Reflect.get(globalThis, REGISTRY);
   if (typeof registered !== 'object' || registered === null || !('trace' in registered)) return undefined;
+
   const { context, propagation, SpanKind, SpanStatusCode, trace } = await import('@opentelemetry/api');
   const tracer = trace.getTracer('samsa');
   const kinds = { server: SpanKind.SERVER, client: SpanKind.CLIENT, producer: SpanKind.PRODUCER };
+
   return {
     get isActive() {
       return trace.getActiveSpan() !== undefined;
@@ -23,6 +25,7 @@ export async function openTelemetry(): Promise<Tracing | undefined> {
       const parent: Context = carrier === undefined ? active : propagation.extract(active, carrier);
       const span = tracer.startSpan(name, { kind: kinds[kind], attributes: { ...attributes } }, parent);
       const inside = trace.setSpan(parent, span);
+
       return {
         run: (work) => context.with(inside, work),
         set: (more) => void span.setAttributes({ ...more }),

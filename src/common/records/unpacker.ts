@@ -1,8 +1,3 @@
-/**
- * Extracts records from fetched batches for all of Samsa's clients: HTTP, WebSockets, queues, mirrors, the embedded API
- * and the CLI. Each read has a single memory budget for all its partitions, and yields to the event loop periodically
- * (ADR 0064).
- */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../protocol/records/batch.ts';
 import { withCodec } from '../../../protocol/records/builder.ts';
@@ -28,6 +23,11 @@ interface UnpackerPorts {
   readonly timeBudget?: TimeBudget;
 }
 
+/**
+ * Extracts records from fetched batches for all of Samsa's clients: HTTP, WebSockets, queues, mirrors, the embedded API
+ * and the CLI. Each read has a single memory budget for all its partitions, and yields to the event loop periodically
+ * (ADR 0064).
+ */
 export class Unpacker {
   readonly #excerpt: Excerpt | undefined;
   readonly #slices: Slices | undefined;

@@ -48,6 +48,7 @@ export interface SslConfig {
 export function sslConfig(settings: Settings, listener: string | null, isSasl = false): SslConfig {
   const prefix = listener === null ? '' : listenerPrefix(listener);
   const prefixes = listener === null ? [] : [prefix];
+
   const value = (key: string): ConfigValue => prefixedValue(settings, key, prefixes);
   const text = (key: string): string | null => {
     const found = value(key);
@@ -57,12 +58,14 @@ export function sslConfig(settings: Settings, listener: string | null, isSasl = 
     const found = value(key);
     return Array.isArray(found) ? found.map(String) : [];
   };
+
   const engine = text('ssl.engine.factory.class');
   if (engine !== null) {
     throw new ConfigError(
       `${prefix}ssl.engine.factory.class: ${engine} is a Java class, which Samsa cannot load; remove the key.`,
     );
   }
+
   // On a SASL listener, client certificates are requested only if `ssl.client.auth` is set with the listener's prefix,
   // as in Kafka's SaslChannelBuilder.
   const requestsCertificates = !isSasl || settings.originals.has(`${prefix}ssl.client.auth`);

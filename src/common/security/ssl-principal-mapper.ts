@@ -1,4 +1,3 @@
-/** `ssl.principal.mapping.rules` (Kafka's `SslPrincipalMapper`): maps a distinguished name to a principal name. */
 import { JavaPattern } from '../patterns/java-pattern.ts';
 
 const RULE = /(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)/;
@@ -14,6 +13,7 @@ export class NoMatchingRuleError extends Error {
   override readonly name = 'NoMatchingRuleError';
 }
 
+/** `ssl.principal.mapping.rules` (Kafka's `SslPrincipalMapper`): maps a distinguished name to a principal name. */
 export class SslPrincipalMapper {
   readonly #text: string;
   readonly #rules: readonly Rule[];

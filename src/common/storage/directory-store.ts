@@ -1,4 +1,3 @@
-/** A store backed by a directory, such as an NFS share mounted by all brokers. Each object is a file. */
 import { dirname, join } from 'node:path';
 import { codeOf } from '../platform/failure.ts';
 import { type FileSystem, isFileSystemError, replacedBy, syncParents } from '../platform/files/file-system.ts';
@@ -42,6 +41,7 @@ const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string
   EROFS: DENIED,
 };
 
+/** A store backed by a directory, such as an NFS share mounted by all brokers. Each object is a file. */
 export class DirectoryStore implements Store {
   readonly name: string;
   readonly #fs: FileSystem;
@@ -60,10 +60,14 @@ export class DirectoryStore implements Store {
     const unfinished = path + UNFINISHED;
     const writing = <T>(step: Promise<T>): Promise<T> => this.#explained(`write ${key}`, step);
     const written = new WrittenContent();
+
     await writing(this.#refuseLinks(key));
     await writing(fs.makeDirectory(dirname(path)));
     await writing(syncParents(fs, dirname(path)));
+
     if (options?.isShared === true) return writing(fs.replaceFile(path, await source.read(0, source.sizeBytes)));
+
+    // Write under a temporary name and then rename the file, so that the object appears atomically.
     const file = await writing(fs.open(unfinished, { create: true, noFollow: true }));
     try {
       try {
@@ -73,6 +77,7 @@ export class DirectoryStore implements Store {
           await writing(file.write([piece], position));
           position += piece.length;
         }
+
         await writing(file.truncate(position));
         await writing(file.sync());
       } finally {
@@ -84,6 +89,7 @@ export class DirectoryStore implements Store {
       await fs.remove(unfinished).catch(() => {});
       throw error;
     }
+
     await writing(fs.syncDirectory(dirname(path)));
     await written.confirm(this, key, options?.signal);
   }

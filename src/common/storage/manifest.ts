@@ -76,6 +76,7 @@ export function formatManifest(segment: SegmentDescription, sizeBytes: number, i
     position += size ?? 0;
     return [type, size === undefined ? null : { position: position - size, size }];
   });
+
   const { topic, topicId, partition, id } = segment;
   const manifest = {
     version: '1',
@@ -99,6 +100,7 @@ export function formatManifest(segment: SegmentDescription, sizeBytes: number, i
       txnIdxEmpty: segment.txnIndexEmpty,
     },
   };
+
   return Buffer.from(JSON.stringify(manifest));
 }
 
@@ -116,13 +118,16 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
         `${where} belongs to a segment that Aiven's plugin has encrypted, and Samsa cannot decrypt it. Read these records with Apache Kafka and the plugin`,
       );
     }
+
     const indexes = new Map<IndexType, ByteRange>();
     for (const type of INDEX_TYPES) {
       const found = segmentIndexes[type];
       if (type === 'transaction' && found === null) continue;
       indexes.set(type, { position: count(found.position), length: count(found.size) });
     }
+
     if (compression !== true) return { indexes, compressed: undefined };
+
     const chunkBytes = count(chunkIndex.originalChunkSize);
     if (chunkBytes > MAX_CHUNK_BYTES) throw new Error(`its chunks exceed ${MAX_CHUNK_BYTES} bytes`);
     const positions = [0];
@@ -130,6 +135,7 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
     if (positions.length - 1 !== Math.ceil(count(chunkIndex.originalFileSize) / chunkBytes)) {
       throw new Error('its chunk count does not match the segment size');
     }
+
     return { indexes, compressed: { chunkBytes, positions } };
   } catch (cause) {
     if (cause instanceof StoreError) throw cause;

@@ -1,7 +1,3 @@
-/**
- * A store backed by an S3 or S3-compatible bucket, through the AWS SDK. Large objects are multipart uploads, so that the
- * SDK retries only the part that failed. Each upload carries checksums and is confirmed afterwards (ADR 0088).
- */
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { devNull, homedir } from 'node:os';
@@ -93,6 +89,10 @@ interface PartResponse {
   readonly ServerSideEncryption?: string | undefined;
 }
 
+/**
+ * A store backed by an S3 or S3-compatible bucket, through the AWS SDK. Large objects are multipart uploads, so that the
+ * SDK retries only the part that failed. Each upload carries checksums and is confirmed afterwards (ADR 0088).
+ */
 export class S3Store implements Store {
   readonly name: string;
   readonly #options: S3StoreOptions;
@@ -282,11 +282,13 @@ export class S3Store implements Store {
 
 function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }: S3StoreOptions, http: HttpClient) {
   ensureHome();
+
   let ofProfile: Promise<string> | undefined;
   const profileRegion = (): Promise<string> => {
     ofProfile ??= new S3Client({}).config.region().catch(() => DEFAULT_REGION);
     return ofProfile;
   };
+
   const client = new S3Client({
     region: region ?? (process.env.AWS_PROFILE ? profileRegion : DEFAULT_REGION),
     ...(endpoint && { endpoint }),
@@ -301,6 +303,7 @@ function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }:
     // before the client can read the error.
     expectContinueHeader: PIECE_BYTES,
   });
+
   // Keep the SDK from hashing each part with SHA-256, which would block the event loop. The body is still protected,
   // because the signature covers the Content-MD5 header.
   client.middlewareStack.add(
@@ -313,6 +316,7 @@ function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }:
     },
     { step: 'build' },
   );
+
   return client;
 }
 

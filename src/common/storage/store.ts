@@ -69,6 +69,7 @@ export interface Store {
  */
 export type StoreErrorKind = 'missing' | 'unreachable' | 'denied' | 'full' | 'invalid' | 'failed';
 
+/** An object storage failure. `kind` classifies the cause in the same way for all stores. */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly kind: StoreErrorKind;

@@ -1,7 +1,3 @@
-/**
- * The network of an in-process cluster. Brokers communicate over simulated links, which can be cut. Their client ports
- * are real local ports, whose traffic is forwarded over the same links.
- */
 import type {
   ConnectOptions,
   ListeningPort,
@@ -16,6 +12,10 @@ import type { SimulatedHost, SimulatedNetwork } from '../../common/platform/simu
 export const CLIENTS = 'clients';
 const THIS_MACHINE: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
 
+/**
+ * The network of an in-process cluster. Brokers communicate over simulated links, which can be cut. Their client ports
+ * are real local ports, whose traffic is forwarded over the same links.
+ */
 export class ClusterNetwork {
   readonly links: SimulatedNetwork;
   /** Maps each real port to the name of its broker. Entries remain while the broker is down. */
@@ -32,6 +32,7 @@ export class ClusterNetwork {
   }
 }
 
+/** One broker's network interface. It reaches brokers over simulated links, and other hosts over the real network. */
 export class BrokerNetwork implements Network {
   readonly #cluster: ClusterNetwork;
   readonly #host: SimulatedHost;

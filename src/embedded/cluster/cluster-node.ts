@@ -211,10 +211,12 @@ export class ClusterNode implements ClusterBroker {
     const { nodeId } = this;
     const isController = controllers.includes(nodeId);
     const voters = controllers.map((id) => `${id}@${nameOf(id)}:${CONTROLLER_PORT}`);
+
     const { listeners = 'PLAINTEXT://127.0.0.1:0' } = settings;
     const own = isController ? { [CONTROLLER]: CONTROLLER_PORT, [BROKERS]: BROKER_PORT } : { [BROKERS]: BROKER_PORT };
     const inside = Object.entries(own).map(([listener, port]) => `${listener}://${this.name}:${port}`);
     const { 'listener.security.protocol.map': map = DEFAULT_PROTOCOLS } = settings;
+
     return launch({
       settings: {
         ...settings,

@@ -56,11 +56,14 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
   if (!Number.isInteger(brokers) || brokers < 1) {
     throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
   }
+
   const topics = newTopics(options.topics ?? {});
   const init = await loadInit(options.init, options.env);
+
   const clock = new SystemClock();
   const nodeClock = new PacedClock(clock);
   const testClock = new AdjustableClock(nodeClock);
+
   const ids = Array.from({ length: brokers }, (_, index) => index + 1);
   const watchers = new Set<() => void>();
   const parts: ClusterParts = {
@@ -82,6 +85,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
       for (const callback of watchers) callback();
     },
   };
+
   const nodes = ids.map((id) => new ClusterNode(id, parts));
   try {
     await Promise.all(nodes.map((node) => node.start()));

@@ -45,6 +45,7 @@ export function failEntries(
 ): Around {
   const paths = PATHS[candidate.api]!;
   const topicId = broker.image().topicsByName.get(target.topic)?.id;
+
   const isTopic = (entry: unknown): boolean => {
     const { name, topic, topicId: id } = Object(entry);
     return [entry, name, topic].includes(target.topic) || (id !== undefined && id === topicId);
@@ -53,16 +54,20 @@ export function failEntries(
     const { index, partition, partitionIndex } = Object(entry);
     return target.partition === undefined || [entry, index, partition, partitionIndex].includes(target.partition);
   };
+
   const isFetch = candidate.api === 'Fetch';
   return async (request, handle) => {
     // DeleteTopics lists plain names before version 6.
     const path: Path = listIn(request, 'topicNames').length > 0 ? ['topicNames'] : paths.request;
     const [selected, rest] = split(request, path, isTopic, isPartition);
+
     // A fetch changes nothing but its session, which must keep all its partitions.
     const isWhole = isFetch || applies !== undefined;
     if (!isWhole && listIn(rest, path[0]).length === 0) return handler.failed(request, error, context);
+
     const response = await handle(isWhole ? request : rest);
     if (applies?.() === false) return response;
+
     const failed = isFetch ? failedFetch(candidate, target, topicId, error) : handler.failed(selected, error, context);
     if (response === null || (isFetch && Object(response).errorCode)) return response;
     const [, spared] = split(response, paths.response, isTopic, isPartition);

@@ -107,12 +107,14 @@ export function check(fault: Fault): void {
       `unknown fault option ${unknown}; valid options are ${KEYS.join(', ')}.${didYouMean(unknown, KEYS)}`,
     );
   }
+
   const effects = names.filter((name) => EFFECTS.includes(name));
   if (effects.length !== 1) {
     throw new TypeError(
       `a fault needs exactly one of ${EFFECTS.join(', ')}; this one has ${effects.join(' and ') || 'none'}`,
     );
   }
+
   const { api } = fault;
   const apis = brokerHandlers.filter(({ request }) => !isSamsaApi(request)).map(({ request }) => apiName(request.name));
   if (api !== undefined && !apis.includes(api)) {
@@ -121,29 +123,34 @@ export function check(fault: Fault): void {
       `there is no API ${api} to inject a fault into; valid APIs are ${known.join(', ')}.${didYouMean(api, known)}`,
     );
   }
+
   if ('error' in fault && (!Object.hasOwn(ErrorCode, fault.error) || fault.error === 'NONE')) {
     const known = Object.keys(ErrorCode).filter((name) => name !== 'NONE');
     const meant = didYouMean(fault.error, known) || ' Use a name from the Errors enum, such as NOT_LEADER_OR_FOLLOWER.';
     throw new TypeError(`unknown Kafka error ${fault.error}.${meant}`);
   }
+
   for (const name of SWITCHES) {
     const value: unknown = Reflect.get(fault, name);
     if (value !== undefined && value !== true) {
       throw new TypeError(`a fault's ${name} must be true or absent, not ${value}`);
     }
   }
+
   if ('refuseWrites' in fault && fault.after !== undefined) {
     throw new TypeError('after applies to responses and cannot be combined with refuseWrites: remove after');
   }
   if ('refuseWrites' in fault && !DISK_ERRORS.includes(fault.refuseWrites)) {
     throw new TypeError(`a fault's refuseWrites must be ${DISK_ERRORS.join(' or ')}, not ${fault.refuseWrites}`);
   }
+
   if ('delayMs' in fault && !(typeof fault.delayMs === 'number' && fault.delayMs >= 0)) {
     throw new TypeError(`a fault's delayMs must be a number of milliseconds, not ${fault.delayMs}`);
   }
   if ('callback' in fault && typeof fault.callback !== 'function') {
     throw new TypeError("a fault's callback must be a function; over HTTP, use barrier and release the request");
   }
+
   checkSelectors(fault);
 }
 

@@ -1,4 +1,3 @@
-/** Injects faults, so that tests can check how an application handles broker failures. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Intercepted } from '../../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../../broker/handlers/handler.ts';
@@ -27,6 +26,7 @@ export interface FaultsOptions {
   readonly expectations?: Expectations;
 }
 
+/** Injects faults, so that tests can check how an application handles broker failures. */
 export class Faults {
   readonly expectations: Expectations;
   readonly #options: FaultsOptions;
@@ -72,6 +72,7 @@ export class Faults {
   intercept(intercepted: Intercepted): Promise<void> | undefined {
     const { context, afterwards } = intercepted;
     if (this.#active.size === 0) return this.#held.get(context.session);
+
     const candidate = candidateOf(intercepted);
     const request = { api: candidate.api, clientId: candidate.clientId };
     // A fault affects the requests of brokers and of the test itself only if it names their client ID.
@@ -80,6 +81,7 @@ export class Faults {
       ({ fault, selection }) => (!isInternal || fault.clientId === request.clientId) && selection.matches(candidate),
     );
     intercepted.observed.isFaulted = matching.length > 0;
+
     // Every matching fault counts the request, so that `nth` does not depend on the other faults.
     const due = matching.filter((active) => active.fault.after === undefined && active.takesMatch());
     const first = due.find(({ fault }) => !('refuseWrites' in fault || isForEntries(fault, request)));
@@ -87,6 +89,7 @@ export class Faults {
       first.fire(request);
       return this.#applyToRequest(first, request, context);
     }
+
     const ofResponse: ActiveFault[] = [];
     for (const active of matching) {
       const { fault } = active;
@@ -100,6 +103,7 @@ export class Faults {
         context.onResponseSent(active.onEnd(refuseWrites(this.#disk(), fault, () => active.fire(request))));
       }
     }
+
     if (ofResponse.length > 0) afterwards.push(() => this.#applyToResponse(ofResponse, request, intercepted));
     return this.#held.get(context.session);
   }

@@ -1,5 +1,3 @@
-/** Decides which requests a fault selects, and explains why it has selected none. */
-
 import type { RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -41,6 +39,7 @@ export function selectsPartition({ topic, partition }: FaultTarget, found: Topic
   return (topic ?? found.topic) === found.topic && (partition ?? found.partition) === found.partition;
 }
 
+/** Decides which requests a fault selects, and explains why it has selected none. */
 export class Selection {
   readonly #target: FaultTarget;
   readonly #conditions: readonly { name: string; wanted: string; valuesOf(candidate: Candidate): readonly string[] }[];

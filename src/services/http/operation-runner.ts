@@ -52,17 +52,21 @@ export class OperationRunner {
       const message = `another operation is running: ${this.#last?.title}. Wait for it, or stop it with DELETE /cluster/operation`;
       throw new KafkaError('REASSIGNMENT_IN_PROGRESS', message);
     }
+
     const progress = { moves: 0, done: 0, bytes: 0, copiedBytes: 0 };
     this.#last = { title, state: 'running', startedMs: clock.now(), ...progress, steps: [], error: null };
+
     const stop = new AbortController();
     const onStopping = (): void => void this.stop('the broker is stopping');
     stopping.addEventListener('abort', onStopping);
+
     const login = context.loginOf(request);
     const checkLogin = (): void => {
       if (login.holds()) timer = clock.after(LOGIN_CHECK_MS, checkLogin);
       else void this.stop('the login of the user who started the operation is no longer valid');
     };
     let timer = clock.after(LOGIN_CHECK_MS, checkLogin);
+
     const end = (state: Operation['state'], error: string | null): void => {
       timer.cancel();
       stopping.removeEventListener('abort', onStopping);
@@ -70,6 +74,7 @@ export class OperationRunner {
       this.#update({ state, error });
       logger[state === 'failed' ? 'warn' : 'info']({ requestId: request.id, error }, `${title}: ${state}`);
     };
+
     logger.info({ requestId: request.id }, `${title}: started`);
     const ended = context
       .outliving(request, ({ cluster }) =>
@@ -79,6 +84,7 @@ export class OperationRunner {
         () => end('done', null),
         (failure) => end(failure === stop.signal.reason ? 'stopped' : 'failed', problemOf(failure).detail),
       );
+
     this.#running = { stop, ended };
     return this.#last;
   }

@@ -1,7 +1,3 @@
-/**
- * Implements `--init FILE`: creates the declared resources that are missing, and never changes existing ones (ADR
- * 0105).
- */
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { type ScramMechanism, saltPasswordAsync, scramMechanisms, serverKeysOf } from '../../../protocol/sasl/scram.ts';
@@ -59,6 +55,10 @@ const MIN_ISR = 'min.insync.replicas';
 const SUPER_USER_ADVICE =
   'declared state is applied as the first user listed in super.users, so set super.users=User:admin';
 
+/**
+ * Implements `--init FILE`: creates the declared resources that are missing, and never changes existing ones (ADR
+ * 0105).
+ */
 export class Init {
   readonly #declared: Declarations;
   /** The topics created so far. The set is kept across calls, because `createTopics` may be called before `apply`. */
@@ -153,6 +153,7 @@ function checkSettings({ topics, schemas, acls: [acl] }: Declarations, settings:
   if (superUserOf(settings) === undefined) throw new InitError(`${acl.place()}: ${SUPER_USER_ADVICE}`);
 }
 
+/** A single attempt to apply the declarations to a broker through a local client. */
 class InitRun {
   readonly #declared: Declarations;
   readonly #broker: InitBroker;

@@ -27,22 +27,26 @@ export async function fileSource(file: string): Promise<Source> {
   const text = await readTextFile(file).catch((cause: Error) => {
     throw new InitError(`cannot read the init file ${file}: ${cause.message}`, { cause });
   });
+
   const { isMap, isNode, isScalar, LineCounter, parseDocument, visit } = await import('yaml');
   const lineCounter = new LineCounter();
   const at = (offset = 0): string => {
     const { line, col } = lineCounter.linePos(offset);
     return `${file}:${line}:${col}`;
   };
+
   // Disable `prettyErrors`, which would quote the surrounding lines in error messages and could reveal passwords.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true });
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${withoutSource(problem.message)}`);
+
   visit(document, {
     Scalar(_, { value, range }) {
       if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return;
       throw new InitError(`${at(range?.[0])}: this number would lose precision; write it as quoted text`);
     },
   });
+
   const offsetOf = (path: Path): number | undefined => {
     if (path.length === 0) return document.contents?.range[0];
     const parent = document.getIn(path.slice(0, -1), true);
@@ -50,6 +54,7 @@ export async function fileSource(file: string): Promise<Source> {
     const node = isMap(parent) ? parent.items.find(({ key }) => isWanted(key))?.key : document.getIn(path, true);
     return isNode(node) ? node.range?.[0] : offsetOf(path.slice(0, -1));
   };
+
   try {
     return { content: document.toJS() ?? {}, directory: dirname(file), locate: (path) => at(offsetOf(path)) };
   } catch (cause) {

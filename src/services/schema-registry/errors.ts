@@ -24,6 +24,7 @@ const CODES = {
   STORE_ERROR: 50_001,
 } as const;
 
+/** A schema registry failure that is reported to the client with one of Confluent's error codes. */
 export class RegistryError extends Error {
   override readonly name = 'RegistryError';
   readonly code: keyof typeof CODES;

@@ -121,6 +121,7 @@ function referencesOf(
   const names = new Set<string>();
   const visited = new Set<SchemaVersion>();
   let length = content.schema.length;
+
   const visit = (referrer: string, { references }: SchemaContent, depth: number): void => {
     for (const reference of references) {
       const { name, version } = reference;
@@ -128,6 +129,7 @@ function referencesOf(
       if (name.length > MAX_KEY_LENGTH) throw invalidSchema(`a reference name has over ${MAX_KEY_LENGTH} characters`);
       if (names.has(name)) continue;
       names.add(name);
+
       const target = state.version(referredSubject(reference, referrer), version);
       if (target === undefined || (target.deleted && isNew && depth === 0)) {
         throw invalidSchema(
@@ -137,15 +139,18 @@ function referencesOf(
       if (target.schemaType !== content.schemaType) {
         throw invalidSchema(`reference ${name} has schema type ${target.schemaType}, expected ${content.schemaType}`);
       }
+
       length += name.length + target.schema.length;
       if (depth > MAX_DEPTH || names.size > MAX_REFERENCES || length > MAX_LENGTH_WITH_REFERENCES) {
         throw invalidSchema('it has too many references, or the referenced schemas are too long');
       }
+
       if (!visited.has(target)) visit(target.subject, target, depth + 1);
       visited.add(target);
       found.push({ name, text: target.schema });
     }
   };
+
   visit(subject, content, 0);
   return found;
 }

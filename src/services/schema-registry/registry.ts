@@ -1,4 +1,3 @@
-/** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
 import { createHash } from 'node:crypto';
 import type { Cluster } from '../../client/cluster.ts';
 import { guidOf, readMetadata, readRuleSet, type SchemaContent } from '../../client/schemas/schema-content.ts';
@@ -50,6 +49,7 @@ type Prepared = Candidate & SchemaRequest;
  */
 const CHANGES_OWNER = 'schema changes';
 
+/** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
 export class SchemaRegistry {
   readonly store: SchemaStore;
   /** The size limit for keys and values that are encoded or decoded. */
@@ -136,6 +136,7 @@ export class SchemaRegistry {
     const subject = withoutAlias(state, request.subject);
     checkSubject(subject);
     checkWritable(state, subject);
+
     const isImport = modeIn(state, subject) === 'IMPORT';
     if (isImport !== (request.id !== undefined)) {
       const why = isImport
@@ -143,13 +144,16 @@ export class SchemaRegistry {
         : 'is not in import mode, so a schema cannot have an ID';
       throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${subject} ${why}`);
     }
+
     const given = await this.#prepare(state, request, !isImport);
     const known = await this.#registered(state, given);
     if (known !== undefined) return { records: [], result: known };
+
     const all = state.versions(subject, true);
     const next = (all.at(-1)?.version ?? 0) + 1;
     const version = request.version === LATEST ? next : (request.version ?? next);
     if (!isImport && version !== next) throw invalidSchema(`the next version of ${subject} is ${next}, not ${version}`);
+
     const prepared = isImport ? given : numbered(inherit(state, given), version);
     if (!isImport && !request.force) {
       const reasons = await incompatibilities(this.parser(request), state, prepared, state.versions(subject));
@@ -158,6 +162,7 @@ export class SchemaRegistry {
         throw new RegistryError('INCOMPATIBLE_SCHEMA', `${why}, details: [${reasons.join(', ')}]`);
       }
     }
+
     const context = contextOf(subject);
     const { id, guid, schemaType, schema, references, metadata, ruleSet } = await this.#identified(state, prepared);
     const stored = { subject, version, id, guid, schemaType, schema, references, metadata, ruleSet, deleted: false };
@@ -165,6 +170,7 @@ export class SchemaRegistry {
     if (id > MAX_ID || version > MAX_ID || (replaced !== undefined && replaced.id !== id)) {
       throw new RegistryError('OPERATION_NOT_PERMITTED', `Version ${version} of ${subject} cannot have the ID ${id}`);
     }
+
     // As in Confluent's registry, a re-registered schema replaces its soft-deleted version.
     const isOutdated = (each: SchemaVersion): boolean =>
       each.deleted && each.id === id && each.version < version && state.referrersOf(each).length === 0;

@@ -116,15 +116,18 @@ export class SchemaValues {
       for (const part of PARTS) {
         const found = this.#schemaOf(message, part);
         if (found === undefined || found.data.length > this.#maxValueBytes) continue;
+
         const { schema, data } = found;
         const maxBytes = Math.min(MIN_TEXT_LENGTH + GROWTH * data.length, MAX_GROWTH * this.#maxValueBytes);
         const value = { at: messages.length, part, data, maxBytes };
         if (bySchema.get(schema)?.push(value) === undefined) bySchema.set(schema, [value]);
         bytes += maxBytes;
       }
+
       messages.push(message);
       if (bytes >= DECODE_BATCH_BYTES || bySchema.size >= DECODE_BATCH_SCHEMAS) break;
     }
+
     let hasFailed = false;
     for (const [schema, values] of bySchema) {
       try {
@@ -136,6 +139,7 @@ export class SchemaValues {
         await this.#timeBudget.slices().pause();
       }
     }
+
     return { messages, hasFailed };
   }
 
@@ -188,17 +192,21 @@ export class SchemaValues {
     head.writeInt32BE(schema.id, 1);
     const reject = (at: number, failure: Omit<EncodeFailure, 'index'>): KafkaError =>
       encodeError(options.where(at) + part, schema, failure, options.maxBytes);
+
     let usedBytes = 0;
     for (const batch of batchesOf(messages, part)) {
       const large = batch.find(({ json }) => json.length > this.#maxValueBytes);
       if (large) throw reject(large.at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
+
       const values = batch.map(({ json }) => json);
       const input = { source, message: choice.message, values, maxBytes: maxBytes - usedBytes };
       const encoded = await this.#parser.run(encodeValues, input);
       if (!Array.isArray(encoded)) throw reject(batch[encoded.index]!.at, encoded);
+
       const bytes = encoded.reduce((sum, data) => sum + data.length, 0);
       options.reserve?.(bytes);
       usedBytes += bytes;
+
       for (const [index, { at }] of batch.entries()) {
         // Remove any existing schema ID header. Deserializers give the header precedence, and would misread the new
         // schema ID prefix as data.
@@ -208,6 +216,7 @@ export class SchemaValues {
         messages[at] = { ...messages[at], headers, [part]: Buffer.concat([head, encoded[index]!]) };
       }
     }
+
     return usedBytes;
   }
 

@@ -48,6 +48,7 @@ export function httpAuthentication(
 ): HttpAuthentication | null {
   const method = settings.text('http.authentication.method');
   if (method === 'NONE') return null;
+
   const misplaced = listeners.some(({ name }) => name === 'HTTPS') ? undefined : saslKeyOf(settings, TLS_LISTENER_NAME);
   if (misplaced !== undefined) {
     const key = misplaced.replace(listenerPrefix(TLS_LISTENER_NAME), listenerPrefix(NAME));
@@ -56,6 +57,7 @@ export function httpAuthentication(
   if (saslKeyOf(settings, NAME) !== undefined) {
     return { mechanisms: saslConfig(settings, NAME).mechanisms, acceptsCertificates: false };
   }
+
   const controllerNames = controllerListenerNames(settings);
   const isHidden = ({ name }: Endpoint): boolean => !advertisedListeners.some((each) => each.name === name);
   const isOnlyController = listeners.every(({ name }) => controllerNames.includes(name));
@@ -63,11 +65,13 @@ export function httpAuthentication(
   const forClients = listeners
     .filter(({ name }) => isOnlyController || !controllerNames.includes(name))
     .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)));
+
   const saslListeners = forClients.filter(({ sasl }) => sasl !== undefined);
   // Prefer a listener other than the inter-broker listener, whose accounts belong to brokers and not to people.
   const chosen = saslListeners.find(({ name }) => name !== interBrokerListenerName) ?? saslListeners[0];
   if (chosen?.sasl !== undefined) return { mechanisms: chosen.sasl.mechanisms, acceptsCertificates: false };
   if (method === 'BASIC') return { mechanisms: SCRAM_USERS, acceptsCertificates: false };
+
   const demandCertificates = forClients.some(
     ({ name, securityProtocol }) => securityProtocol === 'SSL' && sslConfig(settings, name).clientAuth === 'required',
   );

@@ -64,12 +64,14 @@ export function oauthConfig(
 ): OAuthConfig {
   const value = (key: ImplementedKey) => prefixedValue(settings, key, prefixes);
   const text = (key: ImplementedKey): string => String(value(key) ?? '').trim();
+
   const validator = text('sasl.oauthbearer.jwt.validator.class');
   if (!VALIDATORS.includes(validator)) {
     throw new ConfigError(
       `sasl.oauthbearer.jwt.validator.class: ${validator} is a Java class, which Samsa cannot load; remove the key.`,
     );
   }
+
   const keysUrl = text(KEYS_URL);
   if (keysUrl === '') {
     const wantsSigned = prefixes.some((prefix) =>
@@ -81,6 +83,7 @@ export function oauthConfig(
   if (!/^(?:https?|file):/.test(keysUrl) || !URL.canParse(keysUrl)) {
     throw new ConfigError(`${KEYS_URL}=${keysUrl} is not a valid https:, http: or file: URL.`);
   }
+
   const issuer = text('sasl.oauthbearer.expected.issuer');
   const listed = value('sasl.oauthbearer.expected.audience');
   const audiences = Array.isArray(listed) ? listed.map(String) : [];
@@ -88,6 +91,7 @@ export function oauthConfig(
   if (audiences.length === 0 && value('sasl.oauthbearer.allow.unverified.audience') !== true) {
     throw unverified('audience');
   }
+
   return {
     keysUrl,
     jaasOptions: jaas ?? new Map(),

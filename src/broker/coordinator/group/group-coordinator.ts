@@ -1,8 +1,3 @@
-/**
- * The group coordinator. Each __consumer_offsets partition that this broker leads is a shard, and requests are routed
- * to their group's shard. Methods reject with a `KafkaError` if the whole request fails.
- */
-
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -97,6 +92,10 @@ const UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
   'NOT_COORDINATOR',
 ]);
 
+/**
+ * The group coordinator. Each __consumer_offsets partition that this broker leads is a shard, and requests are routed
+ * to their group's shard. Methods reject with a `KafkaError` if the whole request fails.
+ */
 export class GroupCoordinator implements Coordinator {
   readonly counts = new GroupCounts();
   readonly share: ShareGroups;
@@ -114,12 +113,14 @@ export class GroupCoordinator implements Coordinator {
     this.#numPartitions = options.numPartitions;
     this.#logger = logger;
     this.#timeBudget = timeBudget;
+
     const pace = new HeartbeatPace(clock);
     const usage = (kind: 'groups' | 'offsets'): LimitUsage => {
       const used = this.#runtime.sum(({ state }) => state[kind].size);
       return stateUsage(kind, used, options.maxStateBytes?.() ?? Number.POSITIVE_INFINITY);
     };
     this.usage = usage;
+
     this.#runtime = new CoordinatorRuntime({
       topic: GROUP_METADATA_TOPIC,
       writer,
@@ -135,6 +136,7 @@ export class GroupCoordinator implements Coordinator {
       loadBufferBytes: config.offsetsLoadBufferSize,
       afterQueuedWork: options.afterQueuedWork ?? ((callback) => clock.nextTurn(callback)),
     });
+
     this.share = new ShareGroups({
       image,
       logger,

@@ -1,4 +1,3 @@
-/** The state of one __consumer_offsets partition, as managed by the coordinator runtime. */
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { logList } from '../../../common/platform/logging/log-list.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
@@ -36,6 +35,7 @@ const EPOCH_RECORDS: ReadonlyMap<string, GroupType> = new Map([
   ['StreamsGroupMetadata', 'streams'],
 ]);
 
+/** The state of one __consumer_offsets partition, as managed by the coordinator runtime. */
 export class GroupShard implements Shard<GroupRecord> {
   readonly state: GroupState;
   #isLoaded = false;

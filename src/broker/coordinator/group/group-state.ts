@@ -1,5 +1,3 @@
-/** The state of a __consumer_offsets partition: the persisted groups and offsets, and the in-memory classic groups. */
-
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -45,6 +43,7 @@ export interface GroupStateOptions {
   readonly usage: (kind: 'groups' | 'offsets') => LimitUsage;
 }
 
+/** The state of a __consumer_offsets partition: the persisted groups and offsets, and the in-memory classic groups. */
 export class GroupState {
   readonly registry: SnapshotRegistry;
   readonly timers: ShardTimers<GroupRecord>;

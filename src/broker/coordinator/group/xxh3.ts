@@ -79,6 +79,7 @@ function hashLong(data: Buffer): bigint {
     PRIME64_5,
     PRIME32_1,
   );
+
   const accumulate = (at: number, key: number): void => {
     for (let lane = 0; lane < lanes.length; lane++) {
       const word = data.readBigUInt64LE(at + lane * 8);
@@ -87,6 +88,7 @@ function hashLong(data: Buffer): bigint {
       lanes[lane]! += BigInt.asUintN(32, keyed) * (keyed >> 32n);
     }
   };
+
   for (let stripe = 0; (stripe + 1) * STRIPE_BYTES < data.length; stripe++) {
     accumulate(stripe * STRIPE_BYTES, (stripe % STRIPES_PER_BLOCK) * 8);
     if ((stripe + 1) % STRIPES_PER_BLOCK !== 0) continue;
@@ -94,7 +96,10 @@ function hashLong(data: Buffer): bigint {
       lanes[lane] = (xorShift(value, 47n) ^ secret(128 + lane * 8)) * PRIME32_1;
     }
   }
+
+  // The last stripe is aligned with the end of the data, so it may overlap the previous one.
   accumulate(data.length - STRIPE_BYTES, 121);
+
   let hash = BigInt(data.length) * PRIME64_1;
   for (let lane = 0; lane < lanes.length; lane += 2) {
     hash += fold(lanes[lane]! ^ secret(11 + lane * 8), lanes[lane + 1]! ^ secret(19 + lane * 8));

@@ -1,9 +1,3 @@
-/**
- * Applies the records of each operation to the state, appends them in batches, and completes the operation once they
- * are committed.
- *
- * Only one batch is written at a time. If it fails, later batches are reverted too, because they depend on it.
- */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { NewRecord } from '../../../../protocol/records/batch.ts';
 import { buildBatches } from '../../../../protocol/records/builder.ts';
@@ -61,6 +55,12 @@ const TRANSACTION_REJECTED = new KafkaError(
   'an earlier transactional write was rejected by the log; retry the request',
 );
 
+/**
+ * Applies the records of each operation to the state, appends them in batches, and completes the operation once they
+ * are committed.
+ *
+ * Only one batch is written at a time. If it fails, later batches are reverted too, because they depend on it.
+ */
 export class AppendPipeline<R> {
   readonly #options: PipelineOptions<R>;
   readonly #deferred = new DeferredQueue();
@@ -134,6 +134,7 @@ export class AppendPipeline<R> {
       this.#completeAfterPending(completion);
       return;
     }
+
     let serialized: SerializedRecord[];
     let maxBatchBytes: number;
     try {
@@ -155,6 +156,7 @@ export class AppendPipeline<R> {
       this.#options.shard.onReverted();
       return;
     }
+
     let sizeInBytes = serialized.reduce((sum, record) => sum + recordSizeBound(record), 0);
     const producerId = transaction?.kind === 'write' ? transaction.producer.producerId : NO_PRODUCER_ID;
     for (const [i, record] of records.entries()) {
@@ -166,6 +168,7 @@ export class AppendPipeline<R> {
       );
       if (!isDivisible) sizeInBytes = 0;
       if (i === records.length - 1) batch.addCompletion(completion);
+
       try {
         this.#options.shard.replay(batch.nextOffset, producerId, record);
       } catch (failure) {
@@ -179,6 +182,7 @@ export class AppendPipeline<R> {
       }
       batch.append(serialized[i]!);
     }
+
     if (this.#options.appendLingerMs === 0) this.#batches.at(-1)!.isDue = true;
     this.#flush();
   }

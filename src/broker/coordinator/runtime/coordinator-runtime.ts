@@ -1,3 +1,15 @@
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Coverage } from '../../../../protocol/schema/structs.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import { notCoordinator } from './errors.ts';
+import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
+import type { ReadOperation, Shard, WriteOperation } from './shard.ts';
+import { type RunnerOptions, ShardRunner, type ShardState } from './shard-runner.ts';
+
+export interface RuntimeOptions<S extends Shard<R>, R> extends RunnerOptions<S, R> {
+  readonly topic: string;
+}
+
 /**
  * Runs a coordinator on the partitions of its topic that this broker leads. The runtime is generic: the group, share
  * and transaction coordinators each provide a shard with their own records and operations. Corresponds to Kafka's
@@ -19,19 +31,6 @@
  *
  * `../README.md` lists the invariants and their tests.
  */
-
-import { KafkaError } from '../../../../protocol/errors.ts';
-import type { Coverage } from '../../../../protocol/schema/structs.ts';
-import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
-import { notCoordinator } from './errors.ts';
-import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
-import type { ReadOperation, Shard, WriteOperation } from './shard.ts';
-import { type RunnerOptions, ShardRunner, type ShardState } from './shard-runner.ts';
-
-export interface RuntimeOptions<S extends Shard<R>, R> extends RunnerOptions<S, R> {
-  readonly topic: string;
-}
-
 export class CoordinatorRuntime<S extends Shard<R>, R> {
   readonly #options: RuntimeOptions<S, R>;
   readonly #runners = new Map<number, ShardRunner<S, R>>();

@@ -1,7 +1,3 @@
-/**
- * A queue of operations whose records have been appended to the log but not yet committed. Each one completes when the
- * high watermark passes its records.
- */
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { Offset } from './timeline.ts';
 
@@ -12,6 +8,10 @@ export interface Completion {
   complete(error: KafkaError | null): void;
 }
 
+/**
+ * A queue of operations whose records have been appended to the log but not yet committed. Each one completes when the
+ * high watermark passes its records.
+ */
 export class DeferredQueue {
   /** The waiting operations, sorted by the offset that the high watermark must reach before each can complete. */
   #waiting: { readonly offset: Offset; readonly completion: Completion }[] = [];

@@ -1,14 +1,13 @@
-/**
- * Runs long computations for a coordinator partition in small steps on the event loop. At most one computation runs per
- * key. Each one works on a snapshot of the state, and its result is applied through the partition's operation queue.
- */
-
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { InlineExecutor, type Job } from '../../../common/platform/workers/executor.ts';
 import type { Decision } from './decision.ts';
 import type { TimerExecutor } from './shard-timers.ts';
 
+/**
+ * Runs long computations for a coordinator partition in small steps on the event loop. At most one computation runs per
+ * key. Each one works on a snapshot of the state, and its result is applied through the partition's operation queue.
+ */
 export class ShardBackground<R> {
   readonly #executor: InlineExecutor;
   readonly #logger: Logger;

@@ -1,8 +1,3 @@
-/**
- * The state machine and work queue of a coordinator partition. Operations run one at a time and never block. The
- * records that they produce are applied to the in-memory state immediately.
- */
-
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 import { CorruptBatchError, isCorruption } from '../../../../protocol/records/verified-batches.ts';
@@ -79,6 +74,10 @@ interface Live<S, R> {
   stopListening: () => void;
 }
 
+/**
+ * The state machine and work queue of a coordinator partition. Operations run one at a time and never block. The
+ * records that they produce are applied to the in-memory state immediately.
+ */
 export class ShardRunner<S extends Shard<R>, R> {
   readonly partition: TopicPartition;
   readonly #options: RunnerOptions<S, R>;
@@ -241,9 +240,11 @@ export class ShardRunner<S extends Shard<R>, R> {
   async #load(retries = 0): Promise<void> {
     const { writer, serde, loadBufferBytes, loadBuffers, clock } = this.#options;
     const startMs = clock.monotonic();
+
     this.#transition('LOADING');
     const live = this.#build();
     this.#live = live;
+
     try {
       const summary = await loadPartition({
         partition: this.partition,
@@ -257,6 +258,7 @@ export class ShardRunner<S extends Shard<R>, R> {
         onUnknownRecord: (offset) => this.#logger.warn({ offset }, 'skipped a record of an unknown type'),
       });
       if (summary === null || this.#live !== live) throw notCoordinator(`partition ${this.partition.partition}`);
+
       this.#enqueue(() => this.#activate(live, summary));
       const durationMs = clock.monotonic() - startMs;
       this.#logger.debug({ ...summary, durationMs, leaderEpoch: this.#leaderEpoch }, 'coordinator partition loaded');
@@ -320,11 +322,13 @@ export class ShardRunner<S extends Shard<R>, R> {
       afterQueuedWork,
       onOutOfSync: () => this.#reload(),
     });
+
     live.pipeline = pipeline;
     live.loadedOffset = nextOffset;
     live.stopListening = writer.onHighWatermark(this.partition, (highWatermark) =>
       this.#enqueue(() => pipeline.onHighWatermark(highWatermark)),
     );
+
     this.#transition('ACTIVE');
     pipeline.onHighWatermark(writer.highWatermark(this.partition));
     shard.onLoaded();

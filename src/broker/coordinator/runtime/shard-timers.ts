@@ -1,8 +1,3 @@
-/**
- * The timers of one coordinator partition. Each timer is identified by a string key. When it fires, its operation is
- * added to the partition's work queue.
- */
-
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Decision } from './decision.ts';
 
@@ -13,6 +8,10 @@ export type TimerExecutor<R> = (name: string, operation: TimerOperation<R>) => P
 
 const NOTHING = { records: [], response: undefined } as const;
 
+/**
+ * The timers of one coordinator partition. Each timer is identified by a string key. When it fires, its operation is
+ * added to the partition's work queue.
+ */
 export class ShardTimers<R> {
   readonly #clock: Clock;
   readonly #execute: TimerExecutor<R>;

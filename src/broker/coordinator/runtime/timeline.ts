@@ -37,6 +37,7 @@ interface Snapshot {
   written: { readonly structure: Revertible<never>; readonly key: never }[];
 }
 
+/** Tracks the entries written after each snapshot, so that all structures can be reverted or pruned together. */
 export class SnapshotRegistry {
   /** The snapshots, in ascending order of offset. */
   #snapshots: Snapshot[] = [];

@@ -1,4 +1,3 @@
-/** Fails operations that are not committed in time. All operations have the same timeout, so one timer is enough. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Completion } from './deferred-queue.ts';
@@ -8,6 +7,7 @@ interface Deadline {
   readonly completion: Completion;
 }
 
+/** Fails operations that are not committed in time. All operations have the same timeout, so one timer is enough. */
 export class WriteTimeouts {
   readonly #clock: Clock;
   readonly #timeoutMs: number;

@@ -1,7 +1,3 @@
-/**
- * The client for all share coordinators, including the local one. Calls are queued per share partition and sent one at
- * a time, so a retry cannot be reordered with a later request.
- */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
@@ -62,6 +58,10 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set([
   'REQUEST_TIMED_OUT',
 ]);
 
+/**
+ * The client for all share coordinators, including the local one. Calls are queued per share partition and sent one at
+ * a time, so a retry cannot be reordered with a later request.
+ */
 export class ClusterPersister implements Persister {
   readonly #options: ClusterPersisterOptions;
   /**

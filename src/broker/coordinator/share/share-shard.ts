@@ -1,4 +1,3 @@
-/** The state of one __share_group_state partition, as managed by the coordinator runtime. */
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
 import { type Offset, TimelineMap } from '../runtime/timeline.ts';
 import { coordinatorKey } from './coordinator-key.ts';
@@ -35,6 +34,7 @@ const PRUNED: ShareSnapshot = {
   stateBatches: [],
 };
 
+/** The state of one __share_group_state partition, as managed by the coordinator runtime. */
 export class ShareShard implements Shard<ShareRecord> {
   readonly partition: number;
   /** The state of each share partition, keyed by its coordinator key. */

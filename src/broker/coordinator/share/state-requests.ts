@@ -70,6 +70,7 @@ export async function sendCalls(
   );
   const { key, request } = calls[0]!;
   const body = { groupId: key.groupId, topics };
+
   const responses = new Map<string, PartitionResponse | KafkaError>();
   try {
     const { results } = await send<StateApi[0], StateApi[1]>(brokerId, APIS[request.kind], body);
@@ -88,6 +89,7 @@ export async function sendCalls(
       cause instanceof KafkaError ? cause : new KafkaError('NETWORK_EXCEPTION', toKafkaError(cause).message, { cause });
     return calls.map(() => error);
   }
+
   // A result can be missing, because a share coordinator returns no results if the group ID is empty.
   const missing = (): KafkaError => new KafkaError('INVALID_REQUEST', 'the share coordinator ignored the request');
   return calls.map(({ key }) => responses.get(partitionKey(key)) ?? missing());

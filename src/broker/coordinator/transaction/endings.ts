@@ -1,7 +1,3 @@
-/**
- * Completes prepared transactions: writes markers to all their partitions, then the completion record. Retries until it
- * succeeds or another broker becomes the coordinator. Corresponds to Kafka's `TransactionMarkerChannelManager`.
- */
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
@@ -74,6 +70,10 @@ const MARKER_NOT_NEEDED: readonly ErrorName[] = ['UNSUPPORTED_FOR_MESSAGE_FORMAT
  */
 const OUTDATED: readonly ErrorName[] = ['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'];
 
+/**
+ * Completes prepared transactions: writes markers to all their partitions, then the completion record. Retries until it
+ * succeeds or another broker becomes the coordinator. Corresponds to Kafka's `TransactionMarkerChannelManager`.
+ */
 export class TransactionEndings {
   readonly #options: EndingsOptions;
   readonly #endings = new Map<string, Ending>();
@@ -223,6 +223,7 @@ export class TransactionEndings {
       ending.trouble = 'a partition has no leader';
       return partitions;
     }
+
     const { producerId, producerEpoch, transactionVersion, state } = ending.transaction;
     const committed = state === 'PREPARE_COMMIT';
     try {
@@ -234,6 +235,7 @@ export class TransactionEndings {
         coordinatorEpoch,
         partitions,
       });
+
       return partitions.filter((_partition, index) => {
         const error = errors[index] ?? 'UNKNOWN_SERVER_ERROR';
         if (error === 'NONE' || MARKER_NOT_NEEDED.includes(error)) return false;

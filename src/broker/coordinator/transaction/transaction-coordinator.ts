@@ -1,7 +1,3 @@
-/**
- * Coordinates the transactions in the __transaction_state partitions that this broker leads. Methods reject with a
- * `KafkaError` if the whole request fails.
- */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
@@ -68,6 +64,10 @@ export interface TransactionCoordinatorOptions {
 /** How long to wait for a record to be committed. Apache Kafka uses the transaction's own timeout for this instead. */
 const WRITE_TIMEOUT_MS = 30_000;
 
+/**
+ * Coordinates the transactions in the __transaction_state partitions that this broker leads. Methods reject with a
+ * `KafkaError` if the whole request fails.
+ */
 export class TransactionCoordinator implements Coordinator {
   readonly #options: TransactionCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<TransactionShard, TransactionRecord>;
@@ -77,6 +77,7 @@ export class TransactionCoordinator implements Coordinator {
   constructor(options: TransactionCoordinatorOptions) {
     const { writer, clock, timeBudget, image, logger, config, markers, transactionVersion } = options;
     this.#options = options;
+
     this.#runtime = new CoordinatorRuntime({
       writer,
       clock,
@@ -93,6 +94,7 @@ export class TransactionCoordinator implements Coordinator {
       loadBufferBytes: config.loadBufferBytes,
       afterQueuedWork: (callback) => clock.nextTurn(callback),
     });
+
     this.#endings = new TransactionEndings({
       clock,
       logger,
@@ -100,6 +102,7 @@ export class TransactionCoordinator implements Coordinator {
       coordinatorEpoch: (transactionalId) => this.#runtime.leaderEpoch(this.partitionFor(transactionalId)),
       complete: (...ending) => this.#complete(...ending),
     });
+
     this.#upkeep = new TransactionUpkeep({
       clock,
       expiryClock: options.expiryClock ?? clock,

@@ -1,4 +1,3 @@
-/** Aborts timed-out transactions and removes expired transactional IDs. */
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -23,6 +22,7 @@ export interface UpkeepOptions {
 /** The maximum number of transactions listed in a log message, in case many producers fail at once. */
 const MAX_NAMED = 10;
 
+/** Aborts timed-out transactions and removes expired transactional IDs. */
 export class TransactionUpkeep {
   readonly #options: UpkeepOptions;
   readonly #tasks: BackgroundTasks;

@@ -1,5 +1,3 @@
-/** Who is connected. Memory is proportional to the open connections, plus a fixed number of departed clients. */
-
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { ClientError, ConnectedClient } from '../../../../protocol/samsa/diagnostics.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
@@ -119,6 +117,10 @@ export interface Link {
   readonly unsubscribe: () => void;
 }
 
+/**
+ * Tracks the connected clients. Memory is proportional to the open connections, plus a fixed number of departed
+ * clients.
+ */
 export class ClientTable {
   readonly #links = new WeakMap<Connection, Link>();
   readonly #connected = new Map<string, Client>();
@@ -142,8 +144,10 @@ export class ClientTable {
     if (known !== undefined && known.clientId === clientId && known.client.principal === principalName(principal)) {
       return known;
     }
+
     if (known !== undefined) this.#close(known);
     if (connection.isClosed) return undefined;
+
     const sender = senderOf(clientId, connection.clientHost, session);
     const user = shortened(principalName(principal));
     const key = JSON.stringify([sender.clientId, sender.host, user, session.softwareName.slice(0, 80), sender.library]);
@@ -153,6 +157,7 @@ export class ClientTable {
       () => this.#departed.get(key) ?? new Client(key, sender, user, nowMs),
     );
     this.#departed.delete(key);
+
     const unsubscribe = connection.onClose(() => this.#close(link));
     const link: Link = {
       client,
@@ -169,6 +174,7 @@ export class ClientTable {
       isClosed: false,
       unsubscribe,
     };
+
     if (client.links.size === 0) client.connectedMs = nowMs;
     client.links.add(link);
     this.#links.set(connection, link);

@@ -1,4 +1,3 @@
-/** Passes each completed request to the collectors that need it. */
 import { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../../protocol/schema/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../../protocol/schema/02-list-offsets.ts';
@@ -27,6 +26,7 @@ import { Incidents, WriteCollector } from './writes.ts';
 const KAFKAJS_API_VERSIONS = 2;
 const JAVA_CLIENT_ID = /^(consumer|producer|adminclient|connector)-|StreamThread/;
 
+/** Passes each completed request to the collectors that need it. */
 export class Collectors {
   readonly clients = new ClientTable((link) => this.#closed(link));
   readonly members = new MemberCollector();
@@ -71,12 +71,15 @@ export class Collectors {
       this.#authenticating(observed, nowMs);
       return;
     }
+
     const link = known ?? this.clients.linkOf(observed, nowMs);
     if (link === undefined) return;
+
     const { client } = link;
     client.requested(nowMs);
     const isFirst = link.requests++ === 0;
     if (isFirst) this.#connected(observed, link);
+
     // In-process clients, such as the HTTP API, report their own errors, so they are listed but get no findings.
     if (link.isLocal) {
       if (isFirst || observed.is(PRODUCE)) this.#list(observed, link);

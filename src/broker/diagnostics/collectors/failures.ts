@@ -1,4 +1,3 @@
-/** Counts the errors that each application receives, apart from those of normal operation. */
 import { JOIN_GROUP } from '../../../../protocol/schema/11-join-group.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ObservedRequest } from '../../dispatch/observation.ts';
@@ -11,6 +10,7 @@ import { REJECTIONS } from './writes.ts';
 
 const MAX_FAILURES = 500;
 
+/** Counts the errors that each application receives, apart from those of normal operation. */
 export class FailureCollector {
   readonly #config: BrokerConfig;
   readonly #latest = recent<string, Failure>(MAX_FAILURES);

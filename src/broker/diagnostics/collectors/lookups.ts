@@ -1,5 +1,3 @@
-/** Follows what clients look up before they produce or consume: topics that do not exist, and broker addresses. */
-
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
 import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
 import type { METADATA } from '../../../../protocol/schema/03-metadata.ts';
@@ -35,6 +33,7 @@ interface Attempt {
   requests: number;
 }
 
+/** Follows what clients look up before they produce or consume: topics that do not exist, and broker addresses. */
 export class LookupCollector {
   /** Each client's attempt to bootstrap. Null once the client has reached an advertised address. */
   #attempts = new WeakMap<Client, Attempt | null>();

@@ -1,7 +1,3 @@
-/**
- * Follows group members through their requests, in the classic and the consumer protocol. Only requests that the
- * coordinator has accepted create state, so a client cannot claim somebody else's membership.
- */
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../protocol/constants.ts';
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
@@ -66,6 +62,10 @@ export interface TrackedGroup extends Writable<Omit<GroupHistory, 'memberships'>
   commits: { readonly startMs: number; all: number; single: number };
 }
 
+/**
+ * Follows group members through their requests, in the classic and the consumer protocol. Only requests that the
+ * coordinator has accepted create state, so a client cannot claim somebody else's membership.
+ */
 export class MemberCollector {
   readonly #groups = recent<string, TrackedGroup>(MAX_GROUPS);
   readonly #starts = recent<string, Start>(MAX_STARTS);

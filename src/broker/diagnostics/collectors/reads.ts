@@ -1,4 +1,3 @@
-/** Follows what each connection fetches. This runs for every Fetch, so it allocates only when something changes. */
 import { IsolationLevel, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import { batches } from '../../../../protocol/records/batch.ts';
@@ -27,6 +26,7 @@ const MAX_OFFERS = 8;
 /** The reads of one connection, keyed by topic ID and partition. */
 type Reads = Map<string, Map<number, Read>>;
 
+/** Follows what each connection fetches. This runs for every Fetch, so it allocates only when something changes. */
 export class ReadCollector {
   readonly #ports: Pick<DiagnosticsPorts, 'image' | 'replicas'>;
   readonly #open = new Map<Link, Reads>();
@@ -46,9 +46,11 @@ export class ReadCollector {
     if (response === null) return false;
     let hasError = Boolean(response.errorCode);
     if (link.isClosed) return hasError;
+
     link.fetchedMs = nowMs;
     const image = this.#ports.image();
     const isReadCommitted = request.isolationLevel === IsolationLevel.READ_COMMITTED;
+
     for (const wanted of request.topics) {
       const topic = topicOf(image, wanted.topic, wanted.topicId);
       if (topic === undefined) continue;
@@ -61,20 +63,24 @@ export class ReadCollector {
         read.isReadCommitted = isReadCommitted;
       }
     }
+
     for (const { topic: name, topicId, partitions = [] } of response.responses ?? []) {
       const topic = topicOf(image, name, topicId);
       const reads = topic === undefined ? undefined : this.#open.get(link)?.get(topic.id);
       for (const { partitionIndex = 0, errorCode, records, highWatermark, lastStableOffset } of partitions) {
         if (errorCode) hasError = true;
         else if (!records?.length) continue;
+
         const read = reads?.get(partitionIndex);
         if (read === undefined) continue;
+
         // Include unidentified clients, because in a cluster only some brokers see the requests that reveal kafkajs.
         if (records && (read.client.library ?? 'kafkajs') === 'kafkajs') read.compressed ??= firstCompressed(records);
         if (!errorCode) delivered(read, (isReadCommitted ? lastStableOffset : highWatermark) ?? 0, nowMs);
         else if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#outOfRange(read, topic!, partitionIndex, nowMs);
       }
     }
+
     return hasError;
   }
 
@@ -82,9 +88,11 @@ export class ReadCollector {
     const { client } = link;
     const ofClient = this.#counts.get(client.sender) ?? 0;
     if (ofClient >= MAX_READS_PER_CLIENT) return undefined;
+
     const log = this.#ports.replicas.find(topic.name, partition)?.log;
     while (this.#count >= MAX_READS && this.#closed.size > 0) this.#dropOldest();
     if (log === undefined || this.#count >= MAX_READS) return undefined;
+
     const isAtLatest = this.#latest.get(latestKey(link, topic, partition)) === offset;
     const read: Read = {
       client: client.sender,
@@ -103,6 +111,7 @@ export class ReadCollector {
       compressed: null,
       closedMs: null,
     };
+
     const reads = getOrInsert(this.#open, link, () => new Map());
     getOrInsert(reads, topic.id, () => new Map()).set(partition, read);
     this.#count++;

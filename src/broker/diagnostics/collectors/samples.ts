@@ -1,7 +1,3 @@
-/**
- * Reads a sample of the produced records, for their keys' partitions and their values' schema IDs. It keeps hashes and
- * IDs, never contents, and runs only with `samsa.diagnostics=full`.
- */
 import type { BatchView, Record } from '../../../../protocol/records/batch.ts';
 import { crc32 } from '../../../../protocol/records/crc32c.ts';
 import { murmur2 } from '../../../common/collections/java-hash.ts';
@@ -30,6 +26,10 @@ interface Sample extends Omit<KeySample, 'partitioners' | 'isSpreading' | 'keys'
   atMs: number;
 }
 
+/**
+ * Reads a sample of the produced records, for their keys' partitions and their values' schema IDs. It keeps hashes and
+ * IDs, never contents, and runs only with `samsa.diagnostics=full`.
+ */
 export class SampleCollector {
   readonly #ports: Pick<DiagnosticsPorts, 'image' | 'config'>;
   readonly #incidents: Incidents;

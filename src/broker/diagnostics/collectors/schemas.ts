@@ -1,5 +1,3 @@
-/** Keeps the subjects and IDs of the schema registry, by reading its topic. */
-
 import { IntegerSet } from '../../../common/collections/safe-keys.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 import type { Evidence } from '../evidence.ts';
@@ -11,6 +9,7 @@ const MAX_VERSIONS = 20_000;
 /** Limits the fetches per call of `read`. A longer topic is read over several calls. */
 const MAX_FETCHES = 20;
 
+/** Keeps the subjects and IDs of the schema registry, by reading its topic. */
 export class SchemaCollector {
   readonly #ports: Pick<DiagnosticsPorts, 'image' | 'config' | 'localClient'>;
   #topicId: string | undefined;

@@ -1,5 +1,3 @@
-/** Follows producers: rejected batches, fencing, open transactions and short-lived connections. */
-
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
@@ -57,6 +55,7 @@ interface Producer {
 /** Called for each batch that was appended. The batch is valid only during the call. */
 export type BatchListener = (batch: BatchView, partition: Partition, offset: number, link: Link, nowMs: number) => void;
 
+/** Follows producers: rejected batches, fencing, open transactions and short-lived connections. */
 export class WriteCollector {
   readonly #ports: Pick<DiagnosticsPorts, 'clock' | 'image' | 'replicas'>;
   readonly #incidents: Incidents;
@@ -84,31 +83,38 @@ export class WriteCollector {
   /** Returns whether the response has an error. */
   produced(observed: ExchangeOf<typeof PRODUCE>, link: Link, nowMs: number): boolean {
     if (isRoutine(observed, link)) return false;
+
     const { request, response, outcome } = observed;
     const { topicData, transactionalId } = request;
     const producer = this.#producerOf(link);
+
     let hasError = false;
     for (let at = 0; at < topicData.length; at++) {
       const { name, topicId, partitionData } = topicData[at]!;
       const topic = topicOf(this.#ports.image(), name, topicId)?.name;
       const results = response?.responses?.[at]?.partitionResponses;
+
       for (let index = 0; index < partitionData.length; index++) {
         const result = results?.[index];
         const isFailed = Boolean(result?.errorCode) || outcome === 'closed';
         hasError ||= isFailed;
         if (topic === undefined) continue;
+
         const isFamiliar = producer.onlyTopic === null && link.client.produces.has(topic);
         if (!isFailed && isFamiliar && transactionalId === null && this.#onBatch === undefined) continue;
         if (!isFailed) link.client.uses(link.client.produces, topic);
+
         const { records, index: partitionIndex } = partitionData[index]!;
         const partition = this.#ports.replicas.find(topic, partitionIndex);
         if (partition === undefined || records === null || records.length < BATCH_HEADER_BYTES) continue;
         if (result !== undefined && result.index !== partitionIndex) continue;
+
         const batch = new BatchView(records);
         if (isFailed) {
           this.#rejected(records, partition, result, link, nowMs);
           continue;
         }
+
         // Restores and mirrors send copies of old batches, with a reserved transactional ID.
         if (transactionalId !== null && !batch.isTransactional) continue;
         producer.onlyTopic = producer.onlyTopic === undefined && batch.count === 1 ? topic : null;
@@ -118,10 +124,12 @@ export class WriteCollector {
           }
           this.#heldSince(partition, nowMs);
         }
+
         this.#checkAge(batch, partition, link, nowMs);
         this.#onBatch?.(batch, partition, result?.baseOffset ?? -1, link, nowMs);
       }
     }
+
     const isSteady = !hasError && producer.onlyTopic === null && this.#onBatch === undefined && topicData.length === 1;
     link.steadyTopic = isSteady ? topicData[0]!.name || topicData[0]!.topicId : null;
     return hasError;

@@ -61,6 +61,7 @@ export class ExtendedProduce extends PartitionProduce {
       super.write(topic, records);
       return;
     }
+
     const refuse = (thrown: unknown): void => this.refused(thrown);
     if (topic === SCHEDULED_MESSAGES_TOPIC && isSchedulerRequest(records)) {
       serveBroker(this.index, records, context, broker).then(
@@ -69,6 +70,7 @@ export class ExtendedProduce extends PartitionProduce {
       );
       return;
     }
+
     const partition = this.authorize(topic);
     if (mirrorOperation === undefined || mirrorOperation === 'schedule') {
       const batch = this.checkBatch(partition, records);
@@ -79,6 +81,7 @@ export class ExtendedProduce extends PartitionProduce {
       served.then((result) => this.#respond(result, null), refuse);
       return;
     }
+
     if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
     this.beginAppend(partition);
     if (mirrorOperation === 'append') partition.startMirrorOperation(mirrorOperation, records, this);

@@ -64,6 +64,7 @@ export async function alterResources<R extends Resource>(
   const settled = new Map<R, KafkaError | null>();
   const times = new Map<string, number>();
   for (const resource of resources) times.set(key(resource), (times.get(key(resource)) ?? 0) + 1);
+
   for (const resource of resources) {
     const isDuplicate = times.get(key(resource))! > 1;
     const outcome = preprocess(resource, isDuplicate, context, broker, alteration);
@@ -78,9 +79,11 @@ export async function alterResources<R extends Resource>(
       if (failure !== null) settled.set(resource, failure);
     }
   }
+
   const forwarded = resources.filter((resource) => !settled.has(resource));
   const altered = forwarded.length === 0 ? [] : await alteration.submit(forwarded);
   const responses = new Map(altered.map((response) => [key(response), response.error]));
+
   // As in Kafka, a controller returns only one result for a resource that is listed more than once in the request.
   const responded = new Map(
     resources.map((resource) => [broker.listenerType === 'broker' ? resource : key(resource), resource]),
@@ -178,6 +181,7 @@ function preprocess<R extends Resource>(
 ): KafkaError | null | undefined {
   const { config, listenerType } = broker;
   const { resourceType, resourceName, configs } = resource;
+
   try {
     if (listenerType === 'broker') {
       if (isDuplicate) throw invalid('Each resource must appear at most once.');
@@ -190,6 +194,7 @@ function preprocess<R extends Resource>(
     if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers === undefined) {
       throw invalid(`Unknown resource type ${resourceType}`);
     }
+
     // Changing a controller's log levels requires the CLUSTER_ACTION permission, as in Kafka's
     // `ControllerApis.handleIncrementalAlterConfigs`.
     const isControllerLogger = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
@@ -198,9 +203,11 @@ function preprocess<R extends Resource>(
     if (resourceType === ConfigResourceType.GROUP) {
       for (const each of configs) checkDeadLetterTopic(each, context, broker);
     }
+
     const reassigns = resourceType === ConfigResourceType.BROKER && configs.some(({ name }) => BALANCING.test(name));
     const changesMirror = configs.some(({ name }) => isMirrorKey(name));
     if ((reassigns || changesMirror) && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
+
     if (resourceType === ConfigResourceType.TOPIC) {
       const current = broker.image().configs(resourceType, resourceName);
       const changed = configs.find(
@@ -209,14 +216,17 @@ function preprocess<R extends Resource>(
       const conflict = changed && mirrorConflict(broker.image(), context.brokerClaim, resourceName, changed.name);
       if (conflict) throw conflict;
     }
+
     if (listenerType === 'broker' && resourceType === ConfigResourceType.BROKER) {
       if (resourceName !== '') checkNodeId(resourceName, config.nodeId);
       for (const each of configs) checkIsList(each);
     }
+
     if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers !== undefined) {
       alterLoggers(resource);
       return null;
     }
+
     if (KEPT_TYPES.has(resourceType)) return undefined;
     if (listenerType === 'broker') throw invalid(`Unknown resource type ${resourceType}`);
     throw new KafkaError('UNSUPPORTED_VERSION', `Unknown resource type ${resourceType}.`);

@@ -28,11 +28,13 @@ export async function describeResources(
   const known = new WeakMap<readonly ConfigEntry[], readonly ConfigEntry[]>();
   const results: Result[] = [];
   let count = 0;
+
   for (const { resourceType, resourceName, configurationKeys } of request.resources) {
     if (slices.isOver) await slices.pause();
     const key = `${resourceType}:${resourceName}`;
     if (responded.has(key)) continue;
     responded.add(key);
+
     try {
       if (count >= MAX_CONFIGS) {
         throw new KafkaError(
@@ -40,6 +42,7 @@ export async function describeResources(
           `the response would exceed the limit of ${MAX_CONFIGS} configs; describe fewer resources in a request`,
         );
       }
+
       const entries = describe(resourceType, resourceName);
       let configs = getOrInsert(known, entries, () =>
         entries.map((entry) => ({
@@ -52,6 +55,7 @@ export async function describeResources(
         const wanted = new Set(configurationKeys);
         configs = configs.filter(({ name }) => wanted.has(name));
       }
+
       count += configs.length;
       results.push({ errorCode: ErrorCode.NONE, resourceType, resourceName, configs });
     } catch (thrown) {
@@ -59,5 +63,6 @@ export async function describeResources(
       results.push({ errorCode, errorMessage: message, resourceType, resourceName, configs: [] });
     }
   }
+
   return results;
 }

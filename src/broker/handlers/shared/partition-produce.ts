@@ -1,4 +1,3 @@
-/** The part of a Produce request that targets one partition. Corresponds to Kafka's `ReplicaManager.appendRecords`. */
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
@@ -84,6 +83,7 @@ export interface ProduceCall {
   failed(closing: CloseConnection | undefined): void;
 }
 
+/** The part of a Produce request that targets one partition. Corresponds to Kafka's `ReplicaManager.appendRecords`. */
 export class PartitionProduce implements AppendListener, UncommittedAppend, Target {
   response: PartitionResponse | undefined;
   readonly produce: ProduceCall;

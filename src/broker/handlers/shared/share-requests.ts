@@ -114,6 +114,7 @@ export async function acknowledgeAll(
       if (acknowledgements.length > 0) {
         partition = ledPartition(topic, each, broker);
         partition.traffic.shareAcknowledgements++;
+
         const share = broker.shares.find(groupId, partition);
         if (share === undefined) {
           throw new KafkaError(
@@ -123,6 +124,7 @@ export async function acknowledgeAll(
         }
         await share.acknowledge(memberId, acknowledgements);
       }
+
       return { topicId, partition: index, error: undefined };
     } catch (thrown) {
       if (partition !== undefined) partition.traffic.failedShareAcknowledgements++;
@@ -130,6 +132,7 @@ export async function acknowledgeAll(
       return { topicId, partition: index, error: toKafkaError(thrown) };
     }
   };
+
   const results: Promise<Acknowledged>[] = [];
   await new Promise<void>((resolve) => {
     broker.shares.ports.turns.run(broker.shares.ownerOf(groupId, poolClientOf(context)), () => {

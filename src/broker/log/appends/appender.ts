@@ -1,8 +1,3 @@
-/**
- * Appends to a log: validates all pending batches, assigns their offsets, updates the log state, and writes them in a
- * single call. Synchronous unless it has to wait for the disk or a segment roll.
- */
-
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, BatchView } from '../../../../protocol/records/batch.ts';
 import { BATCH_HEADER_BYTES, PRODUCER_ID } from '../../../../protocol/records/layout.ts';
@@ -112,6 +107,10 @@ const MAX_WRITE_BYTES = 1024 ** 2;
  */
 const MAX_CACHED_OFFSETS = 2 ** 18;
 
+/**
+ * Appends to a log: validates all pending batches, assigns their offsets, updates the log state, and writes them in a
+ * single call. Synchronous unless it has to wait for the disk or a segment roll.
+ */
 export class Appender {
   readonly waiting: WaitingAppends<PendingAppend>;
   readonly #log: LogState;
@@ -172,6 +171,7 @@ export class Appender {
     let staged: StagedAppend[] = [];
     let stagedBytes = 0;
     const nowMs = this.#clock.now();
+
     while (from < appends.length) {
       const pending = appends[from]!;
       if (pending.source.origin === 'client' && this.waiting.hold(pending)) {
@@ -181,6 +181,7 @@ export class Appender {
         from++;
         continue;
       }
+
       if (this.#log.life !== 'open') {
         this.refuse(pending, this.#log.refusal());
         from++;
@@ -189,6 +190,7 @@ export class Appender {
       if (!this.#log.active.isActive) {
         return this.#after(this.#log.activate(), appends.slice(from));
       }
+
       const result = this.#stage(pending, nowMs);
       if (result === 'roll') {
         const rest = appends.slice(from);
@@ -200,6 +202,7 @@ export class Appender {
         const pause = pending.source.origin === 'client' ? nextTurn(this.#clock) : pending.preparation?.done;
         return Promise.all([this.#write(staged, stagedBytes), pause]).then(() => this.appendAll(appends.slice(from)));
       }
+
       from++;
       if (result === undefined) continue;
       staged.push(result);
@@ -211,6 +214,7 @@ export class Appender {
         if (writing !== undefined) return writing.then(() => this.appendAll(appends.slice(from)));
       }
     }
+
     return this.#write(staged, stagedBytes);
   }
 
@@ -248,6 +252,7 @@ export class Appender {
     const { name } = this.#log;
     const config = pending.preparation?.config ?? this.#log.config;
     const { origin } = leader;
+
     if (this.#log.config.mirror !== null) {
       const { mirror } = this.#log.config.mirror;
       const until =
@@ -260,8 +265,10 @@ export class Appender {
       throw new KafkaError('REQUEST_TIMED_OUT', `the producer's transaction ended in ${name} while the batch waited`);
     }
     if (pending.preparation?.done !== undefined) return 'wait';
+
     const sent = validateForLeader(pending.records, origin, config, name);
     pending.listener.checkOrder?.();
+
     const rules = { origin, config, nowMs, name };
     let { records } = pending;
     if (pending.preparation !== undefined) records = pending.preparation.outcome(sent, rules);
@@ -271,6 +278,7 @@ export class Appender {
       if (pending.preparation?.done !== undefined) return 'wait';
       records = pending.preparation?.outcome(sent, rules) ?? prepare(records, sent, rules);
     }
+
     const scheduled = origin === 'client' && records !== pending.records ? allBatches(records)[1] : undefined;
     if (scheduled !== undefined) {
       if (pending.listener.scheduled === undefined) {
@@ -278,6 +286,8 @@ export class Appender {
       }
       records = Buffer.from(records.subarray(0, scheduled.start));
     }
+
+    // A duplicate batch is not written again; the producer receives the offsets of the original append.
     const baseOffset = this.#log.nextOffset;
     for (const batch of sent) {
       const repeated = this.#log.producers.check(batch, leader, baseOffset);
@@ -293,10 +303,13 @@ export class Appender {
       };
       return { pending, info, bytes: null };
     }
+
     if (scheduled !== undefined) pending.listener.scheduled?.(scheduled.bytes(), false, pending.preparation?.lease);
+
     const found = records === pending.records ? sent : allBatches(records);
     const isStamped = config.messageTimestampType === 'LogAppendTime';
     if (this.#needsRoll(found, records.length, baseOffset, isStamped, nowMs)) return 'roll';
+
     const { leaderEpoch } = leader;
     this.#log.epochs.assign(leaderEpoch, baseOffset);
     let nextOffset = baseOffset;
@@ -309,6 +322,7 @@ export class Appender {
     }
     this.#log.stageUntil(nextOffset);
     if (origin === 'coordinator' && found[0]?.isControl === true) this.#rejectOvertaken(pending);
+
     return {
       pending,
       info: {
@@ -350,6 +364,7 @@ export class Appender {
       const info = { baseOffset: lastOffset, lastOffset, logAppendTimeMs: -1, isDuplicate: false };
       return { pending, info: { ...info, logStartOffset: this.#log.logStartOffset }, bytes: null };
     }
+
     // If this log is empty, its start offset may fall in the middle of one of the leader's batches. In that case,
     // accept the whole batch.
     const isEmpty = this.#log.nextOffset === this.#log.logStartOffset && this.#log.active.stagedBytes === 0;
@@ -359,8 +374,10 @@ export class Appender {
         `cannot append offset ${first.baseOffset} to follower ${this.#log.name}: its next offset is ${this.#log.nextOffset}`,
       );
     }
+
     const end = last.start + last.sizeInBytes;
     if (this.#needsRoll(found, end, undefined, false, nowMs)) return 'roll';
+
     const { epochs } = this.#log;
     for (const batch of found) {
       this.#book(batch);
@@ -368,6 +385,7 @@ export class Appender {
       if (partitionLeaderEpoch > (epochs.latest?.epoch ?? -1)) epochs.assign(partitionLeaderEpoch, baseOffset);
     }
     this.#log.stageUntil(last.nextOffset);
+
     return {
       pending,
       info: {
@@ -443,8 +461,10 @@ export class Appender {
       this.#acknowledge(staged);
       return undefined;
     }
+
     const buffers: Buffer[] = [];
     for (const { bytes } of staged) if (bytes !== null) buffers.push(bytes);
+
     const position = segment.sizeInBytes;
     let writing: Promise<void> | undefined;
     try {
@@ -455,6 +475,7 @@ export class Appender {
       this.#rejectStaged(staged, error);
       return undefined;
     }
+
     const mustFlush = this.#log.nextOffset - this.#log.recoveryPoint >= this.#log.config.flushMessages;
     const pending = mustFlush ? this.#log.persistStaged(buffers, writing) : writing;
     if (pending === undefined) {

@@ -29,6 +29,7 @@ export function validateForLeader(
       `${buffer.length - last.start - last.sizeInBytes} trailing bytes after the last complete batch for ${name}`,
     );
   }
+
   for (const batch of found) {
     if (batch.magic !== 2) {
       throw new KafkaError(
@@ -37,6 +38,7 @@ export function validateForLeader(
       );
     }
   }
+
   if (origin === 'client' && found.length > 1) {
     throw new KafkaError('INVALID_RECORD', `the request has ${found.length} batches for ${name}; only one is accepted`);
   }
@@ -46,6 +48,7 @@ export function validateForLeader(
       `an append of ${buffer.length} bytes to ${name} exceeds segment.bytes (${config.segmentBytes})`,
     );
   }
+
   for (const batch of found) {
     checkFrame(batch, config, name);
     if (origin === 'client') checkClientBatch(batch, name);

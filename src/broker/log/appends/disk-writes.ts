@@ -1,10 +1,3 @@
-/**
- * Schedules the writes of one log directory. Writing to the page cache takes microseconds, less than a handoff to the
- * thread pool, so writes run on the event loop, with two exceptions:
- *
- * - If several logs have large writes in the same event loop turn, up to two of them run in the thread pool.
- * - After a slow write, all writes run in the thread pool for a while.
- */
 import type { Clock } from '../../../common/platform/clock.ts';
 
 /**
@@ -29,6 +22,13 @@ const SLOW_MS = 5;
  */
 const BACKOFF_FACTOR = 10;
 
+/**
+ * Schedules the writes of one log directory. Writing to the page cache takes microseconds, less than a handoff to the
+ * thread pool, so writes run on the event loop, with two exceptions:
+ *
+ * - If several logs have large writes in the same event loop turn, up to two of them run in the thread pool.
+ * - After a slow write, all writes run in the thread pool for a while.
+ */
 export class DiskWrites {
   readonly #clock: Clock;
   #backoffUntilMs = Number.NEGATIVE_INFINITY;

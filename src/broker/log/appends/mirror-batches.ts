@@ -30,9 +30,11 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
     if (mirror.isStopping) return allBatches(Buffer.concat(abortMarkers(log.producers, nextOffset, nowMs)));
     throw new KafkaError('LEADER_NOT_AVAILABLE', `the leader of ${name} has not seen the promotion of its topic yet`);
   }
+
   if (mirror === null || mirror.isStopping) {
     throw new KafkaError('POLICY_VIOLATION', `${name} is not a mirror partition, or has been promoted`);
   }
+
   const found = validateForFollower(records, name);
   let offset = nextOffset;
   let bytes = 0;
@@ -41,12 +43,14 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
       const message = `cannot mirror offsets ${batch.baseOffset} to ${batch.lastOffset} into ${name}: expected offset ${offset}`;
       throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
     }
+
     // Parse the marker now to validate it. It is parsed again to update the producer state, and that step must not fail
     // once the append has begun.
     if (batch.isControl && batch.producerId >= 0) readMarker(batch);
     offset = batch.nextOffset;
     bytes += batch.sizeInBytes;
   }
+
   if (bytes !== records.length) throw new KafkaError('INVALID_RECORD', `the last batch for ${name} is incomplete`);
   if (offset - nextOffset > MAX_APPEND_OFFSETS) {
     throw new KafkaError('INVALID_RECORD', `one append to ${name} cannot span ${offset - nextOffset} offsets`);

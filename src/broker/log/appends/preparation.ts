@@ -1,8 +1,3 @@
-/**
- * Validates and, if necessary, recompresses a batch ahead of its append when that work is expensive: when the batch is
- * compressed, must be compressed, or has many records. Large batches go to a worker thread while the append waits (see
- * `WaitingAppends`). The append itself still validates the header and checksum (ADR 0008).
- */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { ATTRIBUTES, BATCH_HEADER_BYTES, COMPRESSION_MASK, COUNT } from '../../../../protocol/records/layout.ts';
@@ -79,6 +74,11 @@ export interface PreparationOptions {
   readonly client: string;
 }
 
+/**
+ * Validates and, if necessary, recompresses a batch ahead of its append when that work is expensive: when the batch is
+ * compressed, must be compressed, or has many records. Large batches go to a worker thread while the append waits (see
+ * `WaitingAppends`). The append itself still validates the header and checksum (ADR 0008).
+ */
 export class Preparation {
   /** Resolves when the preparation has finished, even if it failed. `undefined` from then on. */
   done: Promise<void> | undefined;

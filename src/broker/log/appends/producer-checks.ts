@@ -1,4 +1,3 @@
-/** Validates a producer's batches before the leader appends them, like Kafka's `ProducerAppendInfo`. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/records/control.ts';
@@ -34,6 +33,7 @@ export interface BatchSource extends TransactionRules {
 const MAX_SEQUENCE = 2 ** 31 - 1;
 const MAX_EPOCH = 2 ** 15 - 1;
 
+/** Validates a producer's batches before the leader appends them, like Kafka's `ProducerAppendInfo`. */
 export class ProducerChecks {
   verifications = new Verifications();
   readonly #topicPartition: TopicPartition;
@@ -80,9 +80,11 @@ export class ProducerChecks {
         throw this.#oldEpoch(batch, offset, `smaller than the last seen epoch ${entry.producerEpoch}`);
       }
     }
+
     if (batch.isTransactional && !batch.isControl && !isInTransaction(entry, batch)) {
       this.#checkFirst(entry, batch, source, offset);
     }
+
     if (entry === undefined) return undefined;
     if (isFromClient) this.#checkSequence(entry, batch, offset);
     if (entry.currentTransactionFirstOffset >= 0 && !batch.isTransactional) {

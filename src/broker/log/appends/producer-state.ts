@@ -1,9 +1,3 @@
-/**
- * The producer state of a partition, equivalent to Kafka's `ProducerStateManager`. It tracks the recent batches of
- * idempotent producers in order to detect duplicates and sequence gaps. It also tracks ongoing transactions, which
- * determine the last stable offset.
- */
-
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { isMirroredProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -39,6 +33,11 @@ interface Completed {
   readonly lastOffset: number;
 }
 
+/**
+ * The producer state of a partition, equivalent to Kafka's `ProducerStateManager`. It tracks the recent batches of
+ * idempotent producers in order to detect duplicates and sequence gaps. It also tracks ongoing transactions, which
+ * determine the last stable offset.
+ */
 export class ProducerState {
   readonly #checks: ProducerChecks;
   readonly #producers = new Map<IntegerKey, MutableEntry>();

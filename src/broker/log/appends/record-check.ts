@@ -29,6 +29,7 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
   const cursor = new RecordCursor(batch, body);
   const { baseTimestamp } = batch;
   const absentDelta = NO_TIMESTAMP - baseTimestamp;
+
   let lowest = Number.POSITIVE_INFINITY;
   let highest = Number.NEGATIVE_INFINITY;
   let hasKeys = true;
@@ -41,6 +42,7 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
     if (!cursor.hasKey) hasKeys = false;
     if (cursor.hasHeaders && cursor.hasHeader(SCHEDULE_HEADER_KEYS)) hasScheduled = true;
   }
+
   const { config, nowMs } = rules;
   const { messageTimestampType, messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = config;
   const isCreateTime = messageTimestampType === 'CreateTime';
@@ -48,6 +50,7 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
   const isInRange =
     !isCreateTime || (baseTimestamp + lowest >= nowMs - beforeMs && baseTimestamp + highest <= nowMs + afterMs);
   if (isStamped || !isInRange || (!hasKeys && config.cleanupPolicy.has('compact'))) checkEach(batch, rules, body);
+
   if (!isCreateTime) return hasScheduled;
   if (isStamped) {
     // Like Kafka, accept a client batch that is marked LogAppendTime, for example because it was copied from another
@@ -55,6 +58,7 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
     batch.setMaxTimestamp('CreateTime', batch.exactMaxTimestamp);
     return hasScheduled;
   }
+
   const max = Math.max(baseTimestamp + highest, NO_TIMESTAMP);
   if (!Number.isSafeInteger(baseTimestamp) || !Number.isSafeInteger(max)) correctExactly(batch, body);
   else if (max !== batch.maxTimestamp) batch.setMaxTimestamp('CreateTime', max);

@@ -67,6 +67,7 @@ export function splitScheduled(
 ): Buffer {
   const { maxMessageBytes } = config;
   checkSchedulingBytes(batch, body.length, config);
+
   /** Slices of consecutive records: `kept` stays in the batch, and `taken` goes to the scheduler. */
   const kept: Buffer[] = [];
   const taken: Buffer[] = [];
@@ -75,12 +76,14 @@ export function splitScheduled(
   let count = 0;
   let keptMaxTimestamp: number | bigint = -1;
   let objects = 0;
+
   for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
     const { start, end, timestamp } = cursor;
     if (!cursor.hasHeader(SCHEDULE_HEADER_KEYS)) {
       if (timestamp > keptMaxTimestamp) keptMaxTimestamp = timestamp;
       continue;
     }
+
     // A scheduled record is delivered uncompressed, so a batch that contains only this record must not exceed
     // `max.message.bytes`.
     if (BATCH_HEADER_BYTES + end - start > maxMessageBytes) {
@@ -95,12 +98,14 @@ export function splitScheduled(
     if (!cursor.hasUtf8HeaderKeys) {
       throw new KafkaError('INVALID_RECORD', 'the header keys of a scheduled record must be valid UTF-8');
     }
+
     objects += cursor.objects;
     if (count++ === MAX_RECORDS || objects > MAX_OBJECTS) {
       const limits = `${MAX_RECORDS} records, and ${MAX_OBJECTS} records and headers`;
       throw new KafkaError('MESSAGE_TOO_LARGE', `one batch can schedule at most ${limits}`);
     }
     checkSchedule(cursor, nowMs, config.maxDelayMs);
+
     if (start > keptFrom) {
       taken.push(body.subarray(takenFrom, keptFrom));
       kept.push(body.subarray(keptFrom, start));
@@ -110,11 +115,13 @@ export function splitScheduled(
   }
   taken.push(body.subarray(takenFrom, keptFrom));
   kept.push(body.subarray(keptFrom));
+
   const rest = new BatchView(sealed(Buffer.concat([headerOf(batch, batch.count - count), ...kept])));
   // An empty batch keeps its original max timestamp, because that determines when its producer's state expires.
   if (rest.count > 0) rest.setMaxTimestamp('CreateTime', keptMaxTimestamp);
   const first = encodeRest(rest);
   if (first.length === 0 && rest.count === 0 && batch.compression === 'none') return batch.bytes();
+
   const both = Buffer.concat([first, headerOf(batch, count), ...taken]);
   sealed(both.subarray(first.length));
   return both;

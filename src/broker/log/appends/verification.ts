@@ -1,9 +1,3 @@
-/**
- * Verifies transactions that have no records in a partition yet (KIP-890). The first batch is appended only after the
- * transaction coordinator has confirmed that the partition belongs to the transaction. Otherwise, a delayed batch could
- * start a hanging transaction, which would block read_committed consumers forever.
- */
-
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
@@ -87,6 +81,11 @@ export class Verification {
   }
 }
 
+/**
+ * Verifies transactions that have no records in a partition yet (KIP-890). The first batch is appended only after the
+ * transaction coordinator has confirmed that the partition belongs to the transaction. Otherwise, a delayed batch could
+ * start a hanging transaction, which would block read_committed consumers forever.
+ */
 export class Verifications {
   /**
    * Verifications by producer ID and epoch, usually one per producer. Each epoch is verified independently, because any

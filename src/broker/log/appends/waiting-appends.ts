@@ -1,7 +1,3 @@
-/**
- * Client appends whose preparation had not finished when they reached the front of the work queue. They wait outside the log's work queue, so only later
- * client appends wait for them. They are checked against the log's state when they resume (ADR 0151).
- */
 import { Ring } from '../../../common/collections/ring.ts';
 import type { Task } from '../work-queue.ts';
 
@@ -23,6 +19,11 @@ export interface WaitingAppendsOptions<A> {
 /** Appends resume in small groups, because if one has to wait again, the rest of its group must be queued again too. */
 const RESUMED_AT_ONCE = 256;
 
+/**
+ * Client appends whose preparation had not finished when they reached the front of the log's work queue. They wait
+ * outside that queue, so only later client appends wait for them. They are checked against the log's state when they
+ * resume (ADR 0151).
+ */
 export class WaitingAppends<A extends Append> {
   readonly #options: WaitingAppendsOptions<A>;
   /** In arrival order. All of them are older than the appends in the work queue. */

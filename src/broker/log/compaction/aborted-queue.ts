@@ -1,9 +1,9 @@
+import { ABORTED_FIELDS, ABORTED_PER_SLICE, type AbortedTransaction } from '../segments/transaction-index.ts';
+
 /**
  * Orders aborted transactions by first offset, without an object for each. It keeps the slices that it is given, which
  * queues can share, and refers to a transaction by a number. That takes 4 bytes in addition to the 32 in the slice.
  */
-import { ABORTED_FIELDS, ABORTED_PER_SLICE, type AbortedTransaction } from '../segments/transaction-index.ts';
-
 export class AbortedQueue {
   readonly #slices: Float64Array[] = [];
   /** A binary min-heap of transaction numbers. */

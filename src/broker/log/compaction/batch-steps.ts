@@ -133,6 +133,7 @@ function* filterRecords(
   const { isControl, deleteHorizonMs } = batch;
   // A batch can have millions of records, so decode them again in a second pass instead of keeping them in memory.
   const read = (): Iterable<Record> => recordsOf(batch, body);
+
   const isKept = new Uint8Array(Math.max(Math.min(batch.count, body.length), 0));
   let count = 0;
   let keptCount = 0;
@@ -146,9 +147,11 @@ function* filterRecords(
     if (record.value === null) hasTombstones = true;
   }
   if (keptCount === 0) return undefined;
+
   const needsHorizon = deleteHorizonMs === null && (hasTombstones || (isControl && isObsolete));
   const horizonMs = needsHorizon ? horizonAfter(options) : deleteHorizonMs;
   if (batch.magic >= 2 && keptCount === count && horizonMs === deleteHorizonMs) return batch.bytes();
+
   const header = rebuiltHeaderOf(batch, horizonMs);
   if (!Buffer.isBuffer(body)) return converted(() => keptOf(read(), isKept), header);
   const maxBytes = batch.compression === 'none' ? Number.POSITIVE_INFINITY : options.limits.maxBatchBytes;

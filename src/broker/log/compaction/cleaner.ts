@@ -66,6 +66,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
   const { check } = dirty;
   await log.settled();
   check();
+
   const { executor, mapBytes, mapLoadFactor, ioBytes, clock } = options;
   const ringBytes = Math.max(ioBytes, MIN_RING_BYTES);
   const input: CompactionInput = {
@@ -79,6 +80,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
     maxRecordBytes: log.config.maxDecompressedMessageBytes,
     maxBatchBytes: log.config.maxDecompressedBatchBytes,
   };
+
   const cleaning = new Cleaning(log, dirty, options, check, input);
   let failure: unknown;
   const job = executor
@@ -87,6 +89,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
       failure = error;
     })
     .finally(() => cleaning.close());
+
   try {
     return await cleaning.run();
   } catch (error) {
@@ -99,6 +102,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
   }
 }
 
+/** The main thread's side of one compaction: sends the segments to the job, and writes the records that it returns. */
 class Cleaning {
   readonly #log: CompactableLog;
   readonly #dirty: DirtyPart;
@@ -251,17 +255,20 @@ class Cleaning {
             deleteRetentionMs: this.#log.config.deleteRetentionMs,
             keepsLegacyTombstones: isUnderReplicated || modifiedMs > legacyHorizonMs,
           };
+
           await this.#command({ type: 'segment', ...options });
           await this.#send(segment, 0);
         }
         await this.#command({ type: 'end-of-group' });
       };
       await this.#together(send(), this.#receive(cleaned));
+
       cleaned.seal();
       await cleaned.writeIndexes(true);
       await cleaned.sync();
       await cleaned.setModifiedMs(modifiedMs);
       await cleaned.close();
+
       isWhole = true;
       await this.#log.replace(cleaned, segments, this.#checkLog);
     } catch (error) {
@@ -396,6 +403,7 @@ export function groupSegments<T extends SegmentSizes>(segments: readonly T[], li
       offsets: sizes.offsets + segment.offsetIndexBytes,
       times: sizes.times + segment.timeIndexBytes,
     };
+
     const lastOffset = (segments[at + 1]?.baseOffset ?? limits.endOffset) - 1;
     const fits =
       group !== undefined &&
@@ -403,6 +411,7 @@ export function groupSegments<T extends SegmentSizes>(segments: readonly T[], li
       grown.offsets <= limits.segmentIndexBytes &&
       grown.times <= limits.segmentIndexBytes &&
       (segment.sizeInBytes === 0 || lastOffset - group[0]!.baseOffset <= MAX_RELATIVE_OFFSET);
+
     if (fits) {
       group.push(segment);
       sizes = grown;
@@ -415,5 +424,6 @@ export function groupSegments<T extends SegmentSizes>(segments: readonly T[], li
       };
     }
   }
+
   return groups;
 }

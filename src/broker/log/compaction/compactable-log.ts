@@ -1,4 +1,3 @@
-/** The cleaner's view of a log: its segments, how far they may be compacted, and how to replace them. */
 import type { LogConfig } from '../log-config.ts';
 import type { LogState } from '../log-state.ts';
 import { Segment } from '../segments/segment.ts';
@@ -13,6 +12,7 @@ export class CompactionAborted extends Error {
   override readonly name = 'CompactionAborted';
 }
 
+/** The cleaner's view of a log: its segments, how far they may be compacted, and how to replace them. */
 export class CompactableLog {
   readonly #state: LogState;
   readonly #alone: (run: Exclusive<void>) => Promise<void>;

@@ -93,6 +93,7 @@ export const compactionJob: Job<CompactionInput, void> = {
 /** The batches of one chunk can be far larger once they have been compressed again. */
 const MAX_UNSENT_BYTES = 1024 ** 2;
 
+/** The state of one compaction job, and the steps that process its incoming commands and batches. */
 class CompactionSteps {
   readonly #input: ChannelReader<CompactionCommand>;
   readonly #output: ChannelWriter<CompactionResponse>;
@@ -147,6 +148,7 @@ class CompactionSteps {
       throw new KafkaError('CORRUPT_MESSAGE', 'a batch extends past the end of its segment');
     }
     this.#cut.clear();
+
     switch (command.type) {
       case 'aborted':
         this.#indexing.transactions.expect(command.slice, this.#indexing.startOffset);

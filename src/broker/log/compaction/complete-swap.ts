@@ -27,19 +27,24 @@ export async function completeSwap(
   const removed = names.filter((name) => REMOVED_SUFFIXES.some((suffix) => name.endsWith(suffix)));
   const swaps = names.filter((name) => name.endsWith(SWAP));
   if (removed.length === 0 && swaps.length === 0) return false;
+
   const { fs, directory } = storage;
   const remove = (name: string): Promise<void> => fs.remove(`${directory}/${name}`);
   const cleanedFrom = Math.min(...removed.filter((name) => name.endsWith('.cleaned')).map(offsetIn));
   const whole = swaps.filter((name) => offsetIn(name) < cleanedFrom);
+
   // A killed broker may not have flushed the renames that left these files, and nothing else will show that.
   await fs.syncDirectory(directory);
+
   // Remove the `.swap` files first. Without the `.cleaned` files beside them, an incomplete segment would look
   // complete.
   for (const name of swaps) if (!whole.includes(name)) await remove(name);
   for (const name of removed) await remove(name);
   if (whole.length === 0) return true;
+
   // The manifest will rely on the renames to `.swap`, which a killed broker may not have flushed.
   await fs.syncDirectory(directory);
+
   const activeOffset = names.reduce((last, name) => Math.max(last, offsetOfFile(name, '.log') ?? 0), 0);
   const [from, to] = await listSwaps(storage, whole, activeOffset, manifest);
   for (const name of names) {
@@ -47,6 +52,7 @@ export async function completeSwap(
     const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
     if (isReplaced && !name.endsWith(SWAP) && !removed.includes(name)) await remove(name);
   }
+
   // Rename the `.log` files first. If an index were renamed first and the broker crashed, the next startup would remove
   // that index because its log file would still have the `.swap` suffix.
   const logsFirst = [...whole.filter(isLogSwap), ...whole.filter((name) => !isLogSwap(name))];

@@ -1,8 +1,3 @@
-/**
- * Hashes keys to 128 bits by applying HalfSipHash-2-4 (Aumasson and Bernstein) twice, each time with a random secret.
- * Collisions cannot be crafted without the secrets. Among 10^9 keys, the collision probability is 10^-21. For short
- * keys this is several times faster than SHA-256 from `node:crypto`, which is used for long keys (ADR 0004).
- */
 import { hash } from 'node:crypto';
 import { systemRandom } from '../../../common/platform/random.ts';
 
@@ -11,6 +6,11 @@ const COMPRESSION_ROUNDS = 2;
 const FINAL_ROUNDS = 4;
 const MAX_BYTES = 128;
 
+/**
+ * Hashes keys to 128 bits by applying HalfSipHash-2-4 (Aumasson and Bernstein) twice, each time with a random secret.
+ * Collisions cannot be crafted without the secrets. Among 10^9 keys, the collision probability is 10^-21. For short
+ * keys this is several times faster than SHA-256 from `node:crypto`, which is used for long keys (ADR 0004).
+ */
 export class KeyHash {
   readonly #words = new Uint32Array(4);
   readonly #secret: Int32Array;
@@ -42,10 +42,12 @@ export class KeyHash {
 function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at: number): void {
   const { length } = data;
   const wholeWords = length >> 2;
+
   let v0 = k0;
   let v1 = k1 ^ OUTPUT_64;
   let v2 = 0x6c796765 ^ k0;
   let v3 = 0x74656462 ^ k1;
+
   // Run one step for each 32-bit input word, plus two finalization steps. The last input word contains the data length.
   for (let step = 0; step <= wholeWords + 2; step++) {
     let word = 0;
@@ -61,6 +63,7 @@ function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at
       if (step === wholeWords + 1) v2 ^= OUTPUT_64;
       else v1 ^= 0xdd;
     }
+
     v3 ^= word;
     for (let round = 0; round < rounds; round++) {
       v0 = (v0 + v1) | 0;
@@ -75,6 +78,7 @@ function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at
       v2 = (v2 << 16) | (v2 >>> 16);
     }
     v0 ^= word;
+
     if (step > wholeWords) into[at + step - wholeWords - 1] = v1 ^ v3;
   }
 }

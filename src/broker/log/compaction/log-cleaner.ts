@@ -1,9 +1,3 @@
-/**
- * Compacts the broker's logs, dirtiest first. Also applies retention to compacted logs, so that compaction and
- * retention never run on the same log concurrently. Corresponds to Kafka's `LogCleaner` and `LogCleanerManager`, but
- * uses event loop tasks instead of threads.
- */
-
 import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { isCorruption } from '../../../../protocol/records/verified-batches.ts';
@@ -69,6 +63,7 @@ const RETRIES = 2;
 /** How long a replica that has rejoined the ISR may need to get its copy from the page cache to its disk. */
 const WRITEBACK_MS = 600_000;
 
+/** Aborts a compaction because the broker is stopping or the disk is nearly full. */
 class Stopped extends CompactionAborted {}
 
 type Work = 'compaction' | 'retention';
@@ -82,6 +77,11 @@ function conditionsOf({ config, repairs, localStartOffset, truncations }: Log): 
   return [config, repairs, localStartOffset, truncations];
 }
 
+/**
+ * Compacts the broker's logs, dirtiest first. Also applies retention to compacted logs, so that compaction and
+ * retention never run on the same log concurrently. Corresponds to Kafka's `LogCleaner` and `LogCleanerManager`, but
+ * uses event loop tasks instead of threads.
+ */
 export class LogCleaner {
   readonly #options: LogCleanerOptions;
   readonly #throttle: Throttle;
@@ -193,9 +193,11 @@ export class LogCleaner {
     const { clock, executor, logger } = this.#options;
     const config = this.#options.config();
     const startMs = clock.monotonic();
+
     await this.#whileBusy(log, 'compaction', async () => {
       await log.compactable.allowGaps();
       range.check();
+
       const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
         clock,
         executor,
@@ -214,9 +216,11 @@ export class LogCleaner {
           if (this.#stop.signal.aborted) throw new Stopped('the broker is stopping');
         },
       });
+
       this.#failures.delete(log);
       range.check();
       await checkpoint.setCleanerOffset(log.topicPartition, endOffset);
+
       const ms = Math.round(clock.monotonic() - startMs);
       const from = range.firstDirtyOffset;
       logger.info({ log: log.compactable.name, from, to: endOffset, readBytes, writtenBytes, ms }, 'compacted a log');

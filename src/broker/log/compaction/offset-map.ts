@@ -1,6 +1,3 @@
-/**
- * The latest offset of each key, in bounded memory. Stores a hash instead of the key, like Kafka's `SkimpyOffsetMap`.
- */
 import { freeMemory } from '../../../common/platform/free-memory.ts';
 import { KeyHash } from './key-hash.ts';
 
@@ -22,6 +19,9 @@ interface Table {
   readonly offsets: Float64Array;
 }
 
+/**
+ * The latest offset of each key, in bounded memory. Stores a hash instead of the key, like Kafka's `SkimpyOffsetMap`.
+ */
 export class OffsetMap {
   /** The maximum number of keys. */
   readonly slots: number;

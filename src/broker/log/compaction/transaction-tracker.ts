@@ -1,7 +1,3 @@
-/**
- * Tracks transactions while compaction scans a log in offset order. It determines which records were aborted, and which
- * markers belong to transactions with no remaining records. Equivalent to Kafka's `CleanedTransactionMetadata`.
- */
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
 import { type IntegerKey, IntegerSet, integerKey } from '../../../common/collections/safe-keys.ts';
@@ -9,6 +5,10 @@ import { inlineRecords } from '../../../common/records/inline.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { AbortedQueue } from './aborted-queue.ts';
 
+/**
+ * Tracks transactions while compaction scans a log in offset order. It determines which records were aborted, and which
+ * markers belong to transactions with no remaining records. Equivalent to Kafka's `CleanedTransactionMetadata`.
+ */
 export class TransactionTracker {
   /**
    * Called for each aborted transaction that still has data, so that it can be added to the new segment's transaction

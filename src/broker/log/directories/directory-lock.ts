@@ -9,6 +9,7 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 
 export const LOCK_FILE = '.lock';
 
+/** Thrown if another broker holds the lock on a directory. */
 export class DirectoryInUseError extends Error {
   override readonly name = 'DirectoryInUseError';
   readonly code = 'DIRECTORY_IN_USE';
@@ -40,9 +41,12 @@ export async function lockDirectories(
   const release = async (): Promise<void> => {
     for (const lock of locks.splice(0)) await lock.release();
   };
+
   for (const directory of new Set(directories)) {
     try {
       locks.push(await lockDirectory(directory, fs));
+
+      // The file system is case-insensitive if it finds the lock file under an uppercase name that it does not list.
       const twin = LOCK_FILE.toUpperCase();
       const isListed = fs.startup.list(directory).some(({ name }) => name === twin);
       if (!isListed && (await fs.exists(`${directory}/${twin}`))) ignoresCase = true;
@@ -54,6 +58,7 @@ export async function lockDirectories(
       failed.set(directory, error);
     }
   }
+
   const weakness = locks.find((lock) => lock.weakness !== undefined)?.weakness;
   if (weakness !== undefined) {
     logger.warn(
@@ -61,6 +66,7 @@ export async function lockDirectories(
       'the log directories are not locked against other processes; do not start a second broker on them',
     );
   }
+
   return { failed, ignoresCase, release };
 }
 

@@ -1,9 +1,3 @@
-/**
- * Reserves disk space in a log directory so that the broker can recover from a full disk. When the disk is nearly full,
- * appends are rejected, but reads and metadata changes continue, so topics can still be deleted. A reserve file keeps
- * other programs from using this space. Whenever other programs fill the disk, the broker releases half of the
- * remaining reserve. It does the same if the disk is full at startup, because starting requires some free space.
- */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -63,6 +57,12 @@ export function isOutOfSpace(error: unknown): boolean {
   return OUT_OF_SPACE.has(codeOf(error));
 }
 
+/**
+ * Reserves disk space in a log directory so that the broker can recover from a full disk. When the disk is nearly full,
+ * appends are rejected, but reads and metadata changes continue, so topics can still be deleted. A reserve file keeps
+ * other programs from using this space. Whenever other programs fill the disk, the broker releases half of the
+ * remaining reserve. It does the same if the disk is full at startup, because starting requires some free space.
+ */
 export class DiskSpace {
   readonly directory: string;
   /**

@@ -1,11 +1,3 @@
-/**
- * Moves logs between log directories (KIP-113, KIP-858). A future log in a `-future` directory replaces the current log
- * once it has caught up.
- * The order of the steps makes this crash-safe. The metadata points to the new directory only after the future log is
- * complete and flushed. Appends are then blocked until the future log takes over. The future log gets its final name
- * before the old log is renamed for deletion. If a crash leaves two logs with the same name, the broker uses the one in
- * the directory that the metadata assigns.
- */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches } from '../../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -46,6 +38,14 @@ export interface SwapSteps {
 /** A placeholder for the unique ID in a directory name, used only to check the length of that name. */
 const NO_ID = '0'.repeat(32);
 
+/**
+ * Moves logs between log directories (KIP-113, KIP-858). A future log in a `-future` directory replaces the current log
+ * once it has caught up.
+ * The order of the steps makes this crash-safe. The metadata points to the new directory only after the future log is
+ * complete and flushed. Appends are then blocked until the future log takes over. The future log gets its final name
+ * before the old log is renamed for deletion. If a crash leaves two logs with the same name, the broker uses the one in
+ * the directory that the metadata assigns.
+ */
 export class FutureLogs {
   readonly #options: FutureLogsOptions;
   readonly #held = new Map<string, HeldLog>();
@@ -140,6 +140,7 @@ export class FutureLogs {
       );
       return;
     }
+
     const held = { log: await opener.open(location, false), home };
     home.logCount++;
     const isOfAnother = current !== undefined && (current.home === home || current.log.topicId !== topicId);
@@ -147,8 +148,10 @@ export class FutureLogs {
       await this.#discard(held);
       return;
     }
+
     this.#held.set(name, held);
     if (current?.log.mayHaveGaps === true) held.log.allowGaps();
+
     if (current === undefined) {
       await this.#putInPlace(undefined, held);
     } else if (isAssigned && contains(held.log, current.log) && (await inheritsDiscarded(held.log, current))) {
@@ -169,6 +172,7 @@ export class FutureLogs {
       const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
       // A gap before the first batch of the next epoch hides where the future log's last epoch really ended.
       const mayDiverge = await hasGapAt(current.log, Math.min(end, current.log.logEndOffset) - 1);
+
       // The future log may have the only copy of records that the current log has lost to disk damage.
       const isLoss = current.log.damagedFrom !== undefined;
       const discard = isLoss ? { reason: 'the log that it copies is damaged', isLoss } : undefined;
@@ -182,6 +186,7 @@ export class FutureLogs {
         logger.warn({ err, directory }, 'cannot resume a move between log directories; free disk space and restart');
         return;
       }
+
       logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
     }
   }
@@ -197,11 +202,13 @@ export class FutureLogs {
     if (current === undefined || held === undefined) {
       throw new KafkaError('REPLICA_NOT_AVAILABLE', `${name} is not being moved`);
     }
+
     const replace = async (): Promise<Log> => {
       await catchUp();
       const { log, home } = held;
       await log.inheritDiscarded(current.log);
       await complete(current.log, log);
+
       try {
         if (home.id !== undefined) await assign(home.id);
         await this.#putInPlace(current, held);
@@ -211,6 +218,7 @@ export class FutureLogs {
       }
       return log;
     };
+
     await current.log.handOver(replace, (log) => {
       // Copy the current log's state to the future log again. Config changes and DeleteRecords requests bypass the
       // log's queue, so they may have changed that state during the swap.
@@ -218,6 +226,7 @@ export class FutureLogs {
       log.inheritVerifications(current.log);
       onSwapped(log);
     });
+
     const leaving = this.#discard(current).finally(() => this.#leaving.delete(name));
     this.#leaving.set(name, leaving);
     await leaving;

@@ -1,4 +1,3 @@
-/** Copies one log to another, batch by batch, while appends continue. */
 import { batches } from '../../../../protocol/records/batch.ts';
 import type { Log } from '../log.ts';
 import { emptyBatch } from '../recovery/damage.ts';
@@ -15,6 +14,7 @@ export interface LogCopyOptions {
   readonly signal: AbortSignal;
 }
 
+/** Copies one log to another, batch by batch, while appends continue. */
 export class LogCopy {
   readonly #options: LogCopyOptions;
   /**

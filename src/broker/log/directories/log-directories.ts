@@ -1,4 +1,3 @@
-/** The broker's log directories: chooses one for each new log, and tracks which are offline after a disk failure. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { diskAdvice } from '../../../common/platform/files/disk-advice.ts';
@@ -15,6 +14,7 @@ export interface LogDirectoriesOptions
   readonly onFailure: (home: LogDirectory, error: KafkaError) => void;
 }
 
+/** The broker's log directories: chooses one for each new log, and tracks which are offline after a disk failure. */
 export class LogDirectories {
   readonly all: readonly LogDirectory[];
   readonly #options: LogDirectoriesOptions;

@@ -1,4 +1,3 @@
-/** One directory in `log.dirs`: its checkpoint files, its clean shutdown marker, and its list of logs. */
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import { WriteBatch } from '../../../common/platform/files/write-batch.ts';
@@ -44,6 +43,7 @@ interface Edit {
   readonly written: Promise<void>;
 }
 
+/** One directory in `log.dirs`: its checkpoint files, its clean shutdown marker, and its list of logs. */
 export class LogDirectory {
   readonly path: string;
   readonly id: string | undefined;
@@ -239,19 +239,23 @@ export class LogDirectory {
     if (!entries.some(({ linkTo }) => linkTo === 'directory')) {
       this.shutdownBatch = await WriteBatch.begin(this.#fs, this.path).catch(() => undefined);
     }
+
     this.#isOpen = true;
     this.#keptWrites = isSameSession(this.#fs, this.path);
     this.#epochBeforeKill = epochOfSession(this.#fs, this.path);
     // Remove the recorded epoch before recovery, which may truncate a log. Otherwise, if this startup were interrupted,
     // the next one would wrongly assume that the logs are still complete.
     if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
+
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
+
     const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
     if (marker !== null) {
       this.#wasCleanlyClosed = true;
       await this.#fs.remove(`${this.path}/${CLEAN_SHUTDOWN}`);
       await this.#fs.syncDirectory(this.path);
     }
+
     const logs: TopicPartition[] = [];
     const leftovers: string[] = [];
     for (const { name, isDirectory, linkTo = 'file' } of entries) {
@@ -262,6 +266,7 @@ export class LogDirectory {
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
         continue;
       }
+
       // Skip `lost+found`, which exists in the root of every ext4 file system.
       if (name === 'lost+found') continue;
       const parsed = parseDirectoryName(name);
@@ -277,6 +282,7 @@ export class LogDirectory {
         this.futures.push({ topicPartition: parsed.topicPartition, directory: `${this.path}/${name}` });
       }
     }
+
     // After a crash, the entries for the partition directories may not have reached the disk yet. Flush them now,
     // because the metadata will assume that these logs exist.
     if (!this.#wasCleanlyClosed && logs.length > 0) await this.#fs.syncDirectory(this.path);

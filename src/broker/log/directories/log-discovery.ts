@@ -1,7 +1,3 @@
-/**
- * Scans the log directories at startup and reconciles them with the cluster metadata. It loads logs, takes stray logs
- * out of service, removes deleted logs, and resumes or completes moves between directories.
- */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
@@ -45,6 +41,10 @@ export interface LogDiscoveryOptions
   readonly parallelism: number;
 }
 
+/**
+ * Scans the log directories at startup and reconciles them with the cluster metadata. It loads logs, takes stray logs
+ * out of service, removes deleted logs, and resumes or completes moves between directories.
+ */
 export class LogDiscovery {
   readonly #options: LogDiscoveryOptions;
 
@@ -111,6 +111,7 @@ export class LogDiscovery {
     const { logs, opener, directories, fs, logger } = this.#options;
     const name = partitionName(topicPartition);
     const directory = pathOf(topicPartition, home);
+
     const topicId = await this.#topicIdIn(directory, topicPartition);
     const known = this.#options.topicId?.(topicPartition.topic);
     if (topicId === ZERO_UUID && !(await fs.exists(directory))) {
@@ -118,17 +119,20 @@ export class LogDiscovery {
       if (known !== undefined) this.#leaveUnread({ topicPartition, topicId: known, home }, reason);
       return;
     }
+
     // An operator's copy, such as `orders-0-20250131`, looks like a partition of another topic.
     const isCopy = (this.#options.topicName?.(topicId) ?? topicPartition.topic) !== topicPartition.topic;
     if (isCopy || (topicId === ZERO_UUID && this.#isForeign(directory, topicPartition))) {
       logger.warn({ directory }, 'ignored a directory that is not a log');
       return;
     }
+
     const log = await opener.open({ topicPartition, topicId, home }, false).catch((error: unknown) => {
       if (isFileSystemError(error)) throw error;
       this.#leaveUnread({ topicPartition, topicId, home }, error);
     });
     if (log === undefined) return;
+
     // Without this, every startup in a crash loop would rewrite the same records.
     if (log.wasFlushedAtStartup) {
       await home.setRecoveryPoint(topicPartition, log.recoveryPointCheckpoint).catch(async (error: unknown) => {
@@ -137,15 +141,18 @@ export class LogDiscovery {
         throw error;
       });
     }
+
     const held = { log, home };
     if (this.#isStray(topicId)) {
       await this.#setAside(held, 'the topic ID is not in the cluster metadata');
       return;
     }
+
     const other = logs.get(name);
     const kept = other === undefined ? held : await this.#settleDuplicate(other, held, wasStray);
     logs.set(name, kept);
     if (other === undefined) return;
+
     // If a power failure brought the duplicate back, it could replace a log that has been truncated in the meantime.
     const left = (kept === held ? other : held).home;
     if (!left.isOffline) await directories.orOffline(left, () => fs.syncDirectory(left.path));
@@ -230,6 +237,7 @@ export class LogDiscovery {
     const { assignedDirectory } = this.#options;
     const { topicPartition, topicId } = found.log;
     const assigned = assignedDirectory?.(topicId, topicPartition);
+
     // A failed creation or an interrupted removal leaves a directory without records, and often without a topic ID.
     const [leftover] = [found, loaded]
       .filter(({ log }) => log.sizeInBytes === 0 && log.logEndOffset === 0)
@@ -238,6 +246,7 @@ export class LogDiscovery {
     if (leftover !== undefined && (leftover.log.topicId === ZERO_UUID || ![found, loaded].some(isAssigned))) {
       return this.#keepOnly(leftover === found ? loaded : found, leftover);
     }
+
     if (loaded.log.topicId !== topicId) {
       await found.log.abandon();
       throw new KafkaError(
@@ -246,14 +255,17 @@ export class LogDiscovery {
           'of them out of the log directories, and keep it until you know that the other one has all records',
       );
     }
+
     const isOutdated = wasStray && found.log.latestEpoch() !== undefined && isLater(loaded.log, found.log);
     const isPreferred = isAssigned(found) ? !isOutdated : isLater(found.log, loaded.log) && !isAssigned(loaded);
     const [named, other] = isPreferred ? [found, loaded] : [loaded, found];
+
     // Use the other log if the assigned one is empty, stale or damaged, so that the other log's records are not lost.
     const mayLack = other.log.logEndOffset > named.log.logEndOffset || named.log.damagedFrom !== undefined;
     const isBehind = mayLack && !holdsAllOf(named.log, other.log) && holdsAllOf(other.log, named.log);
     const [right, spare] = isBehind ? [other, named] : [named, other];
     if (isBehind && !(await this.#beforeLeaving(spare, () => inheritStart(right, spare.log)))) return right;
+
     const isRedundant = holdsAllOf(right.log, spare.log) && spare.log.holes.isEmpty;
     if (isRedundant && !(wasStray && spare === found)) return this.#keepOnly(right, spare);
     await this.#setAside(

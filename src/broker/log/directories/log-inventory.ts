@@ -1,7 +1,3 @@
-/**
- * The `.samsa-logs` file lists the logs that a log directory holds, by topic ID (ADR 0120). Writing it flushes the log
- * directory, so a listed log cannot vanish in a power failure. If one is missing, it was lost.
- */
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import { formatChecked, parseChecked } from './checked-json.ts';
@@ -10,6 +6,10 @@ import { LOG_INVENTORY } from './file-names.ts';
 /** A log's directory name, such as `orders-0`, and its topic ID. */
 type Entry = readonly [name: string, topicId: string];
 
+/**
+ * The `.samsa-logs` file lists the logs that a log directory holds, by topic ID (ADR 0120). Writing it flushes the log
+ * directory, so a listed log cannot vanish in a power failure. If one is missing, it was lost.
+ */
 export class LogInventory {
   readonly #fs: FileSystem;
   readonly #path: string;

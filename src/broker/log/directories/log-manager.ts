@@ -1,8 +1,3 @@
-/**
- * Manages a broker's logs across all log directories: loads, creates and deletes them, writes the checkpoints, and runs
- * periodic tasks. Kafka's `LogManager`.
- */
-
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
@@ -61,6 +56,10 @@ const MAX_BACKGROUND_FLUSHES = 1000;
 const WRITE_BACK_INTERVAL_MS = 1000;
 const WRITE_BACK_PAUSE_MS = 50;
 
+/**
+ * Manages a broker's logs across all log directories: loads, creates and deletes them, writes the checkpoints, and runs
+ * periodic tasks. Kafka's `LogManager`.
+ */
 export class LogManager {
   /** The future logs of partitions that are being moved to another log directory. */
   readonly futures: FutureLogs;
@@ -98,6 +97,7 @@ export class LogManager {
     this.#fs = fs;
     this.#clock = clock;
     this.#logger = logger;
+
     this.#directories = new LogDirectories({
       ...options,
       onFailure: (home, error) => {
@@ -107,9 +107,11 @@ export class LogManager {
         options.onDirectoryFailure?.(home.path, error);
       },
     });
+
     this.#tasks = new BackgroundTasks(clock, logger);
     const uniqueId = (): string => random.bytes(16).toString('hex');
     this.#remover = new LogRemover({ fs, clock, logger, tasks: this.#tasks, uniqueId });
+
     this.#opener = new LogOpener({
       ...options,
       random,
@@ -118,6 +120,7 @@ export class LogManager {
       onCorruption: (...report) => this.#onCorruption(...report),
       onStorageFailure: (home, error) => this.#directories.takeOffline(home, error),
     });
+
     this.futures = new FutureLogs({
       directories: this.#directories,
       fs,
@@ -128,6 +131,7 @@ export class LogManager {
       current: (tp) => this.#logs.get(partitionName(tp)),
       serve: (held) => void this.#logs.set(partitionName(held.log.topicPartition), held),
     });
+
     const { cleaner = () => defaultCleanerConfig } = options;
     if (cleaner !== null) {
       this.#cleaner = new LogCleaner({

@@ -1,8 +1,3 @@
-/**
- * Deletes logs. A log's directory is renamed immediately, so that a crash leaves nothing that looks like a log. Readers
- * can still use its files until they are removed after `file.delete.delay.ms`.
- */
-
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
@@ -24,6 +19,10 @@ export interface LogRemoverOptions {
   readonly uniqueId: () => string;
 }
 
+/**
+ * Deletes logs. A log's directory is renamed immediately, so that a crash leaves nothing that looks like a log. Readers
+ * can still use its files until they are removed after `file.delete.delay.ms`.
+ */
 export class LogRemover {
   readonly #options: LogRemoverOptions;
   readonly #renamed = new Map<Log, Timer>();

@@ -1,9 +1,3 @@
-/**
- * Shares flushes among the logs of one log directory (ADR 0090). With `flush.messages=1`, an append is written to its
- * segment as usual, and also to this journal. One durable write of the journal covers all appends that are waiting.
- * When the journal is half full, a checkpoint flushes the segments in the background and frees their entries.
- */
-
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { Ring } from '../../../common/collections/ring.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -76,6 +70,11 @@ const CHECKPOINT_PARALLELISM = 2;
 const PADDING = Buffer.alloc(PAGE_BYTES);
 const NO_BYTES = Buffer.alloc(0);
 
+/**
+ * Shares flushes among the logs of one log directory (ADR 0090). With `flush.messages=1`, an append is written to its
+ * segment as usual, and also to this journal. One durable write of the journal covers all appends that are waiting.
+ * When the journal is half full, a checkpoint flushes the segments in the background and frees their entries.
+ */
 export class Journal {
   readonly #options: JournalOptions;
   readonly #path: string;

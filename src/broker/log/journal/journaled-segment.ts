@@ -1,12 +1,12 @@
+import type { Segment } from '../segments/segment.ts';
+import { encodeKey, type SegmentKey } from './format.ts';
+import type { Journal, JournalClient } from './journal.ts';
+
 /**
  * Sends the appends of a log's active segment to the journal. The log must call `release` before it rolls, truncates or
  * renames the segment. As a result, only active segments have live journal entries, and compaction, retention, tiering
  * and repair do not need to know about the journal.
  */
-import type { Segment } from '../segments/segment.ts';
-import { encodeKey, type SegmentKey } from './format.ts';
-import type { Journal, JournalClient } from './journal.ts';
-
 export class JournaledSegment implements JournalClient {
   readonly key: Buffer;
   readonly #journal: Journal;

@@ -117,12 +117,14 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
     await saveUnapplied(key, all, options);
     return;
   }
+
   const { topicId = key.topicId } = topicIdIn(fs, directory);
   const isLast = fs.startup.list(directory).every(({ name }) => (offsetOfFile(name, '.log') ?? 0) <= key.baseOffset);
   // Samsa removes its journal before it writes the clean shutdown marker. If both files exist, a different broker
   // implementation, such as Apache Kafka, must have used the directory since the crash.
   const wasCleanlyClosed = await fs.exists(`${options.directory}/${CLEAN_SHUTDOWN}`);
   let mayWrite = !wasCleanlyClosed && isLast && topicId === key.topicId;
+
   const unapplied: Buffer[] = [];
   const file = await fs.open(path);
   try {
@@ -138,6 +140,7 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   } finally {
     await file.close();
   }
+
   const last = mayWrite ? [...batches(Buffer.concat(runs.at(-1)!.parts))].at(-1) : undefined;
   if (last !== undefined) options.replayedTo?.set(key.directory, last.nextOffset);
   if (unapplied.length > 0) await saveUnapplied(key, unapplied, options);

@@ -1,8 +1,3 @@
-/**
- * The ranges of offsets that a log has lost to disk damage (ADR 0120). Each hole is recorded by an empty
- * `.log.damaged` file that is named after its first offset, and an empty batch covers it in the log. Consumers and
- * followers get an error there, until the replica has refetched the records or the operator accepts the loss.
- */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
@@ -25,6 +20,11 @@ export interface Hole {
   readonly undecidedFrom: number;
 }
 
+/**
+ * The ranges of offsets that a log has lost to disk damage (ADR 0120). Each hole is recorded by an empty
+ * `.log.damaged` file that is named after its first offset, and an empty batch covers it in the log. Consumers and
+ * followers get an error there, until the replica has refetched the records or the operator accepts the loss.
+ */
 export class Holes {
   readonly #storage: LogStorage;
   /** Sorted by offset. */

@@ -39,10 +39,12 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   const usable = [...snapshots]
     .filter((at) => at <= offset && at > logStartOffset && at >= first)
     .sort((a, b) => b - a);
+
   let from: number | undefined;
   for (const at of usable) {
     const path = `${storage.directory}/${segmentFileName(at, '.snapshot')}`;
     const bytes = storage.fs.startup.readFile(path);
+
     // Producers without an open transaction can be skipped only if no batches are replayed after the snapshot, because
     // such a batch may start a transaction for any of them.
     const isWanted = (entry: ProducerEntry): boolean =>
@@ -55,10 +57,12 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
       from = at;
       break;
     }
+
     logger.warn({ path }, 'a producer snapshot is unreadable and was removed');
     snapshots.delete(at);
     await storage.fs.remove(path);
   }
+
   if (from === undefined) {
     // Kafka skips the replay after a clean shutdown, which forgets open transactions if the snapshot was lost.
     const open =
@@ -66,6 +70,7 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
     producers.reset(logStartOffset, open === undefined ? [] : decodeProducerSnapshot(Buffer.from(open, 'base64')));
     from = logStartOffset;
   }
+
   if (from < offset) {
     const firstBase = segments.floor(from)?.[0];
     for (const segment of [...segments.values(firstBase, offset)]) {
@@ -75,16 +80,19 @@ export async function rebuildProducers(options: RebuildOptions): Promise<void> {
           // The checksum does not cover the base offset, so stop only if the previous batch also ends at the target
           // offset.
           if (nextOffset === offset && batch.baseOffset === offset) return producers.advanceTo(offset);
+
           const fault = batchFault(batch, nextOffset, segment.baseOffset);
           if (fault !== undefined) {
             const where = `byte ${position} of ${segment.path('.log')}`;
             throw new KafkaError('CORRUPT_MESSAGE', `the batch at ${where} has ${fault}`);
           }
+
           ({ nextOffset } = batch);
           if (batch.lastOffset >= from && batch.baseOffset < offset) producers.apply(batch);
         }
       }
     }
   }
+
   producers.advanceTo(offset);
 }

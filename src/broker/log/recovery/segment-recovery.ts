@@ -1,7 +1,3 @@
-/**
- * Validates every batch of a segment after a crash, and rebuilds its indexes, the leader epochs and the producer state.
- * Truncates the segment after the last valid batch, unless `repair` succeeds.
- */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -41,6 +37,10 @@ export interface SegmentRecoveryOptions {
 /** The interval between progress log messages. */
 const PROGRESS_EVERY_MS = 5000;
 
+/**
+ * Validates every batch of a segment after a crash, and rebuilds its indexes, the leader epochs and the producer state.
+ * Truncates the segment after the last valid batch, unless `repair` succeeds.
+ */
 export class SegmentRecovery {
   readonly #segment: Segment;
   readonly #options: SegmentRecoveryOptions;

@@ -21,6 +21,7 @@ export async function scanSealed(
    * offset is corrupt.
    */
   let afterGap: DamageAt | undefined;
+
   try {
     for await (const located of segment.scan()) {
       const from = end.position;
@@ -30,6 +31,7 @@ export async function scanSealed(
           const isOverlap = isValid && batch.baseOffset < end.offset;
           return await findDamage(segment, isOverlap ? (afterGap ?? end) : end, nextOffset);
         }
+
         afterGap = batch.baseOffset > end.offset ? end : undefined;
         end = { position: position + batch.sizeInBytes, offset: batch.nextOffset, leaderEpoch: -1 };
       }
@@ -41,6 +43,7 @@ export async function scanSealed(
     // A `KafkaError` means that a batch has an invalid size. The code below finds the extent of the corruption.
     if (!(error instanceof KafkaError)) throw error;
   }
+
   if (end.position < segment.sizeInBytes) return findDamage(segment, end, nextOffset);
   return end.offset < nextOffset ? [{ ...end, end: end.position, nextOffset }] : [];
 }

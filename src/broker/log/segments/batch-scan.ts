@@ -17,10 +17,12 @@ export async function* scanBatches(readAt: ReadAt, position: number, end: number
   let at = position;
   let chunkBytes = CHUNK_BYTES;
   let memory = Buffer.alloc(0);
+
   while (at < end) {
     const length = Math.min(chunkBytes, end - at);
     if (memory.length < length) memory = Buffer.allocUnsafeSlow(length);
     const buffer = await readAt(at, memory.subarray(0, length));
+
     const found: LocatedBatch[] = [];
     let failure: unknown;
     let next = 0;
@@ -32,8 +34,11 @@ export async function* scanBatches(readAt: ReadAt, position: number, end: number
     } catch (error) {
       failure = error;
     }
+
+    // The caller must receive the batches that precede a corrupt one before it sees the error.
     if (found.length > 0) yield found;
     if (failure !== undefined) throw failure;
+
     if (next === 0) {
       // A corrupt length must not cause the rest of the file to be read into memory.
       if (buffer.length < chunkBytes || batchSizeAt(buffer, 0) > end - at) return;

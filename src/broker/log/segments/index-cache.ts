@@ -1,8 +1,3 @@
-/**
- * Caches the indexes of sealed segments across all logs. Bounded by heap memory and by the number and size of mapped
- * files: the kernel limits the number of mappings (`vm.max_map_count`, 65,530 by default), and touched pages count as
- * resident memory (ADR 0005).
- */
 import type { SealedFile } from '../../../common/platform/files/file-system.ts';
 import type { OffsetIndex } from './offset-index.ts';
 import type { TimeIndex } from './time-index.ts';
@@ -31,6 +26,11 @@ interface Entry {
   readonly mappedBytes: number;
 }
 
+/**
+ * Caches the indexes of sealed segments across all logs. Bounded by heap memory and by the number and size of mapped
+ * files: the kernel limits the number of mappings (`vm.max_map_count`, 65,530 by default), and touched pages count as
+ * resident memory (ADR 0005).
+ */
 export class IndexCache {
   readonly #limits: IndexCacheLimits;
   #heapBytes = 0;

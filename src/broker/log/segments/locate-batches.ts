@@ -35,8 +35,10 @@ export async function locateBatches(
     firstBatchBytes = batchSizeAt(buffer, at);
     return lastOffsetAt(buffer, at) < from;
   });
+
   const limit = Math.min(position + Math.max(maxBytes, minOneMessage ? firstBatchBytes : 0), segment.sizeInBytes);
   if (limit - position < minBytes) return undefined;
+
   const known = await segment.startFor(bound - 1, limit);
   let nextOffset = from;
   let overlaps = false;
@@ -47,6 +49,7 @@ export async function locateBatches(
     nextOffset = fits ? lastOffset + 1 : Math.max(nextOffset, baseOffsetAt(buffer, at));
     return fits;
   });
+
   const sizeInBytes = end - position;
   return sizeInBytes < minBytes || overlaps ? undefined : { position, sizeInBytes, baseOffset, nextOffset };
 }

@@ -1,12 +1,12 @@
+import { countWhile } from '../../../common/collections/binary-search.ts';
+
+const ENTRY_BYTES = 8;
+
 /**
  * A segment's `.index`: a sparse mapping from a batch's last offset (relative to the segment's base offset) to its
  * position in the `.log`. Both fields are 4-byte big-endian integers that increase from entry to entry. The in-memory
  * layout matches the file.
  */
-import { countWhile } from '../../../common/collections/binary-search.ts';
-
-const ENTRY_BYTES = 8;
-
 export class OffsetIndex {
   readonly #baseOffset: number;
   #bytes: Buffer;

@@ -1,8 +1,3 @@
-/**
- * Limits the number of open `.log` files across all logs, so that 10,000 partitions do not need 10,000 descriptors.
- * Files are opened on demand. At the limit, a file that was not used recently is closed (second-chance eviction). If
- * all files are in use, the next open waits.
- */
 import { Ring } from '../../../common/collections/ring.ts';
 import type { File } from '../../../common/platform/files/file-system.ts';
 
@@ -15,6 +10,11 @@ interface Handle {
   isDoomed: boolean;
 }
 
+/**
+ * Limits the number of open `.log` files across all logs, so that 10,000 partitions do not need 10,000 descriptors.
+ * Files are opened on demand. At the limit, a file that was not used recently is closed (second-chance eviction). If
+ * all files are in use, the next open waits.
+ */
 export class OpenFiles {
   readonly #maxFiles: number;
   /** The number of open files, including those that are being opened or closed. */

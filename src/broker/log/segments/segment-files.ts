@@ -1,8 +1,3 @@
-/**
- * Manages the files of a segment, whose paths can change while they are in use. The file names get a suffix during
- * compaction and after the segment is removed from the log, and the log's directory can be renamed.
- */
-
 import { Mutex } from '../../../common/async/mutex.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
@@ -40,6 +35,10 @@ export async function renameDirectory(storage: LogStorage, directory: string): P
 
 const SUFFIXES = ['.log', '.index', '.timeindex', '.txnindex'] as const;
 
+/**
+ * Manages the files of a segment, whose paths can change while they are in use. The file names get a suffix during
+ * compaction and after the segment is removed from the log, and the log's directory can be renamed.
+ */
 export class SegmentFiles {
   readonly storage: LogStorage;
   readonly baseOffset: number;

@@ -1,12 +1,3 @@
-/**
- * The indexes of a segment and their files.
- * - Active segment: the indexes are in memory. Any files are stale, and are written when the segment is sealed.
- * - Sealed segment: the files are mapped or read on demand.
- *
- * Only this class writes index files. It never writes them while they are mapped, and writes the `.index` last. If
- * `.index` is missing, as after an interrupted write, the indexes are rebuilt from the log.
- */
-
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { SealedFile } from '../../../common/platform/files/file-system.ts';
 import type { LocatedBatch } from './batch-walk.ts';
@@ -26,6 +17,14 @@ export interface IndexedLog {
   scan(): AsyncIterable<readonly LocatedBatch[]>;
 }
 
+/**
+ * The indexes of a segment and their files.
+ * - Active segment: the indexes are in memory. Any files are stale, and are written when the segment is sealed.
+ * - Sealed segment: the files are mapped or read on demand.
+ *
+ * Only this class writes index files. It never writes them while they are mapped, and writes the `.index` last. If
+ * `.index` is missing, as after an interrupted write, the indexes are rebuilt from the log.
+ */
 export class SegmentIndex {
   readonly #files: SegmentFiles;
   readonly #log: IndexedLog;

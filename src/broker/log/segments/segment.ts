@@ -1,8 +1,3 @@
-/**
- * A log segment, which consists of a `.log` file of record batches and its indexes (see `segment-index.ts`). The file
- * is opened on demand.
- */
-
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView } from '../../../../protocol/records/batch.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
@@ -60,6 +55,10 @@ export interface SegmentState {
   readonly firstTimestamp: number | undefined;
 }
 
+/**
+ * A log segment, which consists of a `.log` file of record batches and its indexes (see `segment-index.ts`). The file
+ * is opened on demand.
+ */
 export class Segment {
   readonly baseOffset: number;
   readonly #files: SegmentFiles;
@@ -254,17 +253,21 @@ export class Segment {
       const size = this.#sizeInBytes;
       const length = Math.min(size - position, wantBytes);
       if (length < MIN_BATCH_BYTES) return undefined;
+
       const taken = buffers.take(length);
       const inMemory = this.#file.current?.readNow(taken, position) ?? 0;
       const buffer = inMemory === length ? taken : await this.#readAt(position, taken, inMemory);
+
       const cut = cutBatches(buffer, from, bound, maxBytes, minOneMessage);
       if (cut.end > cut.start) {
         return { records: buffers.fit(buffer.subarray(cut.start, cut.end)), nextOffset: cut.nextOffset };
       }
       buffers.release(buffer);
+
       // A short read is not an error if the segment was truncated in the meantime.
       const isShort = buffer.length < length && size === this.#sizeInBytes;
       if (isShort || position + cut.resume + cut.firstBatchBytes > size) throw this.#beyondEnd(size);
+
       position += cut.resume;
       if (cut.firstBatchBytes > 0) {
         const isWhole = cut.start + cut.firstBatchBytes <= buffer.length;

@@ -1,9 +1,3 @@
-/**
- * A segment's `.timeindex`: a sparse mapping from the max timestamp so far (8 bytes) to a batch's last offset relative
- * to the segment's base offset (4 bytes). Both fields are big-endian and increase from entry to entry. The in-memory
- * layout matches the file.
- */
-
 import { readInt64, writeInt64 } from '../../../../protocol/wire/integers.ts';
 import { countWhile } from '../../../common/collections/binary-search.ts';
 import { ensureCapacity } from './offset-index.ts';
@@ -16,6 +10,11 @@ export interface TimestampOffset {
   readonly offset: number;
 }
 
+/**
+ * A segment's `.timeindex`: a sparse mapping from the max timestamp so far (8 bytes) to a batch's last offset relative
+ * to the segment's base offset (4 bytes). Both fields are big-endian and increase from entry to entry. The in-memory
+ * layout matches the file.
+ */
 export class TimeIndex {
   readonly #baseOffset: number;
   #bytes: Buffer;

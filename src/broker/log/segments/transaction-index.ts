@@ -1,8 +1,3 @@
-/**
- * A segment's `.txnindex`: the aborted transactions whose markers are in the segment, in marker order. Each entry is 34
- * bytes: version 0 (int16), then producer ID, first offset, last offset (the marker's) and last stable offset (int64
- * each).
- */
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import { ensureCapacity } from './offset-index.ts';
@@ -89,6 +84,11 @@ export async function* abortedSlices(segments: IndexedSegments, to: number): Asy
   }
 }
 
+/**
+ * A segment's `.txnindex`: the aborted transactions whose markers are in the segment, in marker order. Each entry is 34
+ * bytes: version 0 (int16), then producer ID, first offset, last offset (the marker's) and last stable offset (int64
+ * each).
+ */
 export class TransactionIndex {
   #bytes: Buffer;
   #count: number;

@@ -73,17 +73,21 @@ export function deleteAcls(
   const candidatesOf = aclIndex([...securityRecords(state).acls]);
   let comparisons = 0;
   let matches = 0;
+
   const response = filters.map((filter, index) => {
     const error = invalidFilter(filter);
     if (error !== undefined) return new KafkaError('INVALID_REQUEST', error);
+
     const candidates = candidatesOf(filter);
     comparisons += candidates.length;
     if (index > 0 && comparisons > MAX_COMPARISONS) {
       throw tooManyFilters(`need more than ${MAX_COMPARISONS} comparisons with ACLs`);
     }
+
     const matching = candidates.filter(([, acl]) => matchesAcl(filter, acl));
     matches += matching.length;
     if (index > 0 && matches > MAX_MATCHES) throw tooManyFilters(`have more than ${MAX_MATCHES} matches in total`);
+
     for (const [id] of matching) {
       if (!removed.has(id)) removed.set(id, writer.write('RemoveAccessControlEntryRecord', { id }));
     }
@@ -93,8 +97,10 @@ export function deleteAcls(
         `Cannot remove more than ${MAX_REMOVED_PER_REQUEST} acls in a single delete operation.`,
       );
     }
+
     return matching.map(([, acl]) => acl);
   });
+
   return { records: [...removed.values()], response };
 }
 

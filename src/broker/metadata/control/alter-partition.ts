@@ -55,6 +55,7 @@ export function alterPartitions(
   { brokerId, brokerEpoch, topics }: PartitionAlterations,
 ): Decision<AlteredTopic[]> {
   if (topics.length > 0) checkBrokerEpoch(state, brokerId, brokerEpoch);
+
   const records: MetadataRecord[] = [];
   const response = topics.map(({ topicId, partitions }) => ({
     topicId,
@@ -67,14 +68,17 @@ export function alterPartitions(
       if (partition === undefined) return refused('UNKNOWN_TOPIC_OR_PARTITION');
       const reason = whyNot(state, brokerId, partition, alteration);
       if (reason !== undefined) return refused(reason);
+
       const change = partitionChange({
         ...partitionSituation(state, config, topic, partition),
         targetIsr: alteration.newIsr.map((replica) => replica.brokerId),
         leaderRecoveryState: alteration.leaderRecoveryState,
       });
       if (change === undefined) return { partitionIndex, error: 'NONE', partition };
+
       const record = new RecordWriter(state).write('PartitionChangeRecord', change);
       records.push(record);
+
       const after = record.type === 'PartitionChangeRecord' ? mergeChange(partition, record.value) : partition;
       // This ISR change completed a reassignment that moved leadership away from the sender. The error tells the sender
       // to refresh its metadata.
@@ -82,6 +86,7 @@ export function alterPartitions(
       return { partitionIndex, error: 'NONE', partition: after };
     }),
   }));
+
   return { records, response, writing: NON_ATOMIC };
 }
 

@@ -50,15 +50,18 @@ export function registerBroker(
   { brokerEpoch, hasSession }: { readonly brokerEpoch: number; readonly hasSession: boolean },
 ): Decision<{ readonly brokerEpoch: number }> {
   checkRegistration(state, request, hasSession);
+
   const writer = new RecordWriter(state);
   const { brokerId, incarnationId } = request;
   const existing = state.brokers.get(brokerId);
   const isSameIncarnation = existing?.incarnationId === incarnationId;
+
   const records: MetadataRecord[] = [];
   if (!isSameIncarnation) {
     const isClean = !isElrEnabled(state) || existing?.epoch === request.previousBrokerEpoch;
     records.push(...recordsForShutdown(state, config, request, isClean));
   }
+
   const epoch = isSameIncarnation ? existing.epoch : brokerEpoch;
   records.push(
     writer.write('RegisterBrokerRecord', {
@@ -73,6 +76,7 @@ export function registerBroker(
       ...(writer.metadataVersion >= MetadataVersion.DIRECTORY_ASSIGNMENT ? { logDirs: request.directories } : {}),
     }),
   );
+
   return { records, response: { brokerEpoch: epoch }, writing: NON_ATOMIC };
 }
 

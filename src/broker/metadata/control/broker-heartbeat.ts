@@ -44,13 +44,16 @@ export function brokerHeartbeat(
 ): Decision<BrokerHeartbeatReply> {
   const { brokerId, cordonedDirectories } = request;
   const broker = checkBrokerEpoch(state, brokerId, request.brokerEpoch);
+
   const isCaughtUp = request.currentMetadataOffset >= situation.registrationOffset;
   const isShuttingDown = situation.shutdownOffset !== undefined;
   const current = isShuttingDown ? 'controlled shutdown' : broker.fenced ? 'fenced' : 'unfenced';
   const next = nextControlState(state, request, situation, current);
+
   const writer = new RecordWriter(state);
   const records = next === current ? [] : recordsForTransition(state, config, broker, next);
   records.push(...offlineDirectoryChanges(state, config, broker, request.offlineLogDirs));
+
   if (
     cordonedDirectories !== null &&
     writer.metadataVersion >= MetadataVersion.CORDONED_DIRECTORIES &&
@@ -64,6 +67,7 @@ export function brokerHeartbeat(
       ),
     );
   }
+
   const response = {
     isCaughtUp,
     isFenced: next === 'fenced' || next === 'shut down',

@@ -35,6 +35,7 @@ export function alterClientQuotas(
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
   const responses = new Map<string, AlteredQuotas>();
+
   for (const { entity, ops } of alterations) {
     const key = quotaKey(entity);
     const hasKeyTwice = new Set(ops.map((op) => op.key)).size < ops.length;
@@ -44,9 +45,11 @@ export function alterClientQuotas(
       responses.set(key, { entity, error });
       continue;
     }
+
     const error = invalidAlteration(entity, ops, unknownHosts);
     responses.set(key, { entity, error: error === undefined ? null : new KafkaError('INVALID_REQUEST', error) });
     if (error !== undefined) continue;
+
     const current = state.clientQuotas.get(key)?.values;
     for (const { key: quota, value } of ops) {
       const before = current?.get(quota);
@@ -61,6 +64,7 @@ export function alterClientQuotas(
       checkUserRecords(records);
     }
   }
+
   return { records: validateOnly ? [] : records, response: [...responses.values()] };
 }
 

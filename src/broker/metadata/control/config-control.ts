@@ -66,6 +66,7 @@ function alterAll<R extends Resource>(
     const key = configKey(resourceType, resourceName);
     times.set(key, (times.get(key) ?? 0) + 1);
   }
+
   const records: MetadataRecord[] = [];
   const response: AlteredConfigs[] = [];
   for (const resource of resources) {
@@ -73,6 +74,7 @@ function alterAll<R extends Resource>(
     const key = configKey(resourceType, resourceName);
     const count = times.get(key)!;
     if (count === 0) continue;
+
     let error: KafkaError | null = null;
     if (count > 1) {
       // Report only one error per duplicated resource.
@@ -88,6 +90,7 @@ function alterAll<R extends Resource>(
     }
     response.push({ resourceType, resourceName, error });
   }
+
   return { records: validateOnly ? [] : records, response };
 }
 
@@ -102,6 +105,7 @@ function newValues(
     .filter(({ configOperation, value }) => configOperation !== AlterConfigOp.DELETE && value === null)
     .map(({ name }) => name);
   if (missing.length > 0) throw nullValues(missing);
+
   const changes = new Map<string, string | null>();
   for (const { name, configOperation, value } of configs) {
     switch (configOperation) {
@@ -118,6 +122,7 @@ function newValues(
           const operation = isAppend ? 'APPEND' : 'SUBTRACT';
           throw new KafkaError('INVALID_CONFIG', `Can't ${operation} to key ${name} because its type is not LIST.`);
         }
+
         const before = parts(current.get(name) ?? config.defaultConfig(resourceType, name) ?? '');
         const given = parts(value ?? '');
         const after = isAppend ? [...before, ...without(given, before)] : without(before, given);
@@ -128,6 +133,7 @@ function newValues(
         throw new KafkaError('INVALID_REQUEST', `Unknown config operation ${configOperation} for ${name}.`);
     }
   }
+
   return changes;
 }
 

@@ -1,7 +1,7 @@
-/** Chooses the directory for a new replica: the broker's uncordoned directory with the fewest partitions. */
 import { METADATA_VERSION, MetadataVersion } from '../features.ts';
 import { DirectoryId, type MetadataImage } from '../image/image.ts';
 
+/** Chooses the directory for a new replica: the broker's uncordoned directory with the fewest partitions. */
 export class DirectoryPlacement {
   readonly isSupported: boolean;
   readonly #state: MetadataImage;

@@ -73,12 +73,14 @@ function checkUpdate(
 ): void {
   const invalid = (reason: string): KafkaError =>
     new KafkaError('INVALID_UPDATE_VERSION', `Invalid update version ${level} for feature ${feature}. ${reason}`);
+
   if (!Object.values<number>(UpgradeType).includes(upgradeType)) {
     throw invalid('The controller does not support the given upgrade type.');
   }
   if (level < 0) throw invalid('A feature version cannot be less than 0.');
   const reason = whyUnsupported(state, context, feature, level);
   if (reason !== undefined) throw invalid(reason);
+
   const current = feature === KRAFT_VERSION ? context.kraftVersion : (state.features.get(feature) ?? 0);
   if (level < current && upgradeType === UpgradeType.UPGRADE) {
     throw invalid(
@@ -86,11 +88,13 @@ function checkUpdate(
     );
   }
   if (level > current && upgradeType !== UpgradeType.UPGRADE) throw invalid("Can't downgrade to a newer version.");
+
   if (feature === KRAFT_VERSION) {
     if (level < current) throw invalid("Can't downgrade the version of this feature.");
     return;
   }
   if (feature === METADATA_VERSION) checkMetadataVersion(current, level, upgradeType);
+
   for (const [other, minimum] of featureDependencies(feature, level)) {
     if ((proposed.get(other) ?? 0) < minimum) {
       throw invalid(`${feature} could not be set to ${level} because it depends on ${other} level ${minimum}`);

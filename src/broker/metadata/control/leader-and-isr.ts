@@ -26,6 +26,7 @@ export function leaderAndIsrChanges(
   const writer = new RecordWriter(state);
   const elrEnabled = isElrEnabled(state);
   const records: MetadataRecord[] = [];
+
   let topicName: string | undefined;
   let minIsr = 1;
   let uncleanElection = false;
@@ -35,6 +36,7 @@ export function leaderAndIsrChanges(
       minIsr = effectiveMinIsr(state, config, topic.name);
       uncleanElection = uncleanElectionEnabled(state, config, topic.name);
     }
+
     const change = partitionChange({
       topicId: topic.id,
       partition,
@@ -52,6 +54,7 @@ export function leaderAndIsrChanges(
     });
     if (change !== undefined) records.push(writer.write('PartitionChangeRecord', change));
   }
+
   return records;
 }
 

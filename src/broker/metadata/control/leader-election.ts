@@ -50,6 +50,7 @@ export function electLeaders(
   if (electionType !== ElectionType.PREFERRED && electionType !== ElectionType.UNCLEAN) {
     throw new KafkaError('INVALID_REQUEST', `Unknown election type ${electionType}`);
   }
+
   const records: MetadataRecord[] = [];
   const wanted =
     topics ??
@@ -57,6 +58,7 @@ export function electLeaders(
       topic: name,
       partitions: [...partitions.keys()],
     }));
+
   const response = wanted.map(({ topic, partitions }) => ({
     topic,
     partitions: partitions
@@ -69,6 +71,7 @@ export function electLeaders(
       })
       .filter(({ error }) => topics !== null || error?.error !== 'ELECTION_NOT_NEEDED'),
   }));
+
   return { records, response, writing: USER_NON_ATOMIC };
 }
 

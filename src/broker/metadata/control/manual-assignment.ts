@@ -10,6 +10,7 @@ export function checkAssignment(
   if (brokerIds.length === 0) {
     throw invalidAssignment('The manual partition assignment includes an empty replica list.');
   }
+
   const sorted = [...brokerIds].sort((a, b) => a - b);
   sorted.forEach((id, i) => {
     const broker = state.brokers.get(id);
@@ -27,6 +28,7 @@ export function checkAssignment(
       throw invalidAssignment(`The manual partition assignment includes the broker ${id} more than once.`);
     }
   });
+
   if (replicationFactor !== undefined && replicationFactor !== brokerIds.length) {
     throw invalidAssignment(
       `The manual partition assignment includes a partition with ${brokerIds.length} replica(s), but this is not ` +

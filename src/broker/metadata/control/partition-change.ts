@@ -55,10 +55,12 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
   // in that case, because no leader could be elected otherwise.
   const situation = given.partition.isr.length === 0 ? { ...given, elrEnabled: true } : given;
   const { partition, elrEnabled, metadataVersion } = situation;
+
   const wanted = situation.assignment ?? partition;
   const completed = completedReassignment(wanted, situation.targetIsr);
   const assignment = completed ?? wanted;
   const targetIsr = completed?.isr ?? situation.targetIsr;
+
   let isr = targetIsr;
   let elr = eligibleReplicas(situation, assignment.replicas, targetIsr);
   const { leader, unclean } = elect(situation, assignment.replicas, isr, elr);
@@ -72,6 +74,7 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
     // behind and must leave the ELR.
     elr = situation.minIsr > 1 ? elr.filter((replica) => replica !== leader) : [];
   }
+
   // If eligible leader replicas (ELR) are disabled, the last in-sync replica stays in the ISR, so that it can be
   // re-elected.
   const isrChanges = !same(isr, partition.isr) && (isr.length > 0 || elrEnabled);
@@ -82,10 +85,12 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
     // A replica that has taken itself offline may discard its log, so the leader must forget its earlier fetches.
     (shrinks && partition.isr.some((replica) => isLost(partition, replica))) ||
     (shrinks && metadataVersion < MetadataVersion.LEADER_EPOCH_KEPT_ON_ISR_SHRINK);
+
   const lastKnownElr = elrEnabled && leaderChanges ? lastKnown(partition, leader) : undefined;
   const reportedState = situation.leaderRecoveryState ?? partition.leaderRecoveryState;
   const isRecovering = reportedState === partition.leaderRecoveryState && leaderChanges && unclean;
   const leaderRecoveryState = isRecovering ? LeaderRecoveryState.RECOVERING : reportedState;
+
   const changes: Omit<PartitionChange, 'topicId' | 'partitionId'> = {
     ...(isrChanges ? { isr } : {}),
     ...(leaderChanges || needsEpoch ? { leader } : {}),
@@ -150,6 +155,7 @@ function elect(
   const { partition, isAcceptableLeader, election, elrEnabled, uncleanLeader } = situation;
   const isValid = (replica: number): boolean =>
     (isr.includes(replica) || (isr.length === 0 && elr.includes(replica))) && isAcceptableLeader(replica);
+
   const [preferred] = replicas;
   if (election === 'preferred' && preferred !== undefined && isValid(preferred)) {
     return { leader: preferred, unclean: false };
@@ -157,9 +163,11 @@ function elect(
   if (isValid(partition.leader)) return { leader: partition.leader, unclean: false };
   const clean = replicas.find(isValid);
   if (clean !== undefined) return { leader: clean, unclean: false };
+
   if (uncleanLeader !== undefined && isAcceptableLeader(uncleanLeader)) return { leader: uncleanLeader, unclean: true };
   // Another replica may have records that the last known leader has lost, so wait for unclean recovery.
   if (replicas.length > 1 && election !== 'unclean') return { leader: NO_LEADER, unclean: false };
+
   // If the partition has a single replica, that replica must have been the last leader, even if a ClearElrRecord has
   // since cleared `lastKnownElr`.
   const lastLeaders = partition.replicas.length === 1 ? partition.replicas : partition.lastKnownElr;
@@ -168,6 +176,7 @@ function elect(
   if (lastLeaderMay && lastLeader !== undefined && isAcceptableLeader(lastLeader)) {
     return { leader: lastLeader, unclean: true };
   }
+
   const unclean = election === 'unclean' ? replicas.find(isAcceptableLeader) : undefined;
   return unclean === undefined ? { leader: NO_LEADER, unclean: false } : { leader: unclean, unclean: true };
 }

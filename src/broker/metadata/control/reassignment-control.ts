@@ -32,10 +32,12 @@ export function alterReassignments(
 ): Decision<ReassignedTopic[]> {
   const records: MetadataRecord[] = [];
   const placement = new DirectoryPlacement(state);
+
   const response = topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex, replicas }) => {
       checkUserRecords(records);
+
       try {
         const { topic, partition } = find(state, name, partitionIndex);
         const change = partitionChange(
@@ -55,6 +57,7 @@ export function alterReassignments(
       }
     }),
   }));
+
   return { records, response };
 }
 

@@ -84,6 +84,7 @@ interface Rack {
   readonly fenced: Ring;
 }
 
+/** The brokers, grouped by rack. Each call to `place` assigns one partition's replicas and advances the rotation. */
 class Racks {
   readonly #racks: Rack[];
   readonly #unfencedBrokers: number;
@@ -117,16 +118,19 @@ class Racks {
       }
       this.#round = 0;
     }
+
     const count = this.#racks.length;
     const round = this.#round++;
     const start = this.#first % count;
     this.#first = start + 1;
+
     let leaderRack = start;
     let leader = this.#racks[leaderRack]!.unfenced.next(round);
     while (leader === undefined) {
       leaderRack = (leaderRack + 1) % count;
       leader = this.#racks[leaderRack]!.unfenced.next(round);
     }
+
     const replicas = [leader];
     let skip = leaderRack;
     for (let at = start; replicas.length < replicationFactor; at = (at + 1) % count) {
@@ -138,6 +142,7 @@ class Racks {
       const next = rack.unfenced.next(round) ?? rack.fenced.next(round);
       if (next !== undefined) replicas.push(next);
     }
+
     return replicas;
   }
 }

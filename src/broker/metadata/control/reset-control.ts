@@ -22,12 +22,15 @@ export function resetMetadata(
 ): Decision<string[]> {
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
+
   const topics = [...state.topicsByName.values()].filter(({ name }) => !survivesReset(name));
   for (const { id } of topics) records.push(writer.write('RemoveTopicRecord', { topicId: id }));
+
   for (const [key, configs] of state.configsByResource) {
     const { type: resourceType, name: resourceName } = configResource(key);
     // Skip the configs of existing topics, because removing a topic also removes its configs.
     if (resourceType === ConfigResourceType.TOPIC && state.topicsByName.has(resourceName)) continue;
+
     for (const [name, before] of configs) {
       // While eligible leader replicas (KIP-966) are enabled, the cluster-level `min.insync.replicas` must remain in
       // the metadata.
@@ -36,18 +39,22 @@ export function resetMetadata(
       if (value !== before) records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
     }
   }
+
   for (const { entity, values } of state.clientQuotas.values()) {
     const parts = quotaEntityParts(entity);
     for (const [key, value] of values) {
       records.push(writer.write('ClientQuotaRecord', { entity: parts, key, value, remove: true }));
     }
   }
+
   for (const { user, mechanism } of state.scramCredentials.values()) {
     records.push(writer.write('RemoveUserScramCredentialRecord', { name: user, mechanism }));
   }
+
   const { acls, tokens } = securityRecords(state);
   for (const id of acls.keys()) records.push(writer.write('RemoveAccessControlEntryRecord', { id }));
   for (const tokenId of tokens.keys()) records.push(writer.write('RemoveDelegationTokenRecord', { tokenId }));
+
   return { records, response: topics.map(({ name }) => name), writing: ATOMIC };
 }
 

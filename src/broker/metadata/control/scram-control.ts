@@ -16,6 +16,7 @@ export function alterScramCredentials(
 ): Decision<AlteredScramUser[]> {
   const writer = new RecordWriter(state);
   const isSupported = writer.metadataVersion >= MetadataVersion.SCRAM;
+
   /** The outcome for each user: either the metadata record to write or an error. */
   const outcomes = new Map<string, MetadataRecord | KafkaError>();
   const alter = (name: string, check: () => KafkaError | undefined, write: () => MetadataRecord): void => {
@@ -29,6 +30,7 @@ export function alterScramCredentials(
       outcomes.set(name, new KafkaError('UNSUPPORTED_VERSION', message));
     } else outcomes.set(name, check() ?? write());
   };
+
   for (const deletion of deletions) {
     const { name, mechanism } = deletion;
     alter(
@@ -37,6 +39,7 @@ export function alterScramCredentials(
       () => writer.write('RemoveUserScramCredentialRecord', { name, mechanism }),
     );
   }
+
   for (const upsertion of upsertions) {
     alter(
       upsertion.name,
@@ -44,6 +47,7 @@ export function alterScramCredentials(
       () => credentialRecord(writer, upsertion),
     );
   }
+
   const records = [...outcomes.values()].flatMap((outcome) => (outcome instanceof KafkaError ? [] : outcome));
   const response = Array.from(outcomes, ([user, outcome]) => ({
     user,

@@ -44,6 +44,7 @@ export function createTopics(
   const directories = new DirectoryPlacement(state);
   const { once, repeated } = splitByRepetition(request.topics, (topic) => topic.name);
   checkPartitionCount(once, ports.config);
+
   const existing = new CollidingNames(state.topicsByName);
   const twins = ports.config.diskIgnoresCase ? new CaseTwins(state.topicsByName.keys()) : undefined;
   for (const topic of once) {
@@ -58,9 +59,11 @@ export function createTopics(
       response.push(failedTopic(topic.name, toKafkaError(failure)));
     }
   }
+
   for (const name of repeated) {
     response.push(failedTopic(name, new KafkaError('INVALID_REQUEST', 'Duplicate topic name.')));
   }
+
   if (records.length > MAX_USER_RECORDS) throw tooManyPartitions();
   return { records: request.validateOnly ? [] : records, response };
 }
@@ -76,10 +79,12 @@ function createTopic(
   const configRecords = newTopicConfigs(state, config, topic);
   const replicas =
     topic.assignments.length > 0 ? manualReplicas(state, topic) : placedReplicas(state, config, topic, random);
+
   const topicId = randomUuid(random);
   const writer = new RecordWriter(state);
   const replicationFactor = replicas[0]?.length ?? 0;
   const addedConfigs = safeMinIsr(state, config, topic, replicationFactor);
+
   const resource = { resourceType: ConfigResourceType.TOPIC, resourceName: topic.name };
   const records = [
     writer.write('TopicRecord', { name: topic.name, topicId }),
@@ -87,6 +92,7 @@ function createTopic(
     ...addedConfigs.map((added) => writer.write('ConfigRecord', { ...resource, ...added })),
     ...replicas.map((assigned, partition) => newPartition(state, writer, topicId, partition, assigned, directories)),
   ];
+
   const response = {
     name: topic.name,
     topicId,
@@ -164,17 +170,20 @@ function manualReplicas(state: MetadataImage, topic: CreatableTopic): (readonly 
       'A manual partition assignment was specified, but numPartitions was not set to -1.',
     );
   }
+
   const byPartition = new Map<number, readonly number[]>();
   let replicationFactor: number | undefined;
   for (const { partitionIndex, brokerIds } of topic.assignments) {
     if (byPartition.has(partitionIndex)) {
       throw invalidAssignment(`Found multiple manual partition assignments for partition ${partitionIndex}`);
     }
+
     checkAssignment(state, brokerIds, replicationFactor);
     replicationFactor = brokerIds.length;
     checkActive(state, brokerIds, partitionIndex);
     byPartition.set(partitionIndex, brokerIds);
   }
+
   return Array.from({ length: byPartition.size }, (_, partition) => {
     const replicas = byPartition.get(partition);
     if (replicas === undefined) throw invalidAssignment('partitions should be a consecutive 0-based integer sequence');
@@ -198,11 +207,13 @@ function placedReplicas(
   if (numPartitions < -1 || numPartitions === 0) {
     throw new KafkaError('INVALID_PARTITIONS', 'Number of partitions was set to an invalid non-positive value.');
   }
+
   const count = numPartitions === -1 ? config.numPartitions : numPartitions;
   const factor =
     replicationFactor === -1
       ? (config.defaultReplicationFactor ?? replicasByDefault(state.brokers.values()))
       : replicationFactor;
+
   try {
     const replicas = placeReplicas(state.brokers.values(), count, factor, random);
     if (!replicas.every((each) => each.some((id) => isActive(state, id)))) {
@@ -251,6 +262,7 @@ export function deleteTopics(
   const refuse = (name: string | null, topicId: string, message: string): void => {
     response.push({ name, topicId, error: new KafkaError('INVALID_REQUEST', message) });
   };
+
   const names = splitByRepetition(
     topics.flatMap((reference) => ('name' in reference ? [reference] : [])),
     ({ name }) => name,
@@ -261,6 +273,7 @@ export function deleteTopics(
   );
   for (const name of names.repeated) refuse(name, ZERO_UUID, 'Duplicate topic name.');
   for (const id of ids.repeated) refuse(null, id, 'Duplicate topic id.');
+
   const found: TopicImage[] = [];
   for (const reference of [...names.once, ...ids.once]) {
     const resolved = resolve(state, reference);
@@ -268,11 +281,13 @@ export function deleteTopics(
     else if ('name' in reference) response.push({ name: reference.name, topicId: ZERO_UUID, error: resolved });
     else response.push({ name: null, topicId: reference.topicId, error: resolved });
   }
+
   const distinct = splitByRepetition(found, ({ id }) => id);
   for (const id of distinct.repeated) {
     const { name } = state.topicsById.get(id)!;
     refuse(name, id, 'The provided topic name maps to an ID that was already supplied.');
   }
+
   for (const { name, id, partitions } of distinct.once) {
     try {
       if (name === REMOTE_METADATA_TOPIC) checkNothingIsTiered(state);
@@ -283,6 +298,7 @@ export function deleteTopics(
       response.push({ name, topicId: id, error: toKafkaError(failure) });
     }
   }
+
   return { records, response };
 }
 
@@ -365,6 +381,7 @@ function morePartitions(
   if (topic === undefined) {
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'This server does not host this topic-partition.');
   }
+
   const present = topic.partitions.size;
   if (count === present) throw new KafkaError('INVALID_PARTITIONS', `Topic already has ${present} partition(s).`);
   if (count < present) {
@@ -373,6 +390,7 @@ function morePartitions(
       `The topic ${name} currently has ${present} partition(s); ${count} would not be an increase.`,
     );
   }
+
   if (name === REMOTE_METADATA_TOPIC) {
     // Reject the request. Apache Kafka accepts it, but its tiered storage then fails to start.
     throw new KafkaError(
@@ -380,12 +398,14 @@ function morePartitions(
       `Cannot add partitions to ${name}: all tiered records would become unreachable.`,
     );
   }
+
   const additional = count - present;
   if (assignments !== null && assignments.length !== additional) {
     throw invalidAssignment(
       `Attempted to add ${additional} additional partition(s), but only ${assignments.length} assignment(s) were specified.`,
     );
   }
+
   const replicationFactor = topic.partitions.get(0)!.replicas.length;
   const replicas =
     assignments?.map(({ brokerIds }, i) => {
@@ -393,6 +413,7 @@ function morePartitions(
       checkActive(state, brokerIds, present + i);
       return brokerIds;
     }) ?? placeReplicas(state.brokers.values(), additional, replicationFactor, random);
+
   const writer = new RecordWriter(state);
   return replicas.map((assigned, i) => {
     if (!assigned.some((id) => isActive(state, id))) {

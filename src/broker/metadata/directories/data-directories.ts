@@ -71,6 +71,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   const { fs, logDirs, metadataLogDir } = options;
   const paths = [...new Set([metadataLogDir, ...logDirs])];
   await Promise.all(paths.map((path) => fs.makeDirectory(path)));
+
   const found = new Map<string, MetaProperties>();
   for (const path of paths) {
     const properties = readMetaProperties(fs, path);
@@ -78,8 +79,10 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   }
   const known = agreedClusterId(options, found);
   const isNew = !found.has(metadataLogDir);
+
   const begin =
     options.firstStart ?? (async () => ({ voters: 'self', clusterId: known ?? randomUuid(options.random) }));
+
   let newId: string | undefined;
   const keepId = async (): Promise<string> => {
     const path = join(metadataLogDir, NEW_DIRECTORY_ID);
@@ -88,6 +91,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     await fs.replaceFile(path, newId);
     return newId;
   };
+
   const hasData = found.size > 0 || paths.some((path) => wasUsed(fs, path));
   let first: Promise<FirstStart> | undefined;
   // Call `begin` lazily. A node's first startup may wait for other nodes, and configuration errors should be reported
@@ -96,6 +100,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     first ??= begin({ clusterId: known, hasData, keepId });
     return first;
   };
+
   // A node that joins a multi-node quorum can fetch the metadata from its peers, so it is allowed to start without a
   // local metadata log.
   const joins = async (): Promise<boolean> => isNew && (await firstStart()).voters !== 'self';
@@ -106,6 +111,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
         'directory that is already formatted, or start with all directories empty',
     );
   }
+
   const unknown = found.size === 0 ? undefined : paths.find((path) => !found.has(path) && wasUsed(fs, path));
   if (unknown !== undefined) {
     throw new DirectoryError(
@@ -113,6 +119,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
         '`samsa format --ignore-formatted` writes a new one',
     );
   }
+
   const clusterId = isNew ? (await firstStart()).clusterId : known!;
   const directoryIds = new Map<string, string>();
   for (const path of paths) {
@@ -126,27 +133,32 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     }
     directoryIds.set(path, directoryId);
   }
+
   if (isNew) {
     const directoryId = directoryIds.get(metadataLogDir)!;
     options.logger.info(
       { clusterId, nodeId: options.nodeId, directory: metadataLogDir },
       'formatting an empty log directory',
     );
+
     const { voters: first } = await firstStart();
     const voters =
       first === 'self' ? [voterAt({ id: options.nodeId, directoryId }, options.controllerEndpoint)] : first;
     await writeMetadata({ ...options, voters, bootstrap: bootstrapRecords() });
   }
+
   const finish = async (path: string): Promise<void> => {
     if (found.get(path)?.directoryId !== undefined) return;
     const properties = { clusterId, nodeId: options.nodeId, directoryId: directoryIds.get(path)! };
     await writeMetaProperties(fs, path, properties, options.clock.now());
   };
+
   // Finish formatting the metadata directory before the log directories. Otherwise a crash could leave log directories
   // that refer to metadata that does not exist.
   await finish(metadataLogDir);
   if (newId !== undefined) await fs.remove(join(metadataLogDir, NEW_DIRECTORY_ID));
   await Promise.all(paths.map((path) => (path === metadataLogDir ? undefined : finish(path))));
+
   return { clusterId, directoryIds };
 }
 

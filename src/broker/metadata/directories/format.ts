@@ -52,11 +52,13 @@ export interface FormatOptions {
 export async function formatDirectories(options: FormatOptions): Promise<string[]> {
   const { fs, metadataLogDir, nodeId, quorum, random } = options;
   const paths = [...new Set([metadataLogDir, ...options.logDirs])];
+
   const found = new Map<string, MetaProperties>();
   for (const path of paths) {
     const properties = readMetaProperties(fs, path);
     if (properties !== undefined) found.set(path, properties);
   }
+
   const clusterId = agreedClusterId(options, found) ?? options.newClusterId ?? randomUuid(random);
   const [formatted] = found.keys();
   if (formatted !== undefined && !options.ignoreFormatted) {
@@ -64,9 +66,11 @@ export async function formatDirectories(options: FormatOptions): Promise<string[
       `Log directory ${formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
     );
   }
+
   const missing = paths.filter((path) => !found.has(path));
   if (missing.length === 0) return ['All of the log directories are already formatted.'];
   await checkMetadataLog(fs, paths, { metadataLogDir, joins: async () => quorum.kind === 'join' }, found);
+
   const levels = newClusterFeatures(options.metadataVersion, options.features);
   const isDynamic = quorum.kind !== 'static';
   if (isDynamic && levels.get(KRAFT_VERSION) === 0 && options.features.has(KRAFT_VERSION)) {
@@ -75,10 +79,12 @@ export async function formatDirectories(options: FormatOptions): Promise<string[
         `For dynamic controllers support, try removing the --feature flag for ${KRAFT_VERSION}.`,
     );
   }
+
   const own = quorum.kind === 'controllers' ? quorum.voters.find(({ voterId }) => voterId === nodeId) : undefined;
   const directoryIds = new Map(missing.map((path) => [path, randomUuid(random)]));
   if (own !== undefined && directoryIds.has(metadataLogDir)) directoryIds.set(metadataLogDir, own.voterDirectoryId);
   const bootstrap = [...bootstrapRecords(levels), ...scramRecords(options.scram, levels)];
+
   await Promise.all(missing.map((path) => fs.makeDirectory(path)));
   const metadataDirectoryId = directoryIds.get(metadataLogDir);
   if (metadataDirectoryId !== undefined) {
@@ -88,10 +94,12 @@ export async function formatDirectories(options: FormatOptions): Promise<string[
     if (quorum.kind === 'controllers') voters = quorum.voters;
     await writeMetadata({ ...options, voters, bootstrap });
   }
+
   for (const path of missing) {
     const properties = { clusterId, nodeId, directoryId: directoryIds.get(path)! };
     await writeMetaProperties(fs, path, properties, options.clock.now());
   }
+
   const version = metadataVersionName(levels.get(METADATA_VERSION)!);
   const lines = found.size === 0 ? [] : ['Some of the log directories are already formatted.'];
   const kind = (path: string) => (path === metadataLogDir ? describeQuorum(quorum) : 'data directory');

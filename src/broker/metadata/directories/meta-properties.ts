@@ -66,6 +66,7 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
     const match = /^\s*([^#!\s=:][^=:\s]*)\s*[=:]?\s*(.*?)\s*$/.exec(line);
     if (match !== null) entries.set(match[1]!, match[2]!.replaceAll('\\', ''));
   }
+
   const version = entries.get('version');
   if (version === '0') {
     throw new DirectoryError(
@@ -79,6 +80,7 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
   if (version !== '1') {
     throw new DirectoryError(`${path} has version ${version ?? 'none'}; only version 1 is supported`);
   }
+
   const clusterId = entries.get('cluster.id');
   const nodeId = Number(entries.get('node.id'));
   if (clusterId === undefined || clusterId === '') throw new DirectoryError(`${path} has no cluster.id`);
@@ -87,6 +89,7 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
       `${path} has node.id "${entries.get('node.id') ?? ''}"; it must be a non-negative integer`,
     );
   }
+
   const directoryId = entries.get('directory.id');
   return { clusterId, nodeId, ...(directoryId === undefined ? {} : { directoryId }) };
 }

@@ -25,6 +25,7 @@ export async function checkMetadataLog(
 ): Promise<void> {
   const areThere = await Promise.all(paths.map((path) => fs.exists(path)));
   const logDirs = paths.filter((_, index) => areThere[index]);
+
   const holders = logDirs.filter((path) => holdsMetadataLog(fs, path));
   const elsewhere = holders.find((path) => path !== metadataLogDir);
   if (holders.length > 1) throw severalMetadataLogs(fs, logDirs, holders);
@@ -35,6 +36,7 @@ export async function checkMetadataLog(
         'That setting defaults to the first entry of log.dirs, so the order of log.dirs matters',
     );
   }
+
   if (holders.length === 1) {
     if (formatted.has(metadataLogDir)) return;
     throw new DirectoryError(
@@ -42,6 +44,7 @@ export async function checkMetadataLog(
         'cluster, use other, empty directories',
     );
   }
+
   const used = logDirs.filter((path) => wasUsed(fs, path));
   if (used.length === 0 || (await joins())) return;
   throw new DirectoryError(

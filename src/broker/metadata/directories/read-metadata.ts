@@ -35,10 +35,12 @@ export function readMetadata(
 ): StoredMetadata {
   const names = fs.startup.list(directory).map(({ name }) => name);
   names.sort();
+
   const loader = new MetadataLoader({ clusterId, logger: silentLogger, onFailure() {} });
   const history = new VoterHistory([]);
   let nextOffset = 0;
   let timestamp = 0;
+
   const snapshot = names.findLast((name) => /^\d{20}-\d{10}\.checkpoint$/.test(name));
   if (snapshot !== undefined) {
     const content = readCheckpoint(fs, directory, snapshot)!;
@@ -50,6 +52,7 @@ export function readMetadata(
     if (controls[0]?.type === 'snapshotHeader') timestamp = controls[0].lastContainedLogTimestamp;
     advance(fs.startup.stat(join(directory, snapshot)).size);
   }
+
   for (const name of names.filter((each) => /^\d{20}\.log$/.test(each))) {
     const path = join(directory, name);
     for (const view of validBatches(fs.startup.readFile(path)!)) {
@@ -61,12 +64,14 @@ export function readMetadata(
             'or restore the file from a backup',
         );
       }
+
       const batch = readBatch(view);
       history.add(batch.controls, batch.baseOffset);
       loader.replay(batch);
       [nextOffset, timestamp] = [batch.lastOffset + 1, batch.timestamp];
     }
   }
+
   return { image: loader.committedImage(), voters: history.voters, timestamp };
 }
 

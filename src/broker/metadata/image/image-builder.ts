@@ -1,7 +1,3 @@
-/**
- * Applies metadata records to an image, producing the next image and a delta that describes the changes. This is the
- * only code that interprets the records; the controller and the broker both use it.
- */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { withChanges } from '../../../common/collections/layered-map.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
@@ -24,6 +20,10 @@ import { TopicsBuilder } from './topics-builder.ts';
 /** Values of the `fenced` field in BrokerRegistrationChangeRecord. */
 export const Fencing = { UNFENCE: -1, NONE: 0, FENCE: 1 } as const;
 
+/**
+ * Applies metadata records to an image, producing the next image and a delta that describes the changes. This is the
+ * only code that interprets the records; the controller and the broker both use it.
+ */
 export class ImageBuilder {
   readonly #from: MetadataImage;
   readonly #topics: TopicsBuilder;
@@ -146,6 +146,7 @@ export class ImageBuilder {
   } {
     const from = this.#from;
     this.#unpublishedConfigs.clear();
+
     const { topicsByName, topicsById, changes } = this.#topics.build();
     const image = makeImage({
       ...position,
@@ -161,6 +162,7 @@ export class ImageBuilder {
       scramCredentials: this.#scramCredentials.result(),
       kept: this.#kept.result(),
     });
+
     const delta: MetadataDelta = {
       from,
       topics: changes,
@@ -172,6 +174,7 @@ export class ImageBuilder {
       scramCredentials: this.#scramCredentials.changes(),
       kept: this.#kept.changes(),
     };
+
     return { image, delta };
   }
 

@@ -1,5 +1,3 @@
-/** Replays records about topics and partitions. */
-
 import type { Decoded } from '../../../../protocol/schema/table.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
@@ -26,6 +24,7 @@ interface EditedTopic {
 /** A shared empty list, to save memory. */
 const NONE: readonly never[] = Object.freeze([]);
 
+/** Replays records about topics and partitions. */
 export class TopicsBuilder {
   readonly #from: MetadataImage;
   readonly #edited = new Map<string, EditedTopic>();
@@ -105,17 +104,21 @@ export class TopicsBuilder {
     const { topicsByName, topicsById } = this.#from;
     const changes = new Map<string, TopicChange>();
     if (this.#edited.size === 0 && this.#removed.size === 0) return { topicsByName, topicsById, changes };
+
     const byName = new Map<string, TopicImage | undefined>();
     const byId = new Map<string, TopicImage | undefined>();
+    // Apply removals first, because a new topic may reuse the name of a removed one.
     for (const [id, before] of this.#removed) {
       byName.set(before.name, undefined);
       byId.set(id, undefined);
       changes.set(id, { before, after: null, partitions: removedPartitions(before) });
     }
+
     for (const { id, name, before, partitions, changed } of this.#edited.values()) {
       const after: TopicImage = { name, id, partitions };
       byName.set(name, after);
       byId.set(id, after);
+
       const partitionChanges = new Map<number, Change<PartitionRegistration>>();
       for (const number of changed) {
         partitionChanges.set(number, {
@@ -125,6 +128,7 @@ export class TopicsBuilder {
       }
       changes.set(id, { before: before ?? null, after, partitions: partitionChanges });
     }
+
     return {
       topicsByName: withChanges(topicsByName, byName),
       topicsById: withChanges(topicsById, byId),

@@ -54,6 +54,7 @@ export function recoveredImage(
     const inSync = holders.filter((id) => old.isr.includes(id) || old.elr.includes(id));
     const isTiered =
       before.configs(ConfigResourceType.TOPIC, topic).get('remote.storage.enable')?.toLowerCase() === 'true';
+
     let state: PartitionOutcome['state'] = inSync.length > 0 ? 'in-sync' : 'behind';
     let replicas: readonly number[] = holders;
     if (holders.length === 0) {
@@ -61,6 +62,7 @@ export function recoveredImage(
       replicas = isTiered ? old.replicas : [hosts[placed++ % hosts.length]![0]];
     }
     outcomes.push({ topic, partition, state, replicasBefore: old.replicas, replicas });
+
     // Give the partition the state it would have after all brokers had shut down, so that the controller elects a
     // leader by its usual rules.
     const lastLeader = inSync[0] ?? replicas[0]!;
@@ -70,6 +72,7 @@ export function recoveredImage(
     const candidates = isElrEnabled(before)
       ? { isr: [], elr: inSync, lastKnownElr: [isCreatedElsewhere ? old.replicas[0]! : lastLeader] }
       : { isr: inSync.length > 0 ? inSync : [lastLeader], elr: [], lastKnownElr: [] };
+
     const directoryOf = (id: number): string =>
       (state === 'empty' ? undefined : old.directories[old.replicas.indexOf(id)]) ?? DirectoryId.UNASSIGNED;
     return {

@@ -1,8 +1,3 @@
-/**
- * Replicates partitions from one leader broker by fetching continuously and appending the results. When there are no
- * new records, the leader holds the fetch open, so new records reach the follower immediately without polling.
- * Corresponds to Kafka's `AbstractFetcherThread`.
- */
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
@@ -82,6 +77,11 @@ const TRANSIENT_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
 ]);
 const NO_RECORDS = Buffer.alloc(0);
 
+/**
+ * Replicates partitions from one leader broker by fetching continuously and appending the results. When there are no
+ * new records, the leader holds the fetch open, so new records reach the follower immediately without polling.
+ * Corresponds to Kafka's `AbstractFetcherThread`.
+ */
 export class Fetcher {
   readonly #ports: FetcherPorts;
   readonly #session = new LeaderSession();
@@ -257,6 +257,7 @@ export class Fetcher {
       this.#refused(followed, new KafkaError(errorName(errorCode), 'the leader rejected the fetch'));
       return;
     }
+
     const isDiverging = divergingEpoch.epoch >= 0 || divergingEpoch.endOffset >= 0;
     const isTaken = await this.#change(followed, ({ follower }) =>
       follower.take({
@@ -268,6 +269,7 @@ export class Fetcher {
       }),
     );
     if (!isTaken) return;
+
     if (this.#isHeldBack(followed, records?.length ?? 0)) this.#holdBack(followed);
     else this.#session.update(followed);
   }

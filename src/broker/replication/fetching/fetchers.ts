@@ -1,8 +1,3 @@
-/**
- * Assigns every follower replica on this broker to a fetcher. Each leader broker gets `num.replica.fetchers` fetchers
- * for in-sync replicas and the same number for out-of-sync replicas, each with its own connection. Corresponds to
- * Kafka's `ReplicaFetcherManager`.
- */
 import { NO_LEADER } from '../../../../protocol/constants.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import type { Follower } from '../follower.ts';
@@ -25,6 +20,11 @@ interface Assignment {
   readonly follower: Follower;
 }
 
+/**
+ * Assigns every follower replica on this broker to a fetcher. Each leader broker gets `num.replica.fetchers` fetchers
+ * for in-sync replicas and the same number for out-of-sync replicas, each with its own connection. Corresponds to
+ * Kafka's `ReplicaFetcherManager`.
+ */
 export class Fetchers {
   readonly #options: FetchersOptions;
   /** The fetchers, keyed by leader ID and fetcher name. */

@@ -1,8 +1,3 @@
-/**
- * Detects leaders that this broker cannot reach, so that it can report them in its heartbeats (ADR 0084). When a leader
- * stops responding to fetches, it is sent a separate probe request, to distinguish an unreachable leader from a slow
- * fetch. Probing continues even after that broker's partitions have moved to other leaders.
- */
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { BrokerRegistration } from '../../metadata/image/image.ts';
@@ -28,6 +23,11 @@ interface Contact {
   isProbing: boolean;
 }
 
+/**
+ * Detects leaders that this broker cannot reach, so that it can report them in its heartbeats (ADR 0084). When a leader
+ * stops responding to fetches, it is sent a separate probe request, to distinguish an unreachable leader from a slow
+ * fetch. Probing continues even after that broker's partitions have moved to other leaders.
+ */
 export class LeaderReachability {
   readonly #options: LeaderReachabilityOptions;
   readonly #contacts = new Map<number, Contact>();

@@ -1,7 +1,3 @@
-/**
- * The follower's side of an incremental fetch session (KIP-227): decides which partitions a request must include.
- * Corresponds to Kafka's `FetchSessionHandler`; `fetch-session.ts` is the leader's side.
- */
 import { INITIAL_EPOCH, INVALID_SESSION_ID, nextSessionEpoch } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
@@ -18,6 +14,10 @@ const SESSION_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
 ]);
 
+/**
+ * The follower's side of an incremental fetch session (KIP-227): decides which partitions a request must include.
+ * Corresponds to Kafka's `FetchSessionHandler`; `fetch-session.ts` is the leader's side.
+ */
 export class LeaderSession {
   #id = INVALID_SESSION_ID;
   #epoch = INITIAL_EPOCH;

@@ -1,7 +1,3 @@
-/**
- * Asks the transaction coordinator to verify that partitions belong to a transaction, or to add them to it, before the
- * transaction's first records are appended to them (KIP-890). Corresponds to Kafka's `AddPartitionsToTxnManager`.
- */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { sleep } from '../../../common/async/sleep.ts';
@@ -48,6 +44,10 @@ const FOR_PRODUCERS: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   UNSUPPORTED_VERSION: 'NONE',
 };
 
+/**
+ * Asks the transaction coordinator to verify that partitions belong to a transaction, or to add them to it, before the
+ * transaction's first records are appended to them (KIP-890). Corresponds to Kafka's `AddPartitionsToTxnManager`.
+ */
 export class TransactionVerifier {
   readonly #options: TransactionVerifierOptions;
 

@@ -1,8 +1,3 @@
-/**
- * Decides when transactional batches may be appended. A transaction's first batch on a partition waits until the
- * coordinator has verified the transaction, and later batches from the same producer queue behind it in order. Other
- * producers are not blocked.
- */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -37,6 +32,11 @@ interface Candidate {
 
 const VERIFIED: TransactionRules = { mustBeVerified: true };
 
+/**
+ * Decides when transactional batches may be appended. A transaction's first batch on a partition waits until the
+ * coordinator has verified the transaction, and later batches from the same producer queue behind it in order. Other
+ * producers are not blocked.
+ */
 export class TransactionalWrites {
   readonly #options: TransactionalWritesOptions;
   /** The partitions awaiting verification, by transaction. Each transaction has at most one request in flight. */

@@ -1,4 +1,3 @@
-/** Finds the quota that applies to a client, in the order of Kafka's `DefaultQuotaCallback`. */
 import { type ClientQuotas, QuotaEntityType } from '../../metadata/image/client-quotas.ts';
 
 /** The kinds of quota that can be set for a user or client ID. The names are the keys used in AlterClientQuotas. */
@@ -32,6 +31,7 @@ type Name = string | null | undefined;
 /** Quota limits, keyed first by user name and then by client ID. */
 type Limits = Map<Name, Map<Name, number>>;
 
+/** Finds the quota that applies to a client, in the order of Kafka's `DefaultQuotaCallback`. */
 export class QuotaRules {
   readonly #byKind = new Map<string, Limits>();
   /** The `connection_creation_rate` quotas, keyed by host name or IP address. The default quota has the key null. */

@@ -1,8 +1,3 @@
-/**
- * Enforces the client quotas from the metadata on one node (KIP-13, KIP-124, KIP-219, KIP-599, KIP-612; ADR 0056).
- * Corresponds to Kafka's `ClientQuotaManager`s.
- */
-
 import { LRUCache } from 'lru-cache';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Windows } from '../../../common/collections/sampled-rate.ts';
@@ -38,6 +33,10 @@ const MAX_NAME_CHARS = 255;
 /** Unused budgets expire after this time, as in Kafka. */
 const UNUSED_MS = 3_600_000;
 
+/**
+ * Enforces the client quotas from the metadata on one node (KIP-13, KIP-124, KIP-219, KIP-599, KIP-612; ADR 0056).
+ * Corresponds to Kafka's `ClientQuotaManager`s.
+ */
 export class Quotas implements Budgets {
   readonly clock: Clock;
   readonly #options: QuotasOptions;

@@ -1,4 +1,3 @@
-/** The server side of SASL/OAUTHBEARER (RFC 7628). Error messages match those of Kafka's `OAuthBearerSaslServer`. */
 import {
   type SaslExchange,
   SaslFailure,
@@ -39,6 +38,7 @@ const PAIR = /^[A-Za-z]+=[\x21-\x7e \t\r\n]+$/;
 const AUTH = /^auth=bearer +(?<token>[-\w~+/.]+=*)$/i;
 const NO_CHALLENGE = Buffer.alloc(0);
 
+/** The server side of SASL/OAUTHBEARER (RFC 7628). Error messages match those of Kafka's `OAuthBearerSaslServer`. */
 export class OAuthServer implements SaslExchange {
   readonly #check: TokenCheck;
   #refusal: InvalidToken | undefined;

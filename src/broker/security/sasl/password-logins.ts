@@ -1,7 +1,3 @@
-/**
- * Verifies a username and password in one step, as HTTP Basic requires. The users are the same as on SASL listeners:
- * PLAIN, SCRAM, and delegation tokens (token ID and HMAC).
- */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import {
   type ScramMechanism,
@@ -28,6 +24,10 @@ export interface PasswordLoginsOptions {
 
 const KEY_BYTES = 32;
 
+/**
+ * Verifies a username and password in one step, as HTTP Basic requires. The users are the same as on SASL listeners:
+ * PLAIN, SCRAM, and delegation tokens (token ID and HMAC).
+ */
 export class PasswordLogins implements HttpLogins {
   readonly scheme = 'Basic';
   readonly challenge = 'Basic realm="Samsa", charset="UTF-8"';

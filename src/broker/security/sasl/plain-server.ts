@@ -1,10 +1,10 @@
-/** The server side of SASL/PLAIN (RFC 4616). Error messages match those of Kafka's `PlainSaslServer`. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Principal, USER } from '../../../common/security/principal.ts';
 import { type SaslExchange, SaslFailure, type SaslStep } from '../../../common/security/sasl-mechanism.ts';
 
 const NO_CHALLENGE = Buffer.alloc(0);
 
+/** The server side of SASL/PLAIN (RFC 4616). Error messages match those of Kafka's `PlainSaslServer`. */
 export class PlainServer implements SaslExchange {
   readonly #users: ReadonlyMap<string, string>;
 

@@ -1,5 +1,3 @@
-/** Looks up SCRAM users and delegation tokens in the metadata. */
-
 import { timingSafeEqual } from 'node:crypto';
 import { type ScramMechanism, saltPassword, serverKeysOf } from '../../../../protocol/sasl/scram.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
@@ -21,6 +19,7 @@ export interface MetadataCredentialsOptions {
   readonly random: Random;
 }
 
+/** Looks up SCRAM users and delegation tokens in the metadata. */
 export class MetadataCredentials implements ScramCredentials {
   readonly #options: MetadataCredentialsOptions;
   /**

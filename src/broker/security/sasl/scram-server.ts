@@ -1,9 +1,3 @@
-/**
- * The server side of SCRAM (RFC 5802, RFC 7677). It supports Kafka's `tokenauth=true` extension, in which the client
- * sends a delegation token's ID as the username and its HMAC as the password.
- * As in Kafka's `ScramSaslServer`, the authorization ID must be empty or equal to the username, and the channel binding
- * field is included in the signature but is not otherwise checked.
- */
 import { timingSafeEqual } from 'node:crypto';
 import { type ScramMechanism, type ServerKeys, signature, storedKeyOf, xor } from '../../../../protocol/sasl/scram.ts';
 import type { Random } from '../../../common/platform/random.ts';
@@ -62,6 +56,12 @@ interface Begun {
   readonly messages: string;
 }
 
+/**
+ * The server side of SCRAM (RFC 5802, RFC 7677). It supports Kafka's `tokenauth=true` extension, in which the client
+ * sends a delegation token's ID as the username and its HMAC as the password.
+ * As in Kafka's `ScramSaslServer`, the authorization ID must be empty or equal to the username, and the channel binding
+ * field is included in the signature but is not otherwise checked.
+ */
 export class ScramServer implements SaslExchange {
   readonly #mechanism: ScramMechanism;
   readonly #credentials: ScramCredentials;

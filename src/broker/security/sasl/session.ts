@@ -1,7 +1,3 @@
-/**
- * Tracks the state, principal and expiry of one connection's authentication and re-authentication (KIP-368). Used by
- * the SaslHandshake and SaslAuthenticate handlers. Follows Kafka's `SaslServerAuthenticator`.
- */
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Principal, principalName } from '../../../common/security/principal.ts';
@@ -53,6 +49,10 @@ interface AuthenticateResult {
 const MIN_REAUTH_MS = 1000;
 const NOTHING = Buffer.alloc(0);
 
+/**
+ * Tracks the state, principal and expiry of one connection's authentication and re-authentication (KIP-368). Used by
+ * the SaslHandshake and SaslAuthenticate handlers. Follows Kafka's `SaslServerAuthenticator`.
+ */
 export class SaslSession {
   readonly #options: SaslSessionOptions;
   #state: SaslState = 'HANDSHAKE_OR_VERSIONS_REQUEST';

@@ -1,8 +1,3 @@
-/**
- * Authenticates HTTP requests that have an `Authorization: Bearer` header (RFC 6750). Tokens are validated in the same
- * way as on an OAUTHBEARER listener.
- */
-
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -18,6 +13,10 @@ const ENTRY_BYTES = 500;
  */
 const KNOWN_MS = 60_000;
 
+/**
+ * Authenticates HTTP requests that have an `Authorization: Bearer` header (RFC 6750). Tokens are validated in the same
+ * way as on an OAUTHBEARER listener.
+ */
 export class TokenLogins implements HttpLogins {
   readonly scheme = 'Bearer';
   readonly challenge = 'Bearer realm="Samsa"';

@@ -1,8 +1,8 @@
-/** The remote storage metadata of all tiered partitions, built by replaying `__remote_log_metadata`. */
 import { type PartitionId, partitionKey, type TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteRecord } from './records.ts';
 import { RemoteSegments } from './remote-segments.ts';
 
+/** The remote storage metadata of all tiered partitions, built by replaying `__remote_log_metadata`. */
 export class RemoteMetadata {
   readonly #partitions = new Map<string, RemoteSegments>();
 

@@ -1,4 +1,3 @@
-/** The remote segments of one partition, as recorded in `__remote_log_metadata`. */
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteSegment, SegmentState, SegmentUpdate } from './records.ts';
 
@@ -10,6 +9,7 @@ const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
   deleteFinished: [],
 };
 
+/** The remote segments of one partition, as recorded in `__remote_log_metadata`. */
 export class RemoteSegments {
   readonly partition: TopicIdPartition;
   /** The time at which any broker first noticed that the partition's topic had been deleted. */

@@ -1,8 +1,3 @@
-/**
- * Caches downloaded blocks on disk, in fixed-size slots within a single file. A file is used rather than a subdirectory
- * because Apache Kafka refuses to start if a log directory contains an unknown subdirectory (ADR 0060). The index of
- * the slots is kept only in memory, so the cache is empty after a restart.
- */
 import { join } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -31,6 +26,11 @@ interface Slot {
   readers: number;
 }
 
+/**
+ * Caches downloaded blocks on disk, in fixed-size slots within a single file. A file is used rather than a subdirectory
+ * because Apache Kafka refuses to start if a log directory contains an unknown subdirectory (ADR 0060). The index of
+ * the slots is kept only in memory, so the cache is empty after a restart.
+ */
 export class BlockCache {
   /** The capacity in blocks. */
   readonly capacity: number;

@@ -1,8 +1,7 @@
-/** Limits the number of concurrent downloads, and shares one download among all callers that need the same key. */
-
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 
+/** Limits the number of concurrent downloads, and shares one download among all callers that need the same key. */
 export class Downloads<T> {
   readonly #limit: number;
   readonly #slots: Semaphore;

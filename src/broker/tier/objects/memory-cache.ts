@@ -1,4 +1,3 @@
-/** An in-memory LRU cache for small downloads, bounded by total size. */
 import { LRUCache } from 'lru-cache';
 import { Downloads } from './downloads.ts';
 
@@ -6,6 +5,7 @@ const MAX_DOWNLOADS = 8;
 /** The estimated overhead of an entry, excluding its value. */
 const ENTRY_BYTES = 512;
 
+/** An in-memory LRU cache for small downloads, bounded by total size. */
 export class MemoryCache<T extends object> {
   readonly #values: LRUCache<string, T>;
   readonly #downloads = new Downloads<T>(MAX_DOWNLOADS);

@@ -1,8 +1,3 @@
-/**
- * Stores segments as objects, and reads them through caches, like Kafka's `RemoteStorageManager`. Logs are downloaded
- * in blocks, which are cached on disk. Indexes and manifests are cached in memory. Errors from the object store are
- * passed on to the caller.
- */
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
@@ -74,6 +69,11 @@ const MANIFEST_CACHE_BYTES = 4 * 1024 ** 2;
 /** The cache key suffix of an index that was rebuilt from the log. */
 const REBUILT = '.rebuilt';
 
+/**
+ * Stores segments as objects, and reads them through caches, like Kafka's `RemoteStorageManager`. Logs are downloaded
+ * in blocks, which are cached on disk. Indexes and manifests are cached in memory. Errors from the object store are
+ * passed on to the caller.
+ */
 export class SegmentStorage {
   /** The cached transaction indexes that have been validated, so that each read need not do it again. */
   readonly validated = new WeakSet<Buffer>();

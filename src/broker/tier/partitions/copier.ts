@@ -1,8 +1,3 @@
-/**
- * Copies a leader's sealed segments to remote storage, oldest first: verifies the segment, records `copyStarted`,
- * uploads, and records `copyFinished`.
- */
-
 import { randomUuid } from '../../../common/platform/random.ts';
 import { formatEpochs } from '../../log/directories/checkpoint-file.ts';
 import type { Log } from '../../log/log.ts';
@@ -24,6 +19,10 @@ interface Copy {
   readonly truncations: number;
 }
 
+/**
+ * Copies a leader's sealed segments to remote storage, oldest first: verifies the segment, records `copyStarted`,
+ * uploads, and records `copyFinished`.
+ */
 export class Copier {
   readonly #remote: RemoteLog;
   readonly #ports: TierPorts;
@@ -104,12 +103,14 @@ export class Copier {
     // cause the segment to be scanned on every attempt.
     const isRetry = this.#current?.local.segment === local.segment;
     if (!isRetry || repair.isCorrupt(local.segment)) await this.#verify(local, signal);
+
     const { repairs } = repair;
     const { remote, truncations } = await this.#copyOf(log, local);
     const check = (): void => {
       signal.throwIfAborted();
       if (log.isClosed || log.truncations !== truncations) throw new Error('the log changed during the copy');
     };
+
     const data = await dataOf(log, local, check);
     if (metadata.find(remote) === undefined) await metadata.record(remote, 'copyStarted');
     const customMetadata = await storage.upload(remote, data, { signal, pace: (bytes) => paceUpload(bytes, signal) });
@@ -117,6 +118,7 @@ export class Copier {
       await this.#verify(local, signal);
       if (repair.repairs !== repairs) throw new Error('a repair may have changed the segment after its upload');
     }
+
     check();
     await metadata.record({ ...remote, customMetadata }, 'copyFinished');
     this.#current = undefined;
@@ -126,6 +128,7 @@ export class Copier {
       await storage.delete(remote);
       return;
     }
+
     this.#remote.counts.copyBytes += remote.sizeBytes;
     const { startOffset, endOffset, sizeBytes } = remote;
     const partition = this.#remote.partition.name;
@@ -155,12 +158,14 @@ export class Copier {
     const last = this.#current;
     const isSame = last?.local.segment === segment && last.truncations === truncations;
     if (isSame && metadata.find(last.remote)?.state === 'copyStarted') return last;
+
     const startOffset = segment.baseOffset;
     const epochs = log.tiered.epochs.entries.filter((entry) => entry.startOffset < nextOffset);
     const first = epochs.findLastIndex((entry) => entry.startOffset <= startOffset);
     const leaderEpochs = epochs
       .slice(Math.max(first, 0))
       .map((entry) => ({ leaderEpoch: entry.epoch, offset: Math.max(entry.startOffset, startOffset) }));
+
     const remote: RemoteSegment = {
       ...this.#remote.id,
       id: randomUuid(random),

@@ -1,8 +1,3 @@
-/**
- * Searches the store for the offsets below a local log that no finished copy covers. Such a gap is real after a
- * deletion, compaction or an unclean election. But it also appears when `__remote_log_metadata` has lost records, so it
- * may be skipped only once the store is known to have nothing there (ADR 0059).
- */
 import { partitionName, type TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { SegmentName } from '../../../common/storage/manifest.ts';
 import type { TierPorts } from '../ports.ts';
@@ -20,6 +15,11 @@ interface Gap {
   readonly to: number;
 }
 
+/**
+ * Searches the store for the offsets below a local log that no finished copy covers. Such a gap is real after a
+ * deletion, compaction or an unclean election. But it also appears when `__remote_log_metadata` has lost records, so it
+ * may be skipped only once the store is known to have nothing there (ADR 0059).
+ */
 export class GapSearch {
   readonly #log: SearchedLog;
   readonly #ports: TierPorts;

@@ -1,8 +1,3 @@
-/**
- * Determines which remote segments hold a log's records. Replicas roll their segments at different offsets, so copies
- * from different leaders overlap. After an unclean election, remote storage can also hold records that are no longer in
- * the log. Records are considered identical if they have the same offset and leader epoch.
- */
 import { countWhile } from '../../../common/collections/binary-search.ts';
 import type { EpochEntry } from '../../log/directories/checkpoint-file.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
@@ -14,6 +9,11 @@ export interface Span {
   readonly end: number;
 }
 
+/**
+ * Determines which remote segments hold a log's records. Replicas roll their segments at different offsets, so copies
+ * from different leaders overlap. After an unclean election, remote storage can also hold records that are no longer in
+ * the log. Records are considered identical if they have the same offset and leader epoch.
+ */
 export class Lineage {
   /**
    * The remote segments that match the log, in ascending order of both start offset and end offset. A segment is

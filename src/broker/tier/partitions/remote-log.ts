@@ -1,4 +1,3 @@
-/** Locates and reads a replica's records in remote storage, on both leaders and followers. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { StoreError } from '../../../common/storage/store.ts';
@@ -24,6 +23,7 @@ export interface Failure {
   readonly sinceMs: number;
 }
 
+/** Locates and reads a replica's records in remote storage, on both leaders and followers. */
 export class RemoteLog implements RemotePart, ReadSource {
   readonly partition: Partition;
   readonly id: TopicIdPartition;

@@ -29,19 +29,23 @@ export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOf
   let { position, nextOffset } = start;
   const needs = (neededBytes: number): Checked => ({ position, nextOffset, neededBytes });
   const corrupt = (fault: string): Checked => ({ position, nextOffset, neededBytes: 0, fault });
+
   while (position < sizeBytes) {
     const at = position - start.position;
     const leftBytes = sizeBytes - position;
     if (leftBytes < MIN_BATCH_BYTES) return corrupt('an incomplete header');
     if (at + MIN_BATCH_BYTES > buffer.length) return needs(MIN_BATCH_BYTES);
+
     const fault = frameFault(buffer, at);
     if (fault !== undefined) return corrupt(fault);
     const size = batchSizeAt(buffer, at);
     if (size > leftBytes) return corrupt(`a size of ${size} bytes, which exceeds the segment`);
+
     const baseOffset = baseOffsetAt(buffer, at);
     const checksSuccessor = baseOffset > nextOffset && size + MIN_BATCH_BYTES <= leftBytes;
     const neededBytes = checksSuccessor ? size + MIN_BATCH_BYTES : size;
     if (at + neededBytes > buffer.length) return needs(neededBytes);
+
     const batch = new BatchView(buffer, at);
     if (!batch.isValid()) return corrupt('an incorrect CRC');
     const { lastOffset } = batch;
@@ -51,9 +55,11 @@ export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOf
     if (checksSuccessor && baseOffsetAt(buffer, at + size) <= lastOffset) {
       return corrupt(`offsets ${baseOffset} to ${lastOffset}, which overlap the next batch`);
     }
+
     position += size;
     nextOffset = lastOffset + 1;
   }
+
   return needs(0);
 }
 

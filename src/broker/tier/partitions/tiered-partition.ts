@@ -1,7 +1,3 @@
-/**
- * The background work for one tiered replica. Each round reads the new remote metadata. A leader then applies retention
- * and copies a segment. Leaders and followers delete local segments that are already in remote storage.
- */
 import type { Partition } from '../../replication/partition.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import type { TierPorts } from '../ports.ts';
@@ -27,6 +23,10 @@ export interface TierStatus {
   readonly deleteLagSegments: number;
 }
 
+/**
+ * The background work for one tiered replica. Each round reads the new remote metadata. A leader then applies retention
+ * and copies a segment. Leaders and followers delete local segments that are already in remote storage.
+ */
 export class TieredPartition {
   readonly remote: RemoteLog;
   /** The ongoing failure of this partition's background work, or undefined if the last round succeeded. */

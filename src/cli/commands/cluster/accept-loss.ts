@@ -27,11 +27,13 @@ export async function acceptLoss(
       if (topics.length === 0 || chosen.has(partitionName(loss))) losses.push({ broker, ...loss });
     }
   }
+
   const rows = losses.map((loss) => ({
     ...loss,
     partition: loss.topic === NO_PARTITION.topic ? null : partitionName(loss),
   }));
   if (!output.isJson && rows.length > 0) output.table(rows, ['broker', 'partition', 'effect']);
+
   const what = count(losses.length, 'loss', 'losses');
   if (losses.length > 0 && !dryRun) {
     stderr.write(WARNING);
@@ -41,6 +43,7 @@ export async function acceptLoss(
       throwIfFailed(response, `${partitionName(loss)} on broker ${loss.broker}`);
     }
   }
+
   output.json({ losses, changed: !dryRun });
   output.line(losses.length === 0 ? 'there is no loss to accept' : `${dryRun ? 'would accept' : 'accepted'} ${what}`);
   return ExitCode.OK;

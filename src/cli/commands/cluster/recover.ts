@@ -81,6 +81,7 @@ export async function recover(
     const files = file === undefined ? [] : [file];
     const { config } = loadBrokerConfig({ files, set: settingsOf(flags), env, port: flags.port });
     const nodes = localNodes(ports.fs, config);
+
     const locks = await lockDirectories(nodes.flatMap(pathsOf), ports.fs, silentLogger);
     try {
       for (const failure of locks.failed.values()) throw failure;
@@ -141,6 +142,7 @@ async function recoverQuorum(run: Run): Promise<number> {
     onProgress: progress.update,
   });
   progress.clear();
+
   if (plan === undefined) {
     output.json({ changed: false });
     output.line(
@@ -148,11 +150,13 @@ async function recoverQuorum(run: Run): Promise<number> {
     );
     return ExitCode.OK;
   }
+
   const { report, isResumed } = plan;
   // Skip the check for running nodes when resuming an interrupted recovery. Some files have already been replaced, so
   // there is no going back to the old cluster.
   if (!isResumed) await refuseRunningPeers(run, plan);
   showPlan(output, report);
+
   const changed = flags.dryRun !== true;
   if (changed) {
     const action = `that nodes ${report.lostNodes.join(', ')} are permanently lost`;
@@ -163,6 +167,7 @@ async function recoverQuorum(run: Run): Promise<number> {
     await plan.apply(run.clock.now());
     progress.clear();
   }
+
   const steps = nextSteps(report, config, nodes.length);
   output.json({ ...report, nextSteps: steps, changed });
   output.line(changed ? `recovered; the original metadata is in ${report.copies.join(', ')}` : 'nothing was changed');

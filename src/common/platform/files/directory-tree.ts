@@ -1,7 +1,3 @@
-/**
- * The directory tree of an in-memory file system. Each directory keeps its own list of unflushed changes, so flushing
- * one directory says nothing about another, not even about its parent.
- */
 import { sep } from 'node:path';
 import type { Random } from '../random.ts';
 
@@ -16,6 +12,7 @@ type Entry<F> = F | Directory<F>;
 /** An atomic change to one directory. It removes each name that has no entry, and sets the others. */
 type Edit<F> = readonly (readonly [name: string, entry: Entry<F> | undefined])[];
 
+/** A directory's current entries, its flushed entries, and the changes that have not been flushed yet. */
 class Directory<F> {
   entries = new Map<string, Entry<F>>();
   flushed = new Map<string, Entry<F>>();
@@ -37,6 +34,10 @@ export function posixPath(path: string): string {
   return sep === '/' ? path : path.replace(/^[a-z]:/i, '').replaceAll(sep, '/');
 }
 
+/**
+ * The directory tree of an in-memory file system. Each directory keeps its own list of unflushed changes, so flushing
+ * one directory says nothing about another, not even about its parent.
+ */
 export class DirectoryTree<F extends object> {
   readonly #tracksDurability: boolean;
   #root = new Directory<F>();

@@ -1,13 +1,3 @@
-/**
- * An in-memory file system for in-memory brokers, tests and simulations. Tests can inject crashes, and can make chosen
- * operations fail on chosen paths.
- *
- * A crash preserves everything that was flushed. A random seed determines what happens to each unflushed write: it is
- * kept, torn at a sector boundary, or lost. The unflushed changes of each directory survive in order up to some point,
- * independently of all other directories. Each top-level directory is a separate disk. `writeFile` and the removal of a
- * directory take several steps, and a failed flush leaves its data in the page cache only.
- */
-
 import { dirname } from 'node:path';
 import { codeOf } from '../failure.ts';
 import { type Random, seededRandom } from '../random.ts';
@@ -74,6 +64,15 @@ export const MUTATIONS: ReadonlySet<FileOperation> = new Set([
   'syncDirectory',
 ]);
 
+/**
+ * An in-memory file system for in-memory brokers, tests and simulations. Tests can inject crashes, and can make chosen
+ * operations fail on chosen paths.
+ *
+ * A crash preserves everything that was flushed. A random seed determines what happens to each unflushed write: it is
+ * kept, torn at a sector boundary, or lost. The unflushed changes of each directory survive in order up to some point,
+ * independently of all other directories. Each top-level directory is a separate disk. `writeFile` and the removal of a
+ * directory take several steps, and a failed flush leaves its data in the page cache only.
+ */
 export class MemoryFileSystem implements FileSystem {
   readonly #tracksDurability: boolean;
   readonly #random: Random;
@@ -342,16 +341,19 @@ export class MemoryFileSystem implements FileSystem {
   #file(path: string, node: MemoryFile, isDurable: boolean): File {
     const life = this.#life;
     let isClosed = false;
+
     const check = (operation: FileOperation): void => {
       if (isClosed) throw failure('EBADF', path);
       if (life !== this.#life) throw failure('EIO', path);
       this.#check(operation, path);
     };
+
     const write = (buffers: readonly Buffer[], position: number): void => {
       check('write');
       this.#checkSpace(path, node, buffers, position);
       node.write(buffers, position, this.#now());
     };
+
     const file: File = {
       path,
       size: async () => {
@@ -391,6 +393,7 @@ export class MemoryFileSystem implements FileSystem {
         this.#open.delete(file);
       },
     };
+
     this.#open.add(file);
     return file;
   }

@@ -1,7 +1,3 @@
-/**
- * A file in a `MemoryFileSystem`. It tracks its content and which changes have been flushed. `crash` preserves the
- * flushed content, while each unflushed change is kept, torn at a sector boundary, or lost.
- */
 import type { Random } from '../random.ts';
 
 type Change = { readonly position: number; readonly bytes: Buffer } | { readonly size: number };
@@ -9,6 +5,10 @@ type Change = { readonly position: number; readonly bytes: Buffer } | { readonly
 const SECTOR_BYTES = 512;
 const NO_BYTES = Buffer.alloc(0);
 
+/**
+ * A file in a `MemoryFileSystem`. It tracks its content and which changes have been flushed. `crash` preserves the
+ * flushed content, while each unflushed change is kept, torn at a sector boundary, or lost.
+ */
 export class MemoryFile {
   modifiedMs: number;
   readonly #tracksDurability: boolean;
@@ -118,6 +118,7 @@ export class MemoryFile {
   }
 }
 
+/** A growable, copy-on-write byte buffer. */
 class Content {
   bytes = NO_BYTES;
   size = 0;

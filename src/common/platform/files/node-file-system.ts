@@ -1,8 +1,3 @@
-/**
- * The real file system. Uses plain file descriptors, because streams and `FileHandle` produce a measurable amount of
- * garbage.
- */
-
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { basename, dirname } from 'node:path';
@@ -46,6 +41,10 @@ const SYSTEM_WAITS: SharingWaits = {
   block: (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
 };
 
+/**
+ * The real file system. Uses plain file descriptors, because streams and `FileHandle` produce a measurable amount of
+ * garbage.
+ */
 export class NodeFileSystem extends PortableFileSystem {
   /** @param usesMaps whether to memory-map sealed files on platforms that support it */
   constructor({ usesMaps = true } = {}) {
@@ -54,6 +53,7 @@ export class NodeFileSystem extends PortableFileSystem {
   }
 }
 
+/** The file operations of the operating system, without the portability layer that `NodeFileSystem` adds. */
 class SystemCalls implements FileSystem {
   readonly startup: StartupReads = nodeStartupReads;
   readonly maxDescriptors = descriptorLimit();
@@ -287,6 +287,7 @@ const nodeStartupReads: StartupReads = {
   },
 };
 
+/** An open file, backed by a file descriptor. */
 class NodeFile implements File {
   readonly path: string;
   readonly #descriptor: number;

@@ -1,10 +1,3 @@
-/**
- * Reads and sends bytes from the page cache directly on the event loop (ADR 0010, 0030). A round trip through the
- * thread pool takes as long as copying 1 MiB, and much longer on a busy machine. This module never waits for a disk: on
- * Linux, `preadv2` with RWF_NOWAIT reads only cached pages, and `mincore` reports which pages are cached. Files on an
- * in-memory file system are always available.
- */
-
 import { promises, readSync } from 'node:fs';
 import { loadKoffi } from '../native.ts';
 import { type FileSender, loadFileSender } from '../network/send-file.ts';
@@ -44,6 +37,12 @@ interface System {
   readonly errno: () => number;
 }
 
+/**
+ * Reads and sends bytes from the page cache directly on the event loop (ADR 0010, 0030). A round trip through the
+ * thread pool takes as long as copying 1 MiB, and much longer on a busy machine. This class never waits for a disk: on
+ * Linux, `preadv2` with RWF_NOWAIT reads only cached pages, and `mincore` reports which pages are cached. Files on an
+ * in-memory file system are always available.
+ */
 export class PageCache {
   readonly #devices = new Map<number, Device>();
   #system: System | undefined;

@@ -1,11 +1,3 @@
-/**
- * Makes renames and removals work on every platform, whatever the caller has open (ADR 0116).
- *
- * Windows refuses to rename a directory that contains an open file, or to replace an open file, and a deleted file
- * keeps its name until it is closed. This layer therefore closes the affected files first, on all platforms. A renamed
- * file is reopened on its next use. Other programs, such as virus scanners, hold files open too, so a refused operation
- * is retried.
- */
 import { dirname, resolve } from 'node:path';
 import { codeOf } from '../failure.ts';
 import type { File, FileSystem, OpenOptions } from './file-system.ts';
@@ -26,6 +18,14 @@ const SHARING_CODES: ReadonlySet<string | undefined> = new Set(['EBUSY', 'EPERM'
 const SHARING_TIMEOUT_MS = 60_000;
 const MAX_BACKOFF_MS = 100;
 
+/**
+ * Makes renames and removals work on every platform, whatever the caller has open (ADR 0116).
+ *
+ * Windows refuses to rename a directory that contains an open file, or to replace an open file, and a deleted file
+ * keeps its name until it is closed. This layer therefore closes the affected files first, on all platforms. A renamed
+ * file is reopened on its next use. Other programs, such as virus scanners, hold files open too, so a refused operation
+ * is retried.
+ */
 export class PortableFileSystem extends FileSystemLayer {
   readonly #waits: SharingWaits | undefined;
   readonly #files = new FileTable();

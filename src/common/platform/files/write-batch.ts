@@ -1,9 +1,9 @@
+import type { DiskFlusher, FileSystem } from './file-system.ts';
+
 /**
  * A batch of writes that are flushed together. After `begin`, write files without `sync` or replace them with
  * `replaceFile`. All of them are durable when `flush` returns.
  */
-import type { DiskFlusher, FileSystem } from './file-system.ts';
-
 export class WriteBatch {
   readonly #fs: FileSystem;
   readonly #disk: DiskFlusher;

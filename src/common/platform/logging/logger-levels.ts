@@ -1,7 +1,3 @@
-/**
- * Named loggers whose levels can be changed at runtime. Names are hierarchical and dot-separated. A logger without a
- * level inherits from its nearest ancestor, and ultimately from `root`. The levels match Kafka's `LogLevelConfig`.
- */
 import type { Logger } from './logger.ts';
 
 /** The log levels, ordered from least to most verbose. */
@@ -19,6 +15,10 @@ interface Threshold {
 
 const RANK: Readonly<Record<LogLevelName, number>> = { FATAL: 0, ERROR: 1, WARN: 2, INFO: 3, DEBUG: 4, TRACE: 5 };
 
+/**
+ * Named loggers whose levels can be changed at runtime. Names are hierarchical and dot-separated. A logger without a
+ * level inherits from its nearest ancestor, and ultimately from `root`. The levels match Kafka's `LogLevelConfig`.
+ */
 export class LoggerLevels {
   readonly #base: Logger;
   readonly #rootLevel: LogLevelName;

@@ -1,7 +1,4 @@
-/**
- * An HTTP client for large bodies over keep-alive connections. It honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`.
- * Import it lazily, since it loads Node's HTTP modules.
- */
+/** Import this module lazily, since it loads Node's HTTP modules. */
 import { once } from 'node:events';
 import http, {
   type ClientRequest,
@@ -79,6 +76,9 @@ export function proxyFor(url: URL): URL | undefined {
   throw new HttpFailure('HTTP_PROXY, HTTPS_PROXY and ALL_PROXY must have the form http://host:port');
 }
 
+/**
+ * An HTTP client for large bodies over keep-alive connections. It honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`.
+ */
 export class HttpClient {
   readonly #clock: Clock;
   readonly #plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
@@ -145,6 +145,7 @@ export class HttpClient {
   ): Promise<HttpResponse> {
     const ended = new AbortController();
     let timer: Timer | undefined;
+
     return new Promise<HttpResponse>((resolve, reject) => {
       const fail = (cause: Error): void => reject(new HttpFailure(cause.message || codeOf(cause), { cause }));
       const awaitServer = (): void => {
@@ -153,49 +154,60 @@ export class HttpClient {
           timer = this.#clock.after(timeoutMs, () => fail(new Error(`no response for ${timeoutMs} ms`)));
         }
       };
+
       const receive = (incoming: IncomingMessage): void => {
         // Copy each chunk as it arrives. Concatenating megabytes at the end would block the event loop.
         let content = memory ?? Buffer.allocUnsafe(Math.min(Number(incoming.headers['content-length'] ?? 0), maxBytes));
         let bytes = 0;
         awaitServer();
+
         incoming.on('error', fail).on('data', (chunk: Buffer) => {
           // Stop writing after an abort, because a retry may already be using the same buffer.
           if (ended.signal.aborted) return;
           awaitServer();
+
           if (bytes + chunk.length > maxBytes) return fail(new Error(`the response exceeds ${maxBytes} bytes`));
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
           bytes += chunk.copy(content, bytes);
           discard(chunk);
+
           // Pause after each chunk. Otherwise, Node would read up to 2 MB per connection before letting other work run.
           incoming.pause();
           this.#clock.nextTurn(() => incoming.resume());
         });
+
         incoming.on('end', () => {
           resolve({ status: incoming.statusCode ?? 0, headers: incoming.headers, body: content.subarray(0, bytes) });
           // The server rejected the request without waiting for its body.
           if (!outgoing.writableEnded) outgoing.destroy();
         });
       };
+
       const write = async (): Promise<void> => {
         if (headers?.expect !== undefined) await this.#continued(outgoing, ended.signal);
         timer?.cancel();
+
         for await (const piece of body?.() ?? []) {
           if (ended.signal.aborted) return;
           awaitServer();
           if (!outgoing.write(piece)) await once(outgoing, 'drain', { signal: ended.signal });
           timer?.cancel();
         }
+
         awaitServer();
         outgoing.end();
       };
+
       signal?.addEventListener('abort', () => reject(signal.reason), { signal: ended.signal });
       outgoing.on('error', fail).on('response', receive);
+
       // The socket's chunks can be freed here, because Node's HTTP parser has already seen them and has copied any data
       // that it passes on.
       outgoing.once('socket', (socket) => {
         socket.on('data', discard);
         outgoing.once('close', () => socket.off('data', discard));
       });
+
       awaitServer();
       write().catch(reject);
     }).finally(() => {

@@ -30,6 +30,7 @@ type Mincore = (address: bigint, size: number, pages: Buffer) => number;
 export function loadFileSender(): FileSender | undefined {
   const maps = process.platform === 'linux' ? loadMaps() : undefined;
   if (maps === undefined) return undefined;
+
   try {
     const koffi = loadKoffi();
     const library = koffi.load(null);
@@ -38,6 +39,7 @@ export function loadFileSender(): FileSender | undefined {
     const pageBytes: number = library.func('int getpagesize()')();
     const errno: () => number = koffi.errno;
     const at = new BigInt64Array(1);
+
     return {
       // Maps the file only to query which pages are cached. The mapping is never read, so a disk failure cannot crash
       // the process.
@@ -46,11 +48,13 @@ export function loadFileSender(): FileSender | undefined {
         const size = position + bytes - start;
         const address = maps.map(file, start, size);
         if (address === undefined) return 0;
+
         // `mincore` writes one byte per page, which is 0 if the page is not cached. If the call fails, all bytes stay
         // 0.
         const pages = Buffer.alloc(Math.ceil(size / pageBytes));
         mincore(address, size, pages);
         maps.unmap(address, size);
+
         const missing = pages.indexOf(0, Math.floor((position - start) / pageBytes));
         return missing < 0 ? bytes : Math.max(start + missing * pageBytes - position, 0);
       },

@@ -1,4 +1,3 @@
-/** A TCP proxy that can imitate an outage of the server behind it. */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { Transform } from 'node:stream';
@@ -9,6 +8,7 @@ interface Endpoint {
   readonly port: number;
 }
 
+/** A TCP proxy that can imitate an outage of the server behind it. */
 export class TcpProxy {
   /** The number of connections that it has accepted. */
   accepted = 0;

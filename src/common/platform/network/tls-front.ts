@@ -1,7 +1,3 @@
-/**
- * TLS termination for a listener. It receives connections that are already accepted and counted, and either passes them
- * on decrypted after the handshake or closes them. Loaded only for TLS listeners.
- */
 import { constants } from 'node:crypto';
 import {
   createSecureContext,
@@ -73,6 +69,10 @@ interface TlsPorts {
   readonly timeBudget: TimeBudget;
 }
 
+/**
+ * TLS termination for a listener. It receives connections that are already accepted and counted, and either passes them
+ * on decrypted after the handshake or closes them. Loaded only for TLS listeners.
+ */
 export class TlsFront {
   readonly #clock: Clock;
   readonly #timeBudget: TimeBudget;

@@ -25,15 +25,18 @@ export async function trialHandshake(
     maxVersion,
     clientAuth: 'requested',
   });
+
   const up = new PassThrough();
   const down = new PassThrough();
   const server = createServer(options);
   const socket = Duplex.from({ readable: down, writable: up });
   const client = connect({ ...options, socket, checkServerIdentity: () => undefined });
+
   server.on('tlsClientError', (error) => server.emit('error', error));
   // Closing the streams causes further errors, which say nothing about the certificate.
   for (const side of [client, server]) side.on('error', () => {});
   server.emit('connection', Duplex.from({ readable: up, writable: down }));
+
   try {
     const [[accepted]] = await Promise.all([once(server, 'secureConnection'), once(client, 'secureConnect')]);
     return { server: distrustOf(client, trust), client: distrustOf(accepted, trust) };

@@ -1,7 +1,3 @@
-/**
- * An in-process network of simulated hosts. Links can be slow or cut in one or both directions, and connections can be
- * reset. It runs on the given clock: system time in tests with real clients, virtual time in simulations.
- */
 import type { Clock, Timer } from '../clock.ts';
 import type { ConnectOptions, ListeningPort, ListenOptions, Network, Socket } from '../network/network.ts';
 import type { Random } from '../random.ts';
@@ -30,6 +26,10 @@ interface Listening extends ListenOptions {
   onLastClosed: (() => void) | undefined;
 }
 
+/**
+ * An in-process network of simulated hosts. Links can be slow or cut in one or both directions, and connections can be
+ * reset. It runs on the given clock: system time in tests with real clients, virtual time in simulations.
+ */
 export class SimulatedNetwork {
   readonly #options: SimulatedNetworkOptions;
   readonly #hosts = new Map<string, SimulatedHost>();

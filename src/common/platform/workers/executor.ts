@@ -86,6 +86,7 @@ export interface ClientExecutor {
 
 export type ExecutorErrorCode = 'EXECUTOR_CLOSED' | 'WORKER_DIED';
 
+/** Thrown if a job cannot finish because the executor has been closed or its worker thread has died. */
 export class ExecutorError extends Error {
   override readonly name = 'ExecutorError';
   readonly code: ExecutorErrorCode;
@@ -96,6 +97,7 @@ export class ExecutorError extends Error {
   }
 }
 
+/** Runs jobs on the calling thread, and yields to the event loop at the end of each time slice. */
 export class InlineExecutor implements Executor {
   readonly #slices: Slices;
   #isClosed = false;

@@ -1,7 +1,3 @@
-/**
- * Limits the dead buffers of a worker thread. V8 would let tens of megabytes of them add up in each thread, and an addon's
- * buffers are freed only when the thread's event loop runs (ADR 0032).
- */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { nextTurn } from '../real-time.ts';
@@ -12,6 +8,10 @@ const FULL_BYTES = 8 * 1024 ** 2;
 
 type Collect = (options?: { readonly type: 'minor' }) => void;
 
+/**
+ * Limits the dead buffers of a worker thread. V8 would let tens of megabytes of them add up in each thread, and an addon's
+ * buffers are freed only when the thread's event loop runs (ADR 0032).
+ */
 export class GarbageLimit {
   readonly #dropCaches: () => void;
   #collect: Collect | undefined;

@@ -1,8 +1,3 @@
-/**
- * Runs jobs in worker threads. A thread starts when a job finds no free thread, and exits after an idle timeout. An
- * idle thread does not keep the process alive.
- */
-
 import { setMaxListeners } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { Mutex } from '../../async/mutex.ts';
@@ -39,6 +34,10 @@ const IDLE_MS = 10_000;
  */
 const MAX_HEAP_MB = 1024;
 
+/**
+ * Runs jobs in worker threads. A thread starts when a job finds no free thread, and exits after an idle timeout. An
+ * idle thread does not keep the process alive.
+ */
 export class WorkerExecutor implements Executor {
   readonly #options: WorkerExecutorOptions;
   readonly #all = new Set<WorkerThread>();

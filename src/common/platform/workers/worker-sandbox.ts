@@ -1,8 +1,3 @@
-/**
- * Runs tasks in worker threads, and terminates a thread whose task exceeds the timeout or the memory limit. Threads
- * start on demand and exit when idle. An owner occupies at most one thread, so its slow tasks do not delay other
- * owners.
- */
 import { Semaphore } from '../../async/semaphore.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed } from './executor.ts';
@@ -48,6 +43,11 @@ interface Thread {
   idleTimer?: NodeJS.Timeout;
 }
 
+/**
+ * Runs tasks in worker threads, and terminates a thread whose task exceeds the timeout or the memory limit. Threads
+ * start on demand and exit when idle. An owner occupies at most one thread, so its slow tasks do not delay other
+ * owners.
+ */
 export class WorkerSandbox implements Sandbox {
   readonly #options: Required<WorkerSandboxOptions>;
   readonly #running: Semaphore;

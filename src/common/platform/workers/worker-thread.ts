@@ -1,4 +1,3 @@
-/** A worker thread that runs one job at a time. It keeps the process alive only during a job. */
 import { Worker } from 'node:worker_threads';
 import { ExecutorError, type Job } from './executor.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
@@ -22,6 +21,7 @@ export interface WorkerThreadOptions {
   readonly onGone: (thread: WorkerThread) => void;
 }
 
+/** A worker thread that runs one job at a time. It keeps the process alive only during a job. */
 export class WorkerThread {
   readonly kind: ThreadKind;
   readonly #worker: Worker;

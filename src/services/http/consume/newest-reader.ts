@@ -106,13 +106,16 @@ export class NewestReader implements MessageReader {
     const hasAdvanced = (): boolean =>
       [...this.offsets].some(([partition, offset]) => offset !== startOffsets.get(partition));
     const hasTime = (): boolean => clock.monotonic() < endMs || !hasAdvanced();
+
     const taken: ConsumedMessage[] = [];
     let bytes = 0;
     /** Whether the next message of each partition is known. */
     let isComplete = false;
     let hasMemory = true;
+
     while (bytes < limits.maxBytes) {
       if (slices.isOver) await slices.pause();
+
       if (!isComplete) {
         const unknown = [...this.#tails.values()].filter(isUnknown);
         isComplete = unknown.length === 0;
@@ -124,6 +127,7 @@ export class NewestReader implements MessageReader {
         }
         if (!isComplete && taken.length > 0) break;
       }
+
       const newest = this.#newest();
       if (newest === undefined || taken.length === limits.maxMessages) break;
       const message = newest.messages.pop()!;
@@ -131,6 +135,7 @@ export class NewestReader implements MessageReader {
       bytes += messageBytes(message);
       isComplete &&= newest.messages.length > 0;
     }
+
     return taken;
   }
 
@@ -151,6 +156,7 @@ export class NewestReader implements MessageReader {
     // Fetch one message more than needed, to find out whether any messages remain.
     const maxMessages = wanted + 1;
     for (const tail of tails) tail.span ||= Math.ceil(wanted / this.#tails.size) + 1;
+
     const fetched = await client.fetch({
       partitions: tails.map(({ partition, start, end, span }) => ({
         topic,
@@ -164,6 +170,7 @@ export class NewestReader implements MessageReader {
       signal,
       wants,
     });
+
     // A fetch always returns at least one batch if there is one, so if no offset advanced, there is nothing to read.
     const isNothingThere = fetched.every(
       ({ fetchOffset, nextOffset, error }) => error === null && nextOffset === fetchOffset,

@@ -1,5 +1,3 @@
-/** Reads a topic from a given start offset in each partition. Used by `/consume`, server-sent events and WebSockets. */
-
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { FetchedPartition, FetchOptions } from '../../../client/consume/fetch.ts';
@@ -55,6 +53,7 @@ export interface MessageReader {
 /** How often to check for new partitions when reading all partitions of a topic. */
 const PARTITIONS_CHECK_MS = 30_000;
 
+/** Reads a topic from a given start offset in each partition. Used by `/consume`, server-sent events and WebSockets. */
 export class TopicReader implements MessageReader {
   leftOut = 0;
   readonly topic: string;
@@ -115,12 +114,14 @@ export class TopicReader implements MessageReader {
     const { client, clock, topic, isolation } = this.#options;
     const deadlineMs = clock.monotonic() + limits.maxWaitMs;
     await this.#findNewPartitions();
+
     for (;;) {
       const order = rotated(this.#unfinished(), limits.turn);
       if (order.length === 0 && this.#options.until !== undefined) {
         this.#hasRest = false;
         return [];
       }
+
       const responses = await client.fetch({
         partitions: order.map(([partition, offset]) => ({ topic, partition, offset })),
         maxBytes: limits.maxBytes,
@@ -134,24 +135,29 @@ export class TopicReader implements MessageReader {
       const fetched = responses.map((response) => this.#cut(response));
       const failed = fetched.find(({ error }) => error !== null);
       if (failed?.error != null) throw failed.error;
+
       const messages = interleave(
         fetched.map(({ messages }) => messages),
         limits.maxMessages,
       );
       for (const { partition, offset } of messages) this.offsets.set(partition, offset + 1);
+
       let hasMoved = messages.length > 0;
       this.#hasRest = false;
       for (const { partition, messages: all, leftOut, nextOffset, endOffset } of fetched) {
         this.leftOut += leftOut;
         this.#ends.set(partition, endOffset);
+
         const position = this.offsets.get(partition)!;
         const isAllTaken = all.length === 0 || all.at(-1)!.offset < position;
         this.#hasRest ||= !isAllTaken;
         if (!isAllTaken || nextOffset === position) continue;
+
         // Skip ranges without messages, such as transaction markers and gaps from compaction.
         this.offsets.set(partition, nextOffset);
         hasMoved = true;
       }
+
       const mustStop = hasMoved ? limits.isOver?.() : clock.monotonic() >= deadlineMs;
       if (messages.length > 0 || mustStop) return messages;
     }
@@ -202,6 +208,7 @@ export async function startingOffsets(
       `${topic} has no partition ${missing}; its partition count is ${all.length}`,
     );
   }
+
   if (offset === 'earliest') return client.listOffsets(topic, partitions, EARLIEST_TIMESTAMP);
   if (offset === 'latest') return client.listOffsets(topic, partitions, LATEST_TIMESTAMP, isolation);
   if (/^\d{1,16}$/.test(offset) && Number.isSafeInteger(Number(offset))) {
@@ -211,6 +218,7 @@ export async function startingOffsets(
       `offset ${offset} needs a partition: ${topic} has ${all.length} partitions`,
     );
   }
+
   const known = parseOffsets(offset);
   const unknownPartition = [...known.keys()].find((partition) => !all.includes(partition));
   if (unknownPartition !== undefined) {
@@ -219,6 +227,8 @@ export async function startingOffsets(
       `${topic} has no partition ${unknownPartition}; its partition count is ${all.length}`,
     );
   }
+
+  // Partitions that the client did not give an offset for start at their earliest offset.
   const others = partitions.filter((partition) => !known.has(partition));
   const starts =
     others.length === 0 ? new Map<number, number>() : await client.listOffsets(topic, others, EARLIEST_TIMESTAMP);

@@ -29,6 +29,7 @@ const DATA = new Set(['key', 'value', 'base64', 'json', 'data', 'schema', 'metad
 /** Objects with client-defined property names. Their values are exempt from the name length limit. */
 const DATA_BY_NAME = new Set(['headers', 'configs', 'properties', 'params']);
 
+/** Thrown if the JSON in a request is rejected, for example because it exceeds a limit. The HTTP status is 400. */
 export class InvalidJsonRequest extends KafkaError {
   readonly statusCode = 400;
 

@@ -1,7 +1,3 @@
-/**
- * Validates client-supplied JSON against Samsa's JSON Schemas, which are compiled lazily to keep startup fast. The
- * schemas themselves are not validated, because Ajv's meta-schema is slow to compile.
- */
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { invalid } from './invalid.ts';
@@ -9,6 +5,10 @@ import { invalid } from './invalid.ts';
 /** A validation function. It returns the validation errors, or null if the value is valid. */
 type Check = (value: unknown) => readonly ErrorObject[] | null;
 
+/**
+ * Validates client-supplied JSON against Samsa's JSON Schemas, which are compiled lazily to keep startup fast. The
+ * schemas themselves are not validated, because Ajv's meta-schema is slow to compile.
+ */
 export class Schemas {
   readonly #options: Options;
   #ajv: Ajv | undefined;

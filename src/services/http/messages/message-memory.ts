@@ -22,6 +22,7 @@ const CHARACTER_BYTES = 8;
 
 type Memory = Pick<Admitted, 'grow' | 'shrink'>;
 
+/** Thrown if the memory for messages cannot be reserved within `http.max.in.flight.bytes`. */
 export class NoMemory extends KafkaError {
   constructor(advice = '') {
     super('BROKER_NOT_AVAILABLE', `http.max.in.flight.bytes has been reached${advice}`);

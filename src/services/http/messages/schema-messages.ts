@@ -33,6 +33,7 @@ export function decoding(
   { keepsStored = false } = {},
 ): MessageReader {
   if (context.config.schemaRegistry === 'off') return reader;
+
   const client = context.clientOf(request);
   const owner = context.poolClientOf(request);
   return {
@@ -49,16 +50,19 @@ export function decoding(
       const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
       const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
       if (!messages.some(mayHaveSchema)) return messages;
+
       const memory = context.admitted(request);
       const bytes = messages.reduce((sum, each) => sum + keptBytes(each), 0);
       if (!memory.grow(bytes)) {
         reader.unread(messages);
         throw new NoMemory();
       }
+
       const decoded = await holdingShare(request, context, async () => {
         const { decodeMessages } = await import('../../schema-registry/load.ts');
         return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, limits.maxBytes);
       }).finally(() => memory.shrink(bytes));
+
       reader.unread(messages.slice(decoded.length));
       return keepsStored ? decoded.map((each, at) => ({ ...each, stored: messages[at]! })) : decoded;
     },

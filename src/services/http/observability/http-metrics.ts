@@ -1,4 +1,3 @@
-/** HTTP server metrics. Collection starts with the first scrape. */
 import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import { ProcessWatch } from '../../../common/platform/process-watch.ts';
@@ -29,6 +28,7 @@ class ResponseCounts {
   }
 }
 
+/** HTTP server metrics. Collection starts with the first scrape. */
 export class HttpMetrics {
   readonly open: OpenCounts = { connections: 0, streams: 0, webSockets: 0, refusedConnections: 0 };
   readonly failedLogins: FailedLogins = { invalid: 0, throttled: 0 };
@@ -59,6 +59,7 @@ export class HttpMetrics {
     const counts = all.flatMap(({ labels, byStatus }) =>
       [...byStatus].map(([status, value]) => ({ labels: { ...labels, status }, value })),
     );
+
     return [
       gauge('samsa_http_connections', 'Open connections', this.open.connections),
       gauge('samsa_http_streams', 'Open server-sent event streams', this.open.streams),

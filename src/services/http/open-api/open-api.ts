@@ -49,13 +49,16 @@ async function documentOf(
   { roles, httpAuthentication }: Pick<ServiceConfig, 'roles' | 'httpAuthentication'>,
 ): Promise<Document> {
   const { default: swagger } = await import('@fastify/swagger');
+
   const needsLogin = httpAuthentication !== null;
   const purpose = roles.broker
     ? 'Topics, records and streams of a Kafka broker as JSON.'
     : 'Health and metrics of a Kafka controller.';
+
   const app = Fastify({ exposeHeadRoutes: false, schemaController: WITHOUT_COMPILERS });
   app.setValidatorCompiler(() => () => true);
   app.setSerializerCompiler(() => JSON.stringify);
+
   await app.register(swagger, {
     openapi: {
       openapi: '3.1.0',
@@ -73,9 +76,11 @@ async function documentOf(
         : {}),
     },
   });
+
   for (const { method, url, schema = {}, handler } of routes) {
     if (schema.hide !== true) app.route({ method, url, schema, handler });
   }
+
   await app.ready();
   return app.swagger();
 }

@@ -1,7 +1,3 @@
-/**
- * Deduplicates requests by `Idempotency-Key` (IETF draft). A retry receives the original response and has no side
- * effects. Keys are held in a bounded in-memory cache and lost on restart.
- */
 import { createHash } from 'node:crypto';
 import { FairEviction } from '../../../common/collections/fair-eviction.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -49,6 +45,10 @@ export class IdempotencyConflictError extends Error {
 /** Memory overhead per cache entry. */
 const ENTRY_BYTES = 400;
 
+/**
+ * Deduplicates requests by `Idempotency-Key` (IETF draft). A retry receives the original response and has no side
+ * effects. Keys are held in a bounded in-memory cache and lost on restart.
+ */
 export class Idempotence<Unfinished = never> {
   readonly #limits: IdempotenceLimits;
   readonly #clock: Clock;
@@ -83,6 +83,7 @@ export class Idempotence<Unfinished = never> {
     client = '',
   ): Promise<CachedResponse & { readonly isRepeat: boolean }> {
     this.#forgetOld();
+
     const text = jsonText(request, 'the body');
     const fingerprint = createHash('sha256').update(text).digest('base64');
     const known = this.#entries.get(key);
@@ -93,6 +94,8 @@ export class Idempotence<Unfinished = never> {
       if (known.unfinished === undefined) return { ...responseOf(await known.outcome), isRepeat: true };
       this.#forget(key, known);
     }
+
+    // Add the entry before awaiting the outcome, so that a concurrent retry does not run the work again.
     const outcome = work(known?.unfinished);
     const entry: Entry<Unfinished> = {
       fingerprint,
@@ -104,11 +107,13 @@ export class Idempotence<Unfinished = never> {
     this.#entries.set(key, entry);
     this.#grow(entry, ENTRY_BYTES + key.length);
     this.#forgetOld();
+
     try {
       const { response, unfinished } = await outcome;
       if (unfinished === undefined && response instanceof Error) throw response;
       // `clear` may have removed the entry meanwhile.
       if (this.#entries.get(key) !== entry) return { ...responseOf({ response }), isRepeat: false };
+
       entry.unfinished = unfinished;
       entry.endsMs = this.#clock.monotonic() + this.#limits.keepMs;
       // Estimate the size of the saved retry state as the size of the request.
@@ -122,6 +127,7 @@ export class Idempotence<Unfinished = never> {
       this.#forget(key, entry);
       throw failure;
     }
+
     return { ...responseOf(await outcome), isRepeat: false };
   }
 

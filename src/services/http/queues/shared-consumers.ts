@@ -84,23 +84,28 @@ export class SharedConsumers {
   async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<readonly Delivery[]> {
     const key = textKey(JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]));
     const kept = this.#kept.get(key) ?? this.#open(key, caller, subscription);
+
     const release = (): void => {
       if (--kept.uses > 0 || this.#kept.get(key) !== kept) return;
       kept.idle = this.#clock.after(IDLE_MS, () => this.#close(key, kept));
     };
     kept.idle?.cancel();
     kept.uses++;
+
     try {
       // Do not acquire the same records again until there is enough memory for them.
       if (!kept.memory.hasRoom) throw new NoMemory(LOCKED_ADVICE);
       if (!caller.memory.grow(kept.neededBytes)) throw new NoMemory();
       caller.memory.shrink(kept.neededBytes);
       kept.neededBytes = 0;
+
       const received = await kept.consumer.receive(options);
       const { corruption } = kept.consumer;
       if (received.length === 0 && corruption !== undefined) throw corruption;
+
       const held = holdLocked(received, kept.memory, keptBytes);
       if (held.length === 0 && received.length > 0) throw new NoMemory(LOCKED_ADVICE);
+
       for (const [at, { message }] of held.entries()) {
         const bytes = sentBytes(message);
         if (caller.memory.grow(bytes)) continue;
@@ -109,6 +114,8 @@ export class SharedConsumers {
         kept.neededBytes = bytes;
         throw new NoMemory();
       }
+
+      // Each lock counts as a use, so that the consumer is not closed as idle while its records are locked.
       kept.uses += held.length;
       for (const { lock } of held) lock.onEnd(release);
       return held;

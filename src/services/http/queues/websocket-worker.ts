@@ -1,7 +1,3 @@
-/**
- * A queue worker connected over a WebSocket. Each is a separate group member, so its locks are released when it
- * disconnects.
- */
 import type { WebSocket } from 'ws';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Delivery, Outcome, SettleOptions } from '../../../client/share/lock.ts';
@@ -65,6 +61,10 @@ export interface WebSocketWorkerOptions extends Pick<HttpContext, 'timeBudget'> 
   readonly signal: AbortSignal;
 }
 
+/**
+ * A queue worker connected over a WebSocket. Each is a separate group member, so its locks are released when it
+ * disconnects.
+ */
 export class WebSocketWorker {
   readonly #options: WebSocketWorkerOptions;
   readonly #receipts: Receipts;

@@ -12,6 +12,7 @@ import { type Found, search } from '../search/search.ts';
 
 export function consumeRoutes(app: FastifyInstance, context: HttpContext): void {
   const { httpConsumeMaxRecords, httpConsumeMaxBytes, httpConsumeMaxWaitMs } = context.config;
+
   app.get<{ Querystring: ConsumeQuery }>(
     '/consume',
     documented({
@@ -29,22 +30,28 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const { clock, timeBudget, stopping: signal } = context;
       const executor = context.executorOf(request);
       const memory = context.admitted(request);
+
       const ports = { client: context.clientOf(request), clock, slices: timeBudget.slices(), memory };
       const opened = await openReader(request.query, ports);
       if (text !== undefined) context.checkMayRead(request, 'TOPIC', request.query.topic);
       const needsDecoding = decode && (!raw || text !== undefined);
       const reader = needsDecoding ? decoding(opened, request, context, { keepsStored: raw }) : opened;
+
       const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
       const { messages, searched }: Found =
         text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, searching);
+
+      // Return only the messages that fit in memory, and rewind the reader so that the next page has the rest.
       const fitting = reserve(messages, memory).length;
       if (fitting === 0 && messages.length > 0) throw new NoMemory();
       reader.unread(messages.splice(fitting));
+
       const more = await reader.hasMore();
       const { offsets } = reader;
       const next =
         partition === undefined ? { offset: formatOffsets(offsets) } : { partition, offset: offsets.get(partition) };
+
       const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, searched }).slice(1)}` };
       const body = await listAsJson(
         messages,

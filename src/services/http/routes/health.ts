@@ -45,6 +45,7 @@ export function healthRoutes(app: FastifyInstance, node: Pick<NodeFacade, 'probl
       return problems.length === 0 ? { status: 'ok' } : { status: 'degraded', problems };
     },
   );
+
   app.get(
     '/ready',
     {

@@ -145,6 +145,7 @@ async function describe(
 ): Promise<FromSchema<typeof topicDetails>> {
   const topic = await topicNamed(client, name);
   const { partitions } = topic;
+
   const indexes = partitions.flatMap(({ partitionIndex, leaderId }) => (leaderId < 0 ? [] : [partitionIndex]));
   const [earliest, latest, configs] = await Promise.all([
     client.listOffsets(name, indexes, EARLIEST_TIMESTAMP),
@@ -153,8 +154,10 @@ async function describe(
   ]);
   // Read this after `latest`, so that it is lower only if a transaction is open.
   const lastStable = await client.listOffsets(name, indexes, LATEST_TIMESTAMP, 'read_committed');
+
   const tiers = await topicTiers(client.cluster, topic, configs ?? []);
   const own = configs?.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
+
   return {
     ...summary(topic, context),
     partitions: partitions.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({

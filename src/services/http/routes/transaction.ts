@@ -37,6 +37,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
   context.onReset(async () => {
     transactions = newTransactions();
   });
+
   app.post<{ Body: TransactionBody; Headers: IdempotencyHeaders }>(
     '/transaction',
     documented({
@@ -53,6 +54,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       const { records, consumed = [] } = request.body;
       const offsets = consumed.map(toOffsets);
       const members = consumed.map(({ member }) => (member === undefined ? undefined : parseMember(member)));
+
       const commit = async (client: LocalClient): Promise<CachedResponse> => {
         const messages = await toMessages(records, context.timeBudget);
         await refuseMissingTopics(client, records);
@@ -64,6 +66,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
           return { status: 200, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
         });
       };
+
       const { 'idempotency-key': key } = request.headers;
       // Keep running if the client disconnects; otherwise the transaction would stay open until it times out.
       if (key === undefined) return send(reply, await context.outliving(request, commit));

@@ -64,6 +64,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
     async (socket, request) => {
       const share = context.admitted(request);
       watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
+
       const { query } = request;
       const topic = request.params.name;
       const memory = context.newMemoryOf(request);
@@ -75,6 +76,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
         memory,
         signal: abortSignalOf(socket, stopping),
       };
+
       // Do not read frames until the topic has been looked up.
       socket.pause();
       try {
@@ -82,12 +84,14 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
           await context.outliving(request, (client) => serveMember(topic, query, client, options));
           return;
         }
+
         const reader = await TopicReader.open({ client: context.clientOf(request), clock }, topic, query.offset, query);
         const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
         // Send the starting offsets right away. A client that has to reconnect before receiving its first message can
         // then resume without missing any messages.
         void consumer.send(offsetsFrame('assigned', reader.offsets));
         consumer.assign(reader);
+
         socket.resume();
         await consumer.serve();
       } catch (failure) {

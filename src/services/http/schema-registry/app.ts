@@ -36,16 +36,19 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   const { context } = options;
   const app = newApp({ ...options, https: null });
   addRules(app, options);
+
   // Accept any content type, because registry clients use various ones and curl defaults to form encoding. This is safe
   // because `Origins` rejects cross-origin requests that browsers send without a CORS preflight.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.timeBudget));
+
   const registry = await context.schemaRegistry();
   await app.register(async (scope) => {
     respondToFailures(scope, context.logger, toError, TYPE);
     scope.all('/*', ({ method, url }) => {
       throw new RestError(404, `The schema registry has no route for ${method} ${url}`);
     });
+
     const routes = new Routes(scope, context, registry, TYPE);
     routes.add('GET /', () => ({}));
     routes.add('GET /v1/metadata/id', async ({ cluster }) => {
@@ -56,10 +59,12 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
     });
     // Confluent's registry also reports `Unknown` if its build recorded no commit.
     routes.add('GET /v1/metadata/version', () => ({ version: packageJson.version, commitId: 'Unknown' }));
+
     subjectRoutes(routes);
     schemaRoutes(routes);
     settingRoutes(routes);
   });
+
   await app.ready();
   return app;
 }

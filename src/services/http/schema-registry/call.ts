@@ -1,4 +1,3 @@
-/** Wraps a schema registry request for the route handlers. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -43,6 +42,7 @@ export class PlainText {
   }
 }
 
+/** Registers schema registry routes with Fastify. It passes each handler a `Call`, and serializes the result. */
 export class Routes {
   readonly #app: FastifyInstance;
   readonly #context: HttpContext;
@@ -88,6 +88,7 @@ export class Routes {
     const { config, timeBudget } = this.#context;
     const memory = this.#context.admitted(request);
     const maxBytes = Math.max(MAX_LIST_BYTES, config.httpMaxInFlightBytes);
+
     let heldBytes = 0;
     const reserve = (bytes: number): void => {
       if (request.method !== 'GET') return;
@@ -98,6 +99,7 @@ export class Routes {
       }
       heldBytes = bytes;
     };
+
     let body: Buffer;
     if (result instanceof Object && Symbol.iterator in result) {
       const slices = slicesOf(request, timeBudget).begin();
@@ -106,9 +108,11 @@ export class Routes {
       for (const item of result as Iterable<unknown>) {
         if (slices.isOver) await slices.pause();
         if (item === undefined) continue;
+
         const text = JSON.stringify(item);
         // As strings, long items would be promoted to the old generation, where several lists pile up as garbage.
         texts.push(text.length > Buffer.poolSize ? Buffer.from(text) : text);
+
         listBytes += Buffer.byteLength(texts.at(-1)!) + 1;
         if (listBytes > maxBytes) {
           throw new RegistryError(
@@ -118,13 +122,16 @@ export class Routes {
         }
         reserve(listBytes + ITEM_BYTES * (Array.isArray(result) ? result : texts).length);
       }
+
       body = await listAsJson(texts, (text) => text, timeBudget);
     } else body = Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
+
     reserve(body.length);
     return body;
   }
 }
 
+/** Wraps a schema registry request for the route handlers. */
 export class Call {
   readonly registry: SchemaRegistry;
   readonly #request: Request;
@@ -214,6 +221,7 @@ export class Call {
     const body = this.body;
     const refused = UNSUPPORTED_MEMBERS.find((name) => [body[name]].flat().some(Boolean));
     if (refused !== undefined) throw unsupported(refused);
+
     const given = <T>(name: string, is: (value: unknown) => value is T, what: string): T | undefined => {
       const value = body[name] ?? undefined;
       if (value === undefined || is(value)) return value;
@@ -221,12 +229,14 @@ export class Call {
     };
     const isString = (value: unknown) => typeof value === 'string';
     const isReferences = (value: unknown) => Array.isArray(value) && value.every(isReference);
+
     const list = given(
       'references',
       (value): value is SchemaRequest['references'] => isReferences(value),
       'a list of objects with name, subject and version',
     );
     const [id = -1, version = 0] = ['id', 'version'].map((name) => given(name, isInteger, 'an integer'));
+
     return {
       subject: this.scope,
       owner: this.#context.poolClientOf(this.#request),

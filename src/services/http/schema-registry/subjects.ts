@@ -27,25 +27,31 @@ export function subjectRoutes(routes: Routes): void {
     const all = await call.run(sorted(state.subjects()));
     return call.page(all, (subject) => (hasPrefix(subject) && isListed(subject) ? subject : undefined));
   });
+
   routes.add('POST /subjects/:subject', async (call) => {
     const state = await call.read();
     return call.shown(state, await call.registry.lookUp(state, call.schemaRequest, call.flag('deleted')));
   });
+
   routes.add('DELETE /subjects/:subject', (call) =>
     call.change((state) => deleteSubject(state, call.subjectIn(state), call.flag('permanent'))),
   );
+
   routes.add('GET /subjects/:subject/metadata', async (call) => {
     const state = await call.read();
     const keys = call.queries('key');
     const values = call.queries('value');
     const matches = ({ metadata }: SchemaVersion) =>
       keys.every((key, at) => metadata?.properties?.[key] === values[at]);
+
     const versions = versionsOf(state, call.subjectIn(state), call.flag('deleted'));
     const [found] = await call.run(filtered(newestFirst(versions), matches, 1));
     if (found === undefined) throw new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
     return call.shown(state, found);
   });
+
   versionRoutes(routes);
+
   routes.add('POST /compatibility/subjects/:subject/versions', (call) => compatibility(call));
   routes.add('POST /compatibility/subjects/:subject/versions/:version', (call) =>
     compatibility(call, parseVersion(call.param('version'))),
@@ -63,15 +69,19 @@ function versionRoutes(routes: Routes): void {
       return isOnlyDeleted ? undefined : version;
     });
   });
+
   routes.add('POST /subjects/:subject/versions', async (call) => {
     const { id, version, guid, schemaType, references, metadata, ruleSet, schema } = await register(call);
     return { id, version, guid, schemaType, references, metadata, ruleSet, schema };
   });
+
   routes.add('GET /subjects/:subject/versions/:version', async (call) => call.shown(...(await versionIn(call))));
+
   routes.add(
     'GET /subjects/:subject/versions/:version/schema',
     async (call) => new PlainText((await call.shown(...(await versionIn(call)))).schema),
   );
+
   routes.add('GET /subjects/:subject/versions/:version/referencedby', async (call) => {
     const [state, stored] = await versionIn(call, true);
     const referrers = state.referrersOf(stored).filter(({ deleted }) => !deleted || call.flag('deleted'));
@@ -80,6 +90,7 @@ function versionRoutes(routes: Routes): void {
       Number,
     );
   });
+
   routes.add('DELETE /subjects/:subject/versions/:version', (call) => {
     const version = parseVersion(call.param('version'));
     return call.change((state) => deleteVersion(state, call.subjectIn(state), version, call.flag('permanent')));

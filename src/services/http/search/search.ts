@@ -64,14 +64,17 @@ export async function search(
       .catch((cause: unknown) => {
         throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
       });
+
   // Run an empty task first, which validates the search and starts a sandbox thread before the time budget begins to
   // count down.
   await examine([]);
+
   const found: ConsumedMessage[] = [];
   let searched = 0;
   let readBytes = 0;
   let foundBytes = 0;
   let foundKeptBytes = 0;
+
   const startMs = clock.monotonic();
   const leftMs = (ms: number): number => Math.max(0, startMs + ms - clock.monotonic());
   const isOver = (): boolean => readBytes >= MAX_BYTES || leftMs(Math.max(MAX_MS, maxWaitMs)) === 0;
@@ -81,23 +84,28 @@ export async function search(
     readBytes += batches.length;
     return mayBeIn(batches);
   };
+
   let heldBytes = 0;
   const finish = (): Found => {
     memory.shrink(heldBytes);
     return { messages: found, searched: searched + reader.leftOut };
   };
+
   do {
     const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
     const piece: DecodedMessage[] = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants, isOver });
     if (piece.length === 0) break;
+
     memory.shrink(heldBytes);
     heldBytes = piece.reduce((sum, each) => sum + keptBytes(each), foundKeptBytes);
     if (!memory.grow(heldBytes)) throw new NoMemory();
+
     for (let at = 0; at < piece.length; ) {
       for (const isMatch of await examine(piece.slice(at))) {
         const examined = piece[at++]!;
         searched++;
         if (!isMatch) continue;
+
         const message = examined.stored ?? examined;
         detach(message);
         found.push(message);
@@ -105,11 +113,13 @@ export async function search(
         foundKeptBytes += keptBytes(message);
         if (isFull()) break;
       }
+
       if (!isFull() && !isOver()) continue;
       reader.unread(piece.slice(at));
       return finish();
     }
   } while (!isOver());
+
   return finish();
 }
 

@@ -1,5 +1,3 @@
-/** A searchable view of a message. Its texts and fields are computed lazily. */
-
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
 
@@ -23,6 +21,7 @@ export function contentOf({ key, value, headers }: Pick<ConsumedMessage, 'key' |
   return content;
 }
 
+/** A searchable view of a message. Its texts and fields are computed lazily. */
 export class SearchedMessage {
   readonly #content: Content;
   #texts: string[] | undefined;

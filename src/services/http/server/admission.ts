@@ -1,7 +1,3 @@
-/**
- * Admission control across all HTTP requests: limits their number and the total size of their bodies and responses.
- * Each client gets a fair share.
- */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BytePool } from '../../../common/async/byte-pool.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
@@ -44,6 +40,10 @@ export interface Admitted {
   release(): void;
 }
 
+/**
+ * Admission control across all HTTP requests: limits their number and the total size of their bodies and responses.
+ * Each client gets a fair share.
+ */
 export class Admission {
   readonly #requests: FairPool;
   readonly #bytes: FairPool;
@@ -84,6 +84,7 @@ export class Admission {
     const fitsAsSmall = bytes <= SMALL_BODY_BYTES && this.#bytes.used + bytes <= this.#bytes.capacity;
     if (!fitsAsSmall && !this.#hasCapacity(client, bytes)) throw limitReached('bytes', this.#bytes, client);
     if (!this.#requests.tryTake(client)) throw limitReached('requests', this.#requests, client);
+
     let held = bytes;
     let unsent = 0;
     let isRequest = true;
@@ -92,21 +93,25 @@ export class Admission {
     /** Reference count: the request itself, plus each task that outlives it. */
     let holders = 1;
     this.#bytes.take(client, bytes);
+
     const shrink = (less: number): void => {
       if (isReleased) return;
       held -= less;
       this.#bytes.release(client, less);
     };
+
     const last = (): void => {
       if (isRequest) this.#requests.release(client);
       isRequest = false;
       shrink(held);
     };
+
     const releaseReference = (): void => {
       if (--holders > 0) return;
       last();
       isReleased = true;
     };
+
     return {
       grow: (more) => {
         if (isReleased || !this.#hasCapacity(client, more)) return false;

@@ -54,18 +54,23 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
       else refuseBytes(failure, socket);
     },
   };
+
   const app = newApp(base);
   https?.watch(app.server);
+
   if (options.isOnlyRegistry) serveOtherApp(app, base, { ...schemaRegistry, wants: () => true });
   else if (brokerOptions !== undefined) {
     serveOtherApp(app, base, restProxy);
     if (config.schemaRegistry !== 'off') serveOtherApp(app, base, schemaRegistry);
   }
+
   const isResponding = watchPipelined(app.server, context.timeBudget);
   if (options.isOnlyRegistry) return app;
+
   // Register WebSocket support first, because its hook must close the connection if a later hook rejects the upgrade.
   await acceptWebSockets(app, context);
   addRules(app, base);
+
   const describeApi = openApi(app, config);
   healthRoutes(app, broker);
   metricsRoutes(app, context, { broker, http: metrics });
@@ -74,6 +79,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
     topicApis(app, context);
     adminApis(app, context, brokerOptions);
   }
+
   registerJsonParser(app, context.timeBudget);
   describeApi();
   return app;

@@ -1,10 +1,3 @@
-/**
- * Authenticates the broker's users by password or bearer token. Credentials that are not cached are verified off the
- * event loop, before admission control. Failure responses are delayed, as on the Kafka listeners. If too many logins
- * from one client network are pending, further attempts from it are rejected without checking the credentials (ADR
- * 0079).
- */
-
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
@@ -59,6 +52,12 @@ export function loginEnded(): KafkaError {
 
 const ANONYMOUS_LOGIN: Login = { principal: ANONYMOUS, holds: () => true };
 
+/**
+ * Authenticates the broker's users by password or bearer token. Credentials that are not cached are verified off the
+ * event loop, before admission control. Failure responses are delayed, as on the Kafka listeners. If too many logins
+ * from one client network are pending, further attempts from it are rejected without checking the credentials (ADR
+ * 0079).
+ */
 export class Authentication {
   /** The supported authentication schemes, or null if authentication is not required. */
   readonly #schemes: readonly HttpLogins[] | null;

@@ -58,8 +58,10 @@ export function newApp({ context: { config, logger }, https, refuse }: BaseAppOp
     logController: new LogController({ disableRequestLogging: true }),
     schemaController: WITHOUT_COMPILERS,
   });
+
   validate(app);
   app.setSerializerCompiler(() => (value) => JSON.stringify(value));
+
   app.setErrorHandler((failure, request, reply) => {
     const problemDetails = problemOfBody(failure, request) ?? problemOf(failure);
     if (problemDetails.error === 'UNKNOWN_SERVER_ERROR' && !request.socket.destroyed) {
@@ -68,9 +70,11 @@ export function newApp({ context: { config, logger }, https, refuse }: BaseAppOp
         'an HTTP request failed',
       );
     }
+
     if (problemDetails.status === 503 || problemDetails.status === 429) reply.header('retry-after', RETRY_AFTER_S);
     return sendProblem(reply, problemDetails);
   });
+
   app.setNotFoundHandler((request, reply) => {
     const failure = new KafkaError(
       'RESOURCE_NOT_FOUND',
@@ -78,6 +82,7 @@ export function newApp({ context: { config, logger }, https, refuse }: BaseAppOp
     );
     return sendProblem(reply, problemOf(failure));
   });
+
   return app;
 }
 
@@ -85,6 +90,7 @@ export function newApp({ context: { config, logger }, https, refuse }: BaseAppOp
 export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   const { context, authentication, slots, metrics, tracing, refuse } = options;
   const { config, logger, origins } = context;
+
   app.addHook('onRequest', (request, reply, done) => {
     reply.header('x-request-id', request.id);
     // If the connection has been unauthenticated for too long, close it after this response. Closing it from a timer
@@ -94,10 +100,12 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     reply.header('connection', 'close');
     done(context.stopping.reason);
   });
+
   watchBodies(app, context.clock, (socket) => {
     refuse(Object.assign(new Error('Request timeout'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket);
     socket.destroySoon();
   });
+
   // Run these checks before admission, so that a rejected request does not use any resources.
   if (config.httpAuthentication === null) app.addHook('onRequest', rejectUnknownHosts(ownNames(config)));
   app.addHook('onRequest', origins.allow);
@@ -106,6 +114,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     if (request.method === 'POST') origins.rejectWithoutPreflight.call(this, request, reply, done);
     else done();
   });
+
   const shares = new WeakMap<FastifyRequest, Admitted>();
   app.addHook('onRequest', (request, reply, done) => {
     // Health probes bypass admission control, so that unauthenticated clients cannot use up request slots.
@@ -120,12 +129,14 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
       done(failure as KafkaError);
     }
   });
+
   app.addHook('onSend', (request, _reply, payload, done) => {
     const bytes = typeof payload === 'string' || Buffer.isBuffer(payload) ? Buffer.byteLength(payload) : 0;
     // The request may have taken effect, so an error status would be misleading.
     if (shares.get(request)?.sending(bytes) === false) request.socket.destroy();
     done();
   });
+
   app.addHook('onResponse', (request, reply, done) => {
     const { method } = request;
     const route = request.routeOptions.url ?? 'none';
@@ -136,6 +147,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     );
     done();
   });
+
   if (tracing !== undefined) traceRequests(app, tracing);
   refuseOtherMethods(app);
 }

@@ -1,7 +1,3 @@
-/**
- * Connection admission for the HTTP listeners (ADR 0079), subject to the same quotas as Kafka connections. A full
- * listener evicts an idle connection instead of rejecting the new one, and no single client can occupy all connections.
- */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { FairEviction } from '../../../common/collections/fair-eviction.ts';
@@ -55,6 +51,10 @@ interface Slot {
   requests: number;
 }
 
+/**
+ * Connection admission for the HTTP listeners (ADR 0079), subject to the same quotas as Kafka connections. A full
+ * listener evicts an idle connection instead of rejecting the new one, and no single client can occupy all connections.
+ */
 export class ConnectionSlots {
   readonly #options: ConnectionSlotsOptions;
   readonly #clock: Clock;
@@ -87,26 +87,33 @@ export class ConnectionSlots {
     const { maxConnections, warn } = this.#options;
     const listener: Listener = { open: 0, idle: new FairEviction(), busy: new FairPool(maxConnections) };
     const isForFiles = lastDescriptors();
+
+    // Take over the server's connection handlers, so that they see only admitted connections.
     const handlers = server.listeners('connection');
     const serve = (socket: Socket): void => {
       for (const handler of handlers) handler.call(server, socket);
     };
     server.removeAllListeners('connection');
+
     server.on('connection', (socket: Socket) => {
       // The server emits 'connection' a second time for a socket that requested an unsupported upgrade (see
       // `routes/websocket.ts`).
       if (this.#slots.has(socket)) return serve(socket);
+
       socket.on('error', () => socket.destroy());
       if (socket.remoteAddress === undefined) return void socket.destroy();
+
       const ip = javaAddress(socket.remoteAddress);
       const refuse = (reason: string): void => {
         this.#options.counts.refusedConnections++;
         warn(`an HTTP connection was rejected: ${reason}`, ip);
         socket.destroy();
       };
+
       if (isForFiles(socket)) return refuse(DESCRIPTORS_EXHAUSTED);
       // Kafka listeners delay closing a throttled connection; HTTP connections are rejected immediately.
       if (this.#options.addressThrottleMs(ip) > 0) return refuse('its address has exceeded connection_creation_rate');
+
       const admit = (release: () => void): void => {
         if (socket.destroyed) release();
         else if (listener.open < maxConnections || this.#evictFrom(listener)) {
@@ -121,6 +128,7 @@ export class ConnectionSlots {
       };
       this.#quotas.arrive({ ip, admit, refuse }, QUOTA_LISTENER);
     });
+
     server.prependListener('secureConnection', (secured: Socket) => {
       const slot = this.#slots.get(secured) ?? this.#open.get(endpointsOf(secured));
       if (slot === undefined) return void secured.destroy();
@@ -181,11 +189,13 @@ export class ConnectionSlots {
     // The OS may reuse an address and port before Node reports that the old connection has closed.
     const stale = this.#open.get(key);
     stale?.free();
+
     const handshake = isTls
       ? this.#clock.after(HANDSHAKE_TIMEOUT_MS, () =>
           this.#close(slot, `its TLS handshake took longer than ${HANDSHAKE_TIMEOUT_MS} ms`),
         )
       : undefined;
+
     const free = (): void => {
       if (this.#open.get(key) !== slot) return;
       socket.destroy();
@@ -196,6 +206,7 @@ export class ConnectionSlots {
       counts.connections = this.#open.size;
       release();
     };
+
     const openedMs = this.#clock.monotonic();
     const slot: Slot = { socket, listener, ip, openedMs, handshake, free, isAuthenticated: false, requests: 0 };
     this.#open.set(key, slot);

@@ -1,9 +1,3 @@
-/**
- * The HTTP server, loaded only if `http.listeners` is set. Requests reach the broker through local clients, one per
- * user and connection, so the same checks, limits and ACLs apply as for Kafka clients. A controller-only node serves
- * only health and metrics.
- */
-
 import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -81,6 +75,11 @@ interface Parts {
   readonly history: History | undefined;
 }
 
+/**
+ * The HTTP server, loaded only if `http.listeners` is set. Requests reach the broker through local clients, one per
+ * user and connection, so the same checks, limits and ACLs apply as for Kafka clients. A controller-only node serves
+ * only health and metrics.
+ */
 export class HttpServer {
   readonly #parts: Parts;
   #stopped: Promise<void> | undefined;
@@ -118,16 +117,19 @@ export class HttpServer {
     const stopping = new AbortController();
     // Disable the listener leak warning, because every stream and WebSocket adds an abort listener.
     setMaxListeners(0, stopping.signal);
+
     const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
     const metrics = new HttpMetrics(admission);
     const messages = messagePool(config.httpMaxInFlightBytes);
     const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes);
+
     const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, clock, logger }) : null;
     const authentication = new Authentication({ config, broker, https, failures: metrics.failedLogins, clock, logger });
     const poolClientOf = (request: FastifyRequest): string =>
       poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
+
     const admitted = new WeakMap<FastifyRequest, Admitted>();
     const unfinished = new Set<Promise<void>>();
     const resets: (() => Promise<void>)[] = [];
@@ -137,6 +139,7 @@ export class HttpServer {
     );
     let turn = 0;
     let registry: Promise<SchemaRegistry> | undefined;
+
     const context: HttpContext = {
       config,
       clock,
@@ -189,10 +192,12 @@ export class HttpServer {
       operations: new OperationRunner(),
     };
     context.onReset(() => context.operations.stop('the broker was reset'));
+
     const warnings = new RepeatedWarnings(clock);
     const warn = (message: string, clientHost?: string): void =>
       warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
     const onRefused = (reason: Error): void => warn(`an HTTP connection was rejected: ${reason.message}`);
+
     const slots = new ConnectionSlots({
       maxConnections: config.httpMaxConnections,
       limits: broker.connectionLimits(broker.settings()),
@@ -202,10 +207,12 @@ export class HttpServer {
       clock,
       warn,
     });
+
     const apps: FastifyInstance[] = [];
     const otherPorts: ListeningPort[] = [];
     const listeners: HttpEndpoint[] = [];
     const schemaRegistryListeners: HttpEndpoint[] = [];
+
     const brokerOptions = isBroker(broker)
       ? {
           broker,
@@ -217,12 +224,14 @@ export class HttpServer {
     const history = brokerOptions?.history;
     brokerOptions?.broker.report('history', () => brokerOptions.history.columns());
     brokerOptions?.broker.report('throttled', () => throttledClients(brokerOptions.broker.quotaUsage()));
+
     const unfollow = [
       broker.onConfigs({
         check: async () => {},
         altered: (settings) => slots.updateLimits(broker.connectionLimits(settings)),
       }),
     ];
+
     try {
       for (const endpoint of endpoints) {
         const isOnlyRegistry = config.schemaRegistryListeners.includes(endpoint);
@@ -238,12 +247,14 @@ export class HttpServer {
           https: endpoint.scheme === 'https' ? https : null,
         });
         apps.push(app);
+
         slots.guard(app.server, endpoint.scheme === 'https');
         const [bound, key] = isOnlyRegistry
           ? [schemaRegistryListeners, 'schema.registry.listeners']
           : [listeners, 'http.listeners'];
         bound.push(await listen(app, endpoint, otherPorts, onRefused, key));
       }
+
       if (https !== null) unfollow.push(https.follow(apps.map(({ server }) => server)));
     } catch (failure) {
       for (const stop of unfollow) stop();
@@ -252,6 +263,7 @@ export class HttpServer {
       await Promise.all([...apps, ...otherPorts].map((open) => open.close()));
       throw failure;
     }
+
     return new HttpServer({
       listeners,
       schemaRegistryListeners,

@@ -1,7 +1,4 @@
-/**
- * Provides TLS for `https://` listeners, configured by `listener.name.https.ssl.*` or `ssl.*`. Certificates are read at
- * startup and whenever a config or a file changes. This module is loaded only if an HTTPS listener is configured.
- */
+/** This module is loaded only if an HTTPS listener is configured. */
 
 import type { ServerOptions } from 'node:https';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
@@ -37,6 +34,10 @@ export interface HttpsOptions {
 type Secured = FastifyRequest['socket'] &
   Parameters<typeof distrustOf>[0] & { getPeerX509Certificate(): { readonly raw: Buffer } | undefined };
 
+/**
+ * Provides TLS for `https://` listeners, configured by `listener.name.https.ssl.*` or `ssl.*`. Certificates are read at
+ * startup and whenever a config or a file changes.
+ */
 export class Https {
   readonly #options: HttpsOptions;
   readonly #mapper: SslPrincipalMapper;

@@ -33,8 +33,10 @@ export async function listen(
       if (first !== '::' || codeOf(failure) !== 'EAFNOSUPPORT') throw failure;
       return listenOn('0.0.0.0');
     });
+
     // Fastify stops handling server errors once it is listening, and an unhandled error would crash the process.
     app.server.on('error', onRefused);
+
     const address = app.server.address();
     const bound = { scheme, host, port: address === null || typeof address === 'string' ? port : address.port };
     for (const other of more) {
@@ -52,6 +54,7 @@ export async function listen(
         () => {},
       );
     }
+
     return bound;
   } catch (cause) {
     const why =

@@ -1,9 +1,3 @@
-/**
- * Cross-origin protection, needed because browsers attach cached credentials to requests from any page. With CORS, only
- * the origins in `access.control.allow.origin` can send JSON or read responses. Requests that have no preflight are
- * checked here: WebSockets, non-JSON POSTs, and GETs that consume messages.
- */
-
 import type { FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ServiceConfig } from '../../../broker/node/facade.ts';
@@ -16,6 +10,11 @@ const METHODS = 'GET, POST, PUT, PATCH, DELETE';
 const READABLE_HEADERS = 'idempotency-replayed, location, retry-after, x-request-id';
 const PREFLIGHT_MAX_AGE_S = 600;
 
+/**
+ * Cross-origin protection, needed because browsers attach cached credentials to requests from any page. With CORS, only
+ * the origins in `access.control.allow.origin` can send JSON or read responses. Requests that have no preflight are
+ * checked here: WebSockets, non-JSON POSTs, and GETs that consume messages.
+ */
 export class Origins {
   readonly #allowed: ReadonlySet<string>;
 

@@ -41,17 +41,21 @@ export async function serveMember(
 ): Promise<void> {
   rejectInvalidGroupOptions(query);
   await client.topicMetadata(topic, { allowAutoTopicCreation: false });
+
   const { group, offset, isolation } = query;
   const { socket, signal } = options;
   const { clock, config } = options.context;
+
   const left = new AbortController();
   const leave = (): void => left.abort();
   signal.addEventListener('abort', leave, { once: true });
   if (signal.aborted) leave();
+
   /** The last known committed offsets of this member's partitions. */
   const kept = new Map<number, number>();
   const read = (offsets: ReadonlyMap<number, number>): void =>
     consumer.assign(new TopicReader({ client, clock, topic, offsets, isolation }));
+
   const cluster = client.cluster.apart({ clock });
   const membership = new GroupMembership({
     cluster,
@@ -80,6 +84,7 @@ export async function serveMember(
       void consumer.send(offsetsFrame('revoked', committed));
     },
   });
+
   const consumer = new WebSocketConsumer({
     ...options,
     acknowledges: true,
@@ -89,6 +94,7 @@ export async function serveMember(
       return isCommitted;
     },
   });
+
   socket.resume();
   const serving = consumer.serve().finally(leave);
   try {
@@ -96,6 +102,7 @@ export async function serveMember(
   } catch (failure) {
     consumer.end(failure);
   }
+
   await serving;
   cluster.close();
 }

@@ -109,6 +109,7 @@ export class TextLimit {
   }
 }
 
+/** Thrown if a value exceeds its size limit while it is being encoded. */
 export class ValueTooLargeError extends Error {
   override readonly name = 'ValueTooLargeError';
 }

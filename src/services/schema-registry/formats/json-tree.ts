@@ -3,6 +3,7 @@ import { JsonScanner } from '../../../common/collections/json-scanner.ts';
 import { invalidSchema, invalidValue } from '../errors.ts';
 import { checkDepth } from './format.ts';
 
+/** A JSON number that is kept as text, so that it loses no precision. */
 export class JsonNumber {
   /** The number exactly as it was written in the JSON text. */
   readonly text: string;
@@ -43,15 +44,18 @@ export function parseJson(text: string, isValue = false): JsonTree {
   const scanner = new JsonScanner(text);
   const fail = ({ start } = scanner) =>
     invalidSchema(`invalid JSON at position ${start}: ${text.slice(start, start + 20) || 'unexpected end of input'}`);
+
   const next = (): string => {
     for (SPACE.lastIndex = scanner.end; SPACE.test(text); ) scanner.end = SPACE.lastIndex;
     scanner.next();
     return scanner.text;
   };
+
   const string = (token: string): string => {
     if (!token.startsWith('"') || !scanner.isScalar()) throw fail();
     return JSON.parse(token);
   };
+
   function value(first: string, depth: number): JsonTree {
     checkDepth(depth, isValue ? invalidValue : invalidSchema);
     if (first !== '[' && first !== '{') {
@@ -59,9 +63,11 @@ export function parseJson(text: string, isValue = false): JsonTree {
       if (literal !== undefined) return literal;
       return !first.startsWith('"') && scanner.isScalar() ? new JsonNumber(first) : string(first);
     }
+
     const [parts, end] = first === '[' ? [[] as JsonTree[], ']'] : [new Map<string, JsonTree>(), '}'];
     let token = next();
     if (token === end) return parts;
+
     for (; ; token = next()) {
       if (Array.isArray(parts)) parts.push(value(token, depth + 1));
       else {
@@ -70,11 +76,13 @@ export function parseJson(text: string, isValue = false): JsonTree {
         if (isValue && parts.has(key)) throw invalidValue(`the property ${key} is repeated`);
         parts.set(key, value(next(), depth + 1));
       }
+
       token = next();
       if (token === end) return parts;
       if (token !== ',') throw fail();
     }
   }
+
   const tree = value(next(), 0);
   if (next() !== '') throw fail();
   return tree;

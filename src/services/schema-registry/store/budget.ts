@@ -1,8 +1,3 @@
-/**
- * Limits the memory of the registry's state (ADR 0125). Anyone who may register schemas can also produce compressed
- * records to `_schemas`, so a few requests could otherwise exhaust every broker's heap. A replaced or deleted record is
- * refunded at once, because compaction needs a segment roll, and therefore a write that a full registry would refuse.
- */
 import { getHeapStatistics } from 'node:v8';
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import { countValues } from '../../../common/collections/untrusted-json.ts';
@@ -21,6 +16,11 @@ export function maxRegistryBytes(): number {
   return Math.max(128 * 1024 ** 2, Math.floor(getHeapStatistics().heap_size_limit / 8));
 }
 
+/**
+ * Limits the memory of the registry's state (ADR 0125). Anyone who may register schemas can also produce compressed
+ * records to `_schemas`, so a few requests could otherwise exhaust every broker's heap. A replaced or deleted record is
+ * refunded at once, because compaction needs a segment roll, and therefore a write that a full registry would refuse.
+ */
 export class RegistryBudget {
   readonly #maxBytes: number;
   #usedBytes = 0;

@@ -1,8 +1,3 @@
-/**
- * The in-memory state of `_schemas`. Only `apply` changes it, so all brokers have the same state at the same offset.
- * A list can have over 100,000 items, so it is built once per change and shared. Scan it in time slices.
- */
-
 import { isInteger, type Reference } from '../../../client/schemas/schema-content.ts';
 import { excessOfRecord } from '../../../client/schemas/schemas-topic.ts';
 import { countWhile } from '../../../common/collections/binary-search.ts';
@@ -23,6 +18,10 @@ interface Subject {
   sorted: Record<'all' | 'live', readonly SchemaVersion[]> | undefined;
 }
 
+/**
+ * The in-memory state of `_schemas`. Only `apply` changes it, so all brokers have the same state at the same offset.
+ * A list can have over 100,000 items, so it is built once per change and shared. Scan it in time slices.
+ */
 export class RegistryState {
   /**
    * The configs of subjects and contexts, keyed by subject name. A context is keyed as `:.context:`, and the default
@@ -194,6 +193,7 @@ export class RegistryState {
     timestampMs: number,
   ): { ours: string; isSkipped?: boolean } | undefined {
     const subject = typeof key.subject === 'string' ? qualified(key.subject) : '';
+
     switch (key.keytype) {
       case 'SCHEMA': {
         if (!isInteger(key.version)) return undefined;
@@ -208,6 +208,7 @@ export class RegistryState {
         const isSkipped = value !== null && this.version(subject, key.version) === previous;
         return { ours: schemaKey({ subject, version: key.version }), isSkipped };
       }
+
       case 'CONFIG': {
         const isSkipped = value !== null && excessOfRecord(subject, value) !== undefined;
         this.#aliases.delete(withoutAlias(this, subject), subject);
@@ -216,10 +217,12 @@ export class RegistryState {
         if (withoutAlias(this, subject) !== subject) this.#aliases.add(withoutAlias(this, subject), subject);
         return { ours: subjectKey('CONFIG', subject), isSkipped };
       }
+
       case 'MODE':
         if (typeof value?.mode === 'string') this.modes.set(subject, value.mode);
         else this.modes.delete(subject);
         return { ours: subjectKey('MODE', subject) };
+
       case 'CONTEXT':
         if (typeof key.context !== 'string') return undefined;
         this.#contextList = undefined;
@@ -228,17 +231,21 @@ export class RegistryState {
         if (!this.contexts.has(key.context)) this.#contextRanks.delete(key.context);
         else getOrInsert(this.#contextRanks, key.context, () => this.#appliedRecords);
         return { ours: contextKey(key.context) };
+
       case 'DELETE_SUBJECT':
         if (isInteger(value?.version)) this.#deletion = this.#deleteUpTo(subject, value.version);
         return undefined;
+
       case 'CLEAR_SUBJECT':
         if (value !== null) this.#deletion = this.#clearDeleted(subject);
         return undefined;
+
       case 'NOOP':
         for (const [context, id] of Object.entries(isObject(value?.highestIds) ? value.highestIds : {})) {
           if (isInteger(id)) this.#noteId(context, id);
         }
         return undefined;
+
       default:
         return undefined;
     }
@@ -327,6 +334,7 @@ export function indexKey(key: string): string {
   return key.length <= 256 ? key : digestKey(key);
 }
 
+/** A multimap from string keys to sets of values. */
 class Index<T extends string | SchemaVersion> {
   /** Most keys have one value, which is stored without a set, because a set takes more memory than a small version. */
   readonly #entries = new Map<string, T | Set<T>>();

@@ -1,9 +1,3 @@
-/**
- * Keeps an in-memory copy of `_schemas`. Every call first reads to the end of the topic using the caller's client, so
- * callers see all earlier changes made through any broker, and the topic's ACLs and the caller's quotas apply. No
- * broker is elected as the only writer. Instead, when changes are concurrent, `appendAt` accepts one of them, and the
- * others are re-evaluated against the new state.
- */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -52,6 +46,12 @@ interface Copy {
   isChecked: boolean;
 }
 
+/**
+ * Keeps an in-memory copy of `_schemas`. Every call first reads to the end of the topic using the caller's client, so
+ * callers see all earlier changes made through any broker, and the topic's ACLs and the caller's quotas apply. No
+ * broker is elected as the only writer. Instead, when changes are concurrent, `appendAt` accepts one of them, and the
+ * others are re-evaluated against the new state.
+ */
 export class SchemaStore {
   readonly #place: TopicPartition;
   readonly #timeBudget: TimeBudget;
@@ -116,6 +116,7 @@ export class SchemaStore {
     const endMs = clock.monotonic() + TIMEOUT_MS;
     const retrying = <R>(work: () => Promise<R>): Promise<R> =>
       retryingUnlessThrottled(cluster, work, endMs - clock.monotonic());
+
     return this.#changes.run(async () => {
       while (clock.monotonic() < endMs) {
         const copy = await retrying(async () => {
@@ -123,10 +124,12 @@ export class SchemaStore {
           return topicId === null ? undefined : this.#catchUp(cluster, topicId);
         });
         const offset = copy?.offset ?? 0;
+
         const decision = await (copy?.state ?? new RegistryState()).decide(decide);
         if (decision === undefined) continue;
         const { records, result, mayUseReserve } = decision;
         if (records.length === 0) return result;
+
         checkKeys(records);
         if (copy === undefined) await retrying(() => createSchemasTopic(cluster, topic));
         else {
@@ -136,8 +139,10 @@ export class SchemaStore {
           if (isCurrent) copy.budget.checkFits(records, mayUseReserve);
           if (isCurrent && (await retrying(() => appendAt(cluster, this.#place, offset, records)))) return result;
         }
+
         await this.#timeBudget.slices().pause();
       }
+
       throw new KafkaError('REQUEST_TIMED_OUT', `timed out because of concurrent writes to ${topic}; try again`);
     });
   }

@@ -81,6 +81,7 @@ function* createPool(group: ShareGroupSpec, topicIds: readonly string[]): Genera
 
 function* balance({ partitions, members }: Pool): Generator<undefined, void> {
   if (partitions.length === 0) return;
+
   /** The number of members that should share each partition. */
   const sharing = Math.ceil(members.length / partitions.length);
   const total = sharing * partitions.length;
@@ -88,6 +89,7 @@ function* balance({ partitions, members }: Pool): Generator<undefined, void> {
     member,
     quota: Math.ceil((total * (index + 1)) / members.length) - Math.ceil((total * index) / members.length),
   }));
+
   // When a member is over its quota, first take away the partitions that are shared by too many members.
   for (const minSharing of [sharing, 0]) {
     for (const { member, quota } of quotas) {
@@ -97,10 +99,12 @@ function* balance({ partitions, members }: Pool): Generator<undefined, void> {
       }
     }
   }
+
   for (const partition of partitions) {
     yield;
     for (const member of partition.members) if (partition.members.size > sharing) revoke(partition, member);
   }
+
   const unfilled = new Set(quotas);
   for (const partition of partitions) {
     yield;

@@ -24,8 +24,10 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
   /** The number of members that can still get one partition more than `minQuota`. */
   let extras = total % members.size;
   let membersLeft = members.size;
+
   const targets = new Map<string, Map<string, number[]>>();
   const unfilled: { readonly target: Map<string, number[]>; readonly quota: number }[] = [];
+  // The assignment is sticky: each member keeps its current partitions, up to its quota.
   for (const [memberId, { assignment }] of members) {
     yield;
     let takesExtra = extras > 0;
@@ -38,17 +40,20 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
       for (const partition of partitions.slice(quota)) free.push([id, partition]);
       quota -= kept.length;
     }
+
     // If this member is still below its quota, it gives up its claim to one of the remainder partitions, provided that
     // enough other members are left to take them all.
     if (takesExtra && quota > 0 && membersLeft > extras) {
       takesExtra = false;
       quota--;
     }
+
     if (takesExtra) extras--;
     if (quota > 0) unfilled.push({ target, quota });
     membersLeft--;
     targets.set(memberId, target);
   }
+
   let next = 0;
   for (const { target, quota } of unfilled) {
     yield;
@@ -56,6 +61,7 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
     for (const partitions of target.values()) partitions.sort((a, b) => a - b);
     next += quota;
   }
+
   return targets;
 }
 

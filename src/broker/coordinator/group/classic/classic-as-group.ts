@@ -7,6 +7,7 @@ import type { ClassicGroup } from './group.ts';
 import { restartSession } from './rebalance.ts';
 import { STATE_NAMES } from './states.ts';
 
+/** Adapts a classic group to the protocol-independent `Group` interface. */
 export class ClassicAsGroup implements Group {
   readonly type = 'classic';
   readonly #groups: ClassicGroups;

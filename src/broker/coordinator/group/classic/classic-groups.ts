@@ -1,5 +1,3 @@
-/** The in-memory classic groups of one __consumer_offsets partition. */
-
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Clock } from '../../../../common/platform/clock.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
@@ -28,6 +26,7 @@ export interface ClassicGroupsOptions {
   saved(groupId: string): GroupMetadataValue | null | undefined;
 }
 
+/** The in-memory classic groups of one __consumer_offsets partition. */
 export class ClassicGroups {
   readonly timers: ShardTimers<GroupRecord>;
   readonly clock: Clock;

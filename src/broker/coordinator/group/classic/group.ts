@@ -1,8 +1,3 @@
-/**
- * The in-memory state of a classic group. Rebalances are not persisted; only completed generations are, and the group
- * is restored from the latest one when its partition is loaded.
- */
-
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { MemberProtocol } from '../requests.ts';
 import { type ClassicMember, EMPTY_ASSIGNMENT, type Join } from './member.ts';
@@ -21,6 +16,10 @@ export interface ClassicGroupInit {
   readonly members: readonly ClassicMember[];
 }
 
+/**
+ * The in-memory state of a classic group. Rebalances are not persisted; only completed generations are, and the group
+ * is restored from the latest one when its partition is loaded.
+ */
 export class ClassicGroup {
   readonly groupId: string;
   #state: ClassicState;

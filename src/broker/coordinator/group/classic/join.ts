@@ -115,12 +115,14 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
     if (groupInstanceId !== null) return reject(join, 'UNKNOWN_MEMBER_ID', memberId);
     return addMember(groups, group, join, memberId);
   }
+
   let member: ClassicMember;
   try {
     member = group.checkMember(memberId, groupInstanceId);
   } catch (failure) {
     return reject(join, toKafkaError(failure).error, memberId);
   }
+
   switch (group.state) {
     case 'PREPARING_REBALANCE':
       return rejoin(groups, group, member, join);
@@ -200,6 +202,7 @@ function keepGeneration(
   { old, member, leaderBefore }: Replacement,
 ): GroupDecision {
   const assignments = new Map(group.members().map(({ memberId, assignment }) => [memberId, assignment]));
+
   return {
     records: [groupRecord(group, assignments)],
     response: undefined,
@@ -218,6 +221,7 @@ function keepGeneration(
         join.reply({ error: toCoordinatorError(error), memberId: '' });
         return;
       }
+
       const generation = generationFor(group, member.memberId);
       member.respondToJoin({
         error: 'NONE',

@@ -31,26 +31,31 @@ export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join:
   if (state.config.consumerMigrationPolicy === 'disabled' || !accepts(group, join)) {
     throw inconsistent(`The member's protocols are incompatible with group ${groupId}.`);
   }
+
   const isNew = join.memberId === '';
   const memberId = isNew ? randomUuid(state.random) : join.memberId;
   if (isNew && groupInstanceId === null && join.requiresKnownMemberId) {
     reply({ error: 'MEMBER_ID_REQUIRED', memberId });
     return NOTHING;
   }
+
   const records: ModernRecord[] = [];
   const sender = senderOf(group, memberId, groupInstanceId, isNew, records);
   checkSize(group, sender, state.config.consumerMaxSize);
   const { subscription, reported } = describe(state, sender.member.subscription, join);
   checkMissingTopics(state.image(), group, sender, subscription);
+
   const { current } = progress(state, group, { sender, subscription, reported }, records);
   return {
     records,
     response: undefined,
     onCompleted: (error) => {
       if (error !== null) return;
+
       consumerSessions.start(state, groupId, memberId, subscription);
       // The member must send SyncGroup within its rebalance timeout.
       startStepTimer(state, groupId, memberId, subscription.rebalanceTimeoutMs);
+
       const { name: protocolName } = protocols[0]!;
       const generation = { generationId: current.epoch, protocolType: CONSUMER_PROTOCOL_TYPE, protocolName };
       reply({ error: 'NONE', memberId, generation: { ...generation, leader: '', members: [] } });

@@ -1,7 +1,3 @@
-/**
- * The persisted state of a consumer group that uses the KIP-848 protocol, in which members only send heartbeats and the
- * broker assigns the partitions.
- */
 import { LATEST, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
 import { toAssignment } from '../assignors/assignor.ts';
 import type { Group } from '../group.ts';
@@ -42,6 +38,10 @@ export const NEW_SUBSCRIPTION: Subscription = {
   classicMemberMetadata: null,
 };
 
+/**
+ * The persisted state of a consumer group that uses the KIP-848 protocol, in which members only send heartbeats and the
+ * broker assigns the partitions.
+ */
 export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group {
   readonly type = 'consumer';
   readonly protocolType = 'consumer';

@@ -69,12 +69,14 @@ export function upgraded(
 function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecord[] {
   const { groupId, generationId: epoch, protocolName } = classic;
   const { topicsByName } = state.image();
+
   let bytes = 0;
   let missing = 0;
   const members = classic.members().map((member): ModernRecord[] => {
     const { memberId, protocols, sessionTimeoutMs } = member;
     for (const { metadata } of protocols) bytes += metadata.length;
     if (bytes > MAX_UPGRADED_BYTES) throw upgradeError(groupId, 'the metadata of its members is too large');
+
     try {
       const { topics, rackId } = decodeSubscription(member.metadata(protocolName ?? protocols[0]!.name));
       const names = [...new Set(topics)];
@@ -82,10 +84,12 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
       if (missing > MAX_MISSING_TOPICS) {
         throw upgradeError(groupId, 'it subscribes to too many topics that do not exist');
       }
+
       const hasAssignment = member.assignment.length > 0;
       const { assignedPartitions, userData } = hasAssignment ? decodeAssignment(member.assignment) : NO_PARTITIONS;
       if (userData !== null && userData.length > 0) throw upgradeError(groupId, 'it has a custom assignor');
       const owned = toTopicIds(state.image(), assignedPartitions);
+
       const subscription: Subscription = {
         instanceId: member.groupInstanceId,
         rackId: rackId || null,
@@ -100,11 +104,13 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
           supportedProtocols: protocols.map(({ name, metadata }) => ({ name, metadata })),
         },
       };
+
       const target = new Map(owned.map(({ topicId, partitions }) => [topicId, partitions]));
       const assigned = new Map(
         owned.map(({ topicId, partitions }) => [topicId, new Map(partitions.map((partition) => [partition, epoch]))]),
       );
       const current = { epoch, previousEpoch: epoch, state: MemberState.STABLE, assigned, revoking: new Map() };
+
       return [
         subscriptionRecord(groupId, memberId, subscription),
         targetRecord(groupId, memberId, target),
@@ -115,6 +121,7 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
       throw failure;
     }
   });
+
   return [...members.flat(), assignmentRecord(groupId, epoch, 0)];
 }
 
@@ -137,6 +144,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
   const group = state.consumerGroup(groupId);
   const { consumerMigrationPolicy: policy, maxSize } = state.config;
   if (group === undefined || group.isEmpty() || (policy !== 'bidirectional' && policy !== 'downgrade')) return NOTHING;
+
   const members: ClassicMember[] = [];
   for (const { memberId, subscription } of group.members.values()) {
     const { classicMemberMetadata, instanceId, clientId, clientHost, rebalanceTimeoutMs } = subscription;
@@ -147,6 +155,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
     members.push(new ClassicMember({ ...identity, protocolType, protocols, sessionTimeoutMs, rebalanceTimeoutMs }));
   }
   if (members.length > maxSize) return NOTHING;
+
   const classic = new ClassicGroup({
     groupId,
     state: 'STABLE',
@@ -159,6 +168,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
   });
   const protocolName = classic.electProtocol() ?? '';
   classic.protocolName = protocolName;
+
   const assignments = members.map((member): [string, Buffer] => {
     const metadata = member.metadata(protocolName);
     const target = group.target(member.memberId);
@@ -167,8 +177,10 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
       metadata.length === 0 ? EMPTY_ASSIGNMENT : encodeAssignment(state.image(), target, metadata),
     ];
   });
+
   const epochs = Array.from(group.members.values(), ({ memberId, current }) => [memberId, current.epoch] as const);
   state.classic.formerEpochs.set(groupId, new Map(epochs));
+
   state.logger.info({ groupId, members: members.length }, 'downgrading consumer group to classic group');
   return {
     records: [...group.tombstones(), groupRecord(classic, new Map(assignments))],
@@ -177,6 +189,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
       if (error !== null) state.classic.formerEpochs.delete(groupId);
       const live = error === null ? state.classic.get(groupId) : undefined;
       if (live === undefined) return;
+
       for (const member of live.members()) restartSession(state.classic, live, member);
       // The result of this call can be ignored. Starting the rebalance produces no records to write, because no member
       // has rejoined yet.

@@ -115,6 +115,7 @@ export function reportsExactly(reported: ReportedPartitions, partitions: OwnedPa
  */
 export function towardsTarget(member: ReconciledMember): CurrentAssignment {
   const { current, target, targetEpoch, topicIds, reported } = member;
+
   const assigned = new Map<string, ReadonlyMap<number, number>>();
   const revoking = new Map<string, ReadonlyMap<number, number>>();
   for (const [topicId, owned] of current.assigned) {
@@ -125,10 +126,13 @@ export function towardsTarget(member: ReconciledMember): CurrentAssignment {
     if (kept.size > 0) assigned.set(topicId, kept);
     if (lost.size > 0) revoking.set(topicId, lost);
   }
+
+  // The member stays at its current epoch, and gets no new partitions, until it has confirmed the revocation.
   if (reportsAny(reported, revoking)) {
     const state = MemberState.UNREVOKED_PARTITIONS;
     return { epoch: current.epoch, previousEpoch: current.epoch, state, assigned, revoking };
   }
+
   let isWaiting = false;
   for (const [topicId, partitions] of target) {
     if (!topicIds.has(topicId)) continue;
@@ -143,6 +147,7 @@ export function towardsTarget(member: ReconciledMember): CurrentAssignment {
     }
     if (all.size > 0) assigned.set(topicId, all);
   }
+
   const state = isWaiting ? MemberState.UNRELEASED_PARTITIONS : MemberState.STABLE;
   return { epoch: targetEpoch, previousEpoch: current.epoch, state, assigned, revoking: new Map() };
 }

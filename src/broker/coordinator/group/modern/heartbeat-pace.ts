@@ -1,9 +1,3 @@
-/**
- * Chooses heartbeat intervals (ADR 0072). Members learn of changes only from heartbeat responses, so short intervals
- * speed up rebalances. However, librdkafka also uses the interval as its request timeout, so it must be long enough for
- * a slow link or a busy broker. To limit the total heartbeat rate, intervals grow with the number of members, up to the
- * configured value.
- */
 import type { Clock } from '../../../../common/platform/clock.ts';
 
 /**
@@ -27,6 +21,12 @@ const PACES = {
 
 export type MemberPhase = keyof typeof PACES;
 
+/**
+ * Chooses heartbeat intervals (ADR 0072). Members learn of changes only from heartbeat responses, so short intervals
+ * speed up rebalances. However, librdkafka also uses the interval as its request timeout, so it must be long enough for
+ * a slow link or a busy broker. To limit the total heartbeat rate, intervals grow with the number of members, up to the
+ * configured value.
+ */
 export class HeartbeatPace {
   readonly #clock: Clock;
   /** For each phase, the time at which the last heartbeat scheduled so far is due. */

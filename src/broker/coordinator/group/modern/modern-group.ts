@@ -1,8 +1,3 @@
-/**
- * State common to groups with server-side assignment (KIP-848): members, target assignments and epochs. The group epoch
- * is bumped when a new assignment is needed. The assignment epoch is the group epoch that the target assignment was
- * computed for, and a member epoch is the assignment epoch that the member has reached.
- */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineMap, TimelineValue } from '../../runtime/timeline.ts';
 import type { Assignment } from '../assignors/assignor.ts';
@@ -46,6 +41,11 @@ export const NEW_EPOCHS: GroupEpochs = { epoch: 1, metadataHash: 0n, assignmentE
 
 const NO_PARTITIONS: Assignment = new Map();
 
+/**
+ * State common to groups with server-side assignment (KIP-848): members, target assignments and epochs. The group epoch
+ * is bumped when a new assignment is needed. The assignment epoch is the group epoch that the target assignment was
+ * computed for, and a member epoch is the assignment epoch that the member has reached.
+ */
 export abstract class ModernGroup<M extends ModernMember> {
   abstract readonly type: ModernGroupType;
   abstract readonly records: RecordMakers<M>;

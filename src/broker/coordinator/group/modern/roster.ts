@@ -1,4 +1,3 @@
-/** Indexes derived from a group's members: partition owners and static members. */
 import type { CurrentAssignment } from './current-assignment.ts';
 
 export interface ModernMember {
@@ -13,6 +12,7 @@ export interface ModernMember {
   readonly current: CurrentAssignment;
 }
 
+/** Indexes derived from a group's members: partition owners and static members. */
 export class Roster<M extends ModernMember> {
   numMembers = 0;
   /**

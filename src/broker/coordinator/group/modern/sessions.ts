@@ -1,7 +1,3 @@
-/**
- * Member timers. The session timer fires when heartbeats stop, and the rebalance timer fires when a member fails to
- * revoke its partitions. Neither is cancelled when the member leaves, because its removal may be reverted.
- */
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { MemberState } from './current-assignment.ts';
@@ -20,6 +16,10 @@ export interface SessionRules<M extends ModernMember, G extends ModernGroup<M>> 
   remove(state: GroupState, group: G, members: readonly M[]): GroupRecord[];
 }
 
+/**
+ * Member timers. The session timer fires when heartbeats stop, and the rebalance timer fires when a member fails to
+ * revoke its partitions. Neither is cancelled when the member leaves, because its removal may be reverted.
+ */
 export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
   readonly #rules: SessionRules<M, G>;
 

@@ -71,14 +71,18 @@ export function updatedTarget<M extends ModernMember, Spec>(
   const last = { epoch: assignmentEpoch, assignment: group.target(replacedId ?? member.memberId) };
   const key = `assignment-${group.groupId}`;
   if (assignmentEpoch >= epoch) return last;
+
   const isUrgent = assigning.isUrgent?.() ?? false;
   if (state.background.isRunning(key) && !isUrgent) return last;
+
   const intervalMs = assignedAtMs === 0 ? 0 : assigning.intervalMs();
   // Use the absolute value, because the stored time can be in the future if the clock has jumped back or if the
   // previous coordinator's clock was ahead.
   if (Math.abs(state.clock.now() - assignedAtMs) < intervalMs) return { ...last, isDelayed: true };
+
   const members = nextMembers(next);
   const { assignor, spec, size } = assigning.plan(members);
+
   // The first assignment is always computed synchronously, because the joining member must be given an epoch greater
   // than 0.
   if (assignmentEpoch < 1 || size <= MAX_INLINE_SIZE || isUrgent) {
@@ -86,6 +90,7 @@ export function updatedTarget<M extends ModernMember, Spec>(
     records.push(...targetRecords(state, group, epoch, result, members));
     return { epoch, assignment: result.get(member.memberId) ?? last.assignment };
   }
+
   state.background.run(key, assignor, spec, (result) => {
     const current = assigning.find();
     if (current !== undefined && current.epochs().epoch > epoch) assigning.onOutdated?.();

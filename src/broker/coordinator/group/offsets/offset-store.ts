@@ -1,8 +1,3 @@
-/**
- * Stores the committed offsets of all groups in one __consumer_offsets partition. Transactional offsets are held as
- * pending, keyed by producer ID, until the transaction marker is replayed.
- */
-
 import { NO_PRODUCER_ID } from '../../../../../protocol/records/record.ts';
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../../../common/collections/safe-keys.ts';
@@ -78,6 +73,10 @@ class OffsetTree<V extends object> {
   }
 }
 
+/**
+ * Stores the committed offsets of all groups in one __consumer_offsets partition. Transactional offsets are held as
+ * pending, keyed by producer ID, until the transaction marker is replayed.
+ */
 export class OffsetStore {
   readonly #registry: SnapshotRegistry;
   readonly #committed: OffsetTree<CommittedOffset>;

@@ -1,7 +1,3 @@
-/**
- * The persisted state of a share group (KIP-932). Several members can share a partition, so each moves to its target
- * assignment immediately. Consumption progress is stored by the share coordinators, not as committed offsets.
- */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
 import { toAssignment } from '../assignors/assignor.ts';
@@ -33,6 +29,10 @@ const NEW_SUBSCRIPTION: ShareMember['subscription'] = {
   subscribedTopicNames: [],
 };
 
+/**
+ * The persisted state of a share group (KIP-932). Several members can share a partition, so each moves to its target
+ * assignment immediately. Consumption progress is stored by the share coordinators, not as committed offsets.
+ */
 export class ShareGroup extends ModernGroup<ShareMember> implements Group {
   readonly type = 'share';
   readonly protocolType = 'share';

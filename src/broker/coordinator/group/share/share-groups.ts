@@ -1,8 +1,3 @@
-/**
- * Manages the share groups of a group coordinator. A change to share state takes three steps: the group coordinator
- * writes a record of the intended change, the share coordinators apply the change, and a second record confirms it.
- * Methods reject with a `KafkaError` if the whole request fails.
- */
 import { type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
 import { Semaphore } from '../../../../common/async/semaphore.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
@@ -43,6 +38,11 @@ export interface ShareGroupsOptions {
 /** Errors by topic ID and partition. Contains only the partitions that failed. */
 export type Failures = Map<string, Map<number, KafkaError>>;
 
+/**
+ * Manages the share groups of a group coordinator. A change to share state takes three steps: the group coordinator
+ * writes a record of the intended change, the share coordinators apply the change, and a second record confirms it.
+ * Methods reject with a `KafkaError` if the whole request fails.
+ */
 export class ShareGroups {
   readonly #options: ShareGroupsOptions;
   /** Ensures that only one share state change runs at a time for each group. */

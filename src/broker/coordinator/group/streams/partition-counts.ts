@@ -29,12 +29,15 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
   const subtopologies = inHashMapOrder(topology.subtopologies, ({ subtopologyId }) => subtopologyId);
   const counts = repartitionCounts(subtopologies, existing);
   const countOf = (topic: string): number => existing(topic) ?? counts.get(topic)!;
+
   const repartitions = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics);
   const kinds = {
     all: new Set(repartitions.map(({ name }) => name)),
     fixed: new Set(repartitions.filter(({ partitions }) => partitions !== 0).map(({ name }) => name)),
   };
   const fixedCounts = [...new Set(Array.from(kinds.fixed, countOf))];
+
+  // Copartitioned topics must have the same number of partitions.
   for (const topics of subtopologies.flatMap(copartitionGroupsOf)) {
     const internal = topics.filter((topic) => kinds.all.has(topic));
     const count = commonCount(topics, { all: kinds.all, fixedCounts }, countOf);
@@ -47,6 +50,8 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
       counts.set(topic, count);
     }
   }
+
+  // A changelog has one partition per task, and a subtopology has one task per partition of its largest input.
   const changelogs = subtopologies.flatMap((subtopology) => {
     const count = largest(inputsOf(subtopology).map(countOf));
     if (count === undefined) {
@@ -54,6 +59,7 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
     }
     return subtopology.stateChangelogTopics.map(({ name }): [string, number] => [name, count]);
   });
+
   return new Map([...counts, ...changelogs]);
 }
 

@@ -25,6 +25,7 @@ export const stickyTaskAssignor: TaskAssignor = {
   },
 };
 
+/** One run of the assignor, which distributes the active and standby tasks among the members. */
 class Assignment {
   readonly #tasks: readonly Task[];
   readonly #numStandbyReplicas: number;
@@ -169,6 +170,7 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
     ]),
   );
   const taskOf = (subtopologyId: string, partition: number): Task | undefined => tasks.get(subtopologyId)?.[partition];
+
   const processes = new Map<string, Process>();
   const members = new Map<string, Member>();
   for (const [id, { processId, activeTasks, standbyTasks, taskOffsets }] of specs) {
@@ -176,18 +178,21 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
     const process = getOrInsert(processes, processId, () => new Process());
     const member = process.addMember();
     members.set(id, member);
+
     for (const [subtopologyId, partitions] of activeTasks) {
       for (const partition of partitions) {
         const task = taskOf(subtopologyId, partition);
         if (task !== undefined) task.previousActive = member;
       }
     }
+
     for (const [subtopologyId, partitions] of standbyTasks) {
       for (const partition of partitions) {
         const offset = taskOffsets.get(subtopologyId)?.get(partition) ?? 0;
         taskOf(subtopologyId, partition)?.copies.push({ member, isStandby: true, offset });
       }
     }
+
     for (const [subtopologyId, offsets] of taskOffsets) {
       const standbys = new Set(standbyTasks.get(subtopologyId));
       for (const [partition, offset] of offsets) {
@@ -196,6 +201,7 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
       }
     }
   }
+
   const all = [...tasks.values()].flat();
   for (const { copies } of all) copies.sort((a, b) => Number(b.isStandby) - Number(a.isStandby) || b.offset - a.offset);
   return { tasks: all, members };

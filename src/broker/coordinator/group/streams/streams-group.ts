@@ -1,4 +1,3 @@
-/** The persisted state of a streams group (KIP-1071). Members send their topology, and the broker assigns its tasks. */
 import { LATEST, type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
 import type { Group } from '../group.ts';
 import { NO_ASSIGNMENT } from '../modern/current-assignment.ts';
@@ -68,6 +67,7 @@ const NEW_METADATA: StreamsMetadata = {
   failedDescriptionTopologyEpoch: -1,
 };
 
+/** The persisted state of a streams group (KIP-1071). Members send their topology, and the broker assigns its tasks. */
 export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   readonly type = 'streams';
   readonly protocolType = 'streams';

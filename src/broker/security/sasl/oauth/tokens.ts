@@ -43,6 +43,7 @@ function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
   const unsigned: Verify = async (token, times) =>
     UnsecuredJWT.decode(token, { ...times, requiredClaims: ['exp'] }).payload;
   if (config.keysUrl === null) return unsigned;
+
   const { issuer, audiences } = config;
   const keys = new KeySet(config, clock, logger);
   const expected = {
@@ -50,12 +51,14 @@ function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
     ...(issuer === null ? {} : { issuer }),
     ...(audiences.length === 0 ? {} : { audience: [...audiences] }),
   };
+
   const signed: Verify = async (token, times) => {
     const options = { ...expected, ...times };
     try {
       return (await jwtVerify(token, keys.find, options)).payload;
     } catch (failure) {
       if (!(failure instanceof errors.JWKSMultipleMatchingKeys)) throw failure;
+
       // The token has no key ID, so try each candidate key.
       for await (const key of failure) {
         const verified = await jwtVerify(token, key, options).catch((other) => {

@@ -88,16 +88,19 @@ export class ConsumerInstance {
       if (this.#member !== undefined) {
         throw illegal('Subscription to topics and manual assignment are mutually exclusive');
       }
+
       const { groupId, offsetReset } = this.settings;
       // Partitions that stay assigned keep their position.
       const known = this.#consumedPositions().filter(({ offset }) => offset >= 0);
       const readOn = new Map(known.map((each) => [partitionName(each), each.offset]));
       const committed = await committedOffsets(this.#cluster, groupId, partitions);
+
       const there = new Set((await existing(this.#cluster, partitions)).map(partitionName));
       if (partitions.length - there.size > MAX_MISSING_PARTITIONS) {
         const sentence = `an assignment can have at most ${MAX_MISSING_PARTITIONS} partitions that are repeated or do not exist`;
         throw new RestError(RestCode.UNPROCESSABLE, sentence);
       }
+
       const reader = new PartitionReader(this.#cluster, {
         isolation: 'read_committed',
         offsetReset,
@@ -112,6 +115,7 @@ export class ConsumerInstance {
         }),
       );
       await reader.locate();
+
       this.#drop(() => true);
       this.#reader = reader;
     });

@@ -145,6 +145,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
           'The requested embedded data format does not match the deserializer for this consumer instance';
         throw new RestError(RestCode.CONSUMER_FORMAT_MISMATCH, sentence);
       }
+
       const timeoutMs = numberIn(request.query.timeout, 'timeout', requestTimeoutMs);
       const maxBytes = numberIn(request.query.max_bytes, 'max_bytes', DEFAULT_MAX_BYTES);
       const limits = {
@@ -152,6 +153,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         maxBytes,
         signal: abortSignalOf(reply.raw, context.stopping),
       };
+
       const executor = context.executorOf(request);
       const slices = context.timeBudget.slices().begin();
       const records = await queued(
@@ -159,12 +161,14 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         instance.read(limits, async (message) => {
           if (slices.isOver) await slices.pause();
           if (!context.admitted(request).grow(sentBytes(message))) throw new NoMemory();
+
           const json = await converted(recordText, { message, format }, executor);
           if (typeof json !== 'string') return json;
           const what = `the ${json} of ${partitionName(message)} at offset ${message.offset}`;
           throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);
         }),
       );
+
       return reply
         .type(`${contentTypeOf(format)}; charset=utf-8`)
         .send(await listAsJson(records, (text) => text, context.timeBudget));

@@ -18,6 +18,7 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
     { clock: context.clock, random: systemRandom },
     context.config.httpStreamHeartbeatMs,
   );
+
   // Close the instances as soon as shutdown starts, so that requests blocked on them complete. The `onClose` hook waits
   // for this.
   let closed: Promise<void> | undefined;
@@ -28,6 +29,7 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
   context.stopping.addEventListener('abort', () => void closeAll(), { once: true });
   app.addHook('onClose', closeAll);
   context.onReset(() => instances.abandonAll());
+
   await app.register(async (v2) => {
     v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.timeBudget, isRecordData));
     v2.addContentTypeParser<Buffer>(/^application\/vnd\.kafka/, { parseAs: 'buffer' }, (request, bytes, done) => {
@@ -41,11 +43,13 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
         },
       );
     });
+
     respondToFailures(v2, context.logger, restError, V2_TYPE);
     v2.addHook('onSend', async (_request, reply, payload) => {
       if (reply.getHeader('content-type')?.toString().startsWith('application/json')) reply.type(V2_TYPE);
       return payload;
     });
+
     topicRoutes(v2, context);
     consumerRoutes(v2, context, instances);
   });

@@ -49,19 +49,23 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     const { topics } = await context.clientOf(request).metadata(null);
     return topics.map(({ name }) => name ?? '').sort();
   });
+
   app.get<{ Params: TopicParams }>('/topics/:name', async (request) => {
     const client = context.clientOf(request);
     const { name: topic } = request.params;
     const { partitions } = await topicNamed(client, topic);
     return { name: topic, configs: await configsOf(client, topic), partitions: partitions.map(describe) };
   });
+
   app.get<{ Params: TopicParams }>('/topics/:name/partitions', async (request) => {
     const { partitions } = await topicNamed(context.clientOf(request), request.params.name);
     return partitions.map(describe);
   });
+
   app.get<{ Params: TopicParams }>('/topics/:name/partitions/:partition', async (request) => {
     return describe(await partitionOf(context.clientOf(request), request.params));
   });
+
   app.get<{ Params: TopicParams }>('/topics/:name/partitions/:partition/offsets', async (request) => {
     const client = context.clientOf(request);
     const { name: topic } = request.params;
@@ -71,12 +75,14 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     );
     return { beginning_offset: beginning!.get(partitionIndex), end_offset: end!.get(partitionIndex) };
   });
+
   app.post<{ Params: TopicParams }>('/topics/:name', async (request) => {
     const { name: topic } = request.params;
     return holdingShare(request, context, () =>
       produce(context, context.clientOf(request), topic, request.body, request.headers['content-type']),
     );
   });
+
   app.post<{ Params: TopicParams }>('/topics/:name/partitions/:partition', async (request) => {
     const client = context.clientOf(request);
     const { name: topic } = request.params;
@@ -85,6 +91,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       produce(context, client, topic, request.body, request.headers['content-type'], partitionIndex),
     );
   });
+
   app.get('/brokers', async (request) => {
     const { brokers } = await context.clientOf(request).metadata([]);
     return { brokers: brokers.map(({ nodeId }) => nodeId) };

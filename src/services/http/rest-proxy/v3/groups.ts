@@ -28,21 +28,25 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     }
     return scope.list('KafkaConsumerGroup', ['consumer-groups'], data);
   });
+
   app.get<{ Params: GroupParams }>(`${GROUPS}/:group`, async (request) => {
     const scope = await Scope.of(context, request);
     return groupResource(scope, await findGroup(scope.client.cluster, request.params.group));
   });
+
   app.get<{ Params: GroupParams }>(`${GROUPS}/:group/consumers`, async (request) => {
     const scope = await Scope.of(context, request);
     const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
     const data = members.map((member) => consumerResource(scope, groupId, member));
     return scope.list('KafkaConsumer', ['consumer-groups', groupId, 'consumers'], data);
   });
+
   app.get<{ Params: ConsumerParams }>(`${GROUPS}/:group/consumers/:consumer`, async (request) => {
     const scope = await Scope.of(context, request);
     const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
     return consumerResource(scope, groupId, memberNamed(members, request.params.consumer));
   });
+
   app.get<{ Params: ConsumerParams }>(`${GROUPS}/:group/consumers/:consumer/assignments`, async (request) => {
     const scope = await Scope.of(context, request);
     const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
@@ -51,12 +55,14 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     const path = ['consumer-groups', groupId, 'consumers', memberId, 'assignments'];
     return scope.list('KafkaConsumerAssignment', path, data);
   });
+
   app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lags`, async (request) => {
     const scope = await Scope.of(context, request);
     const { group } = request.params;
     const data = (await lagsIn(scope, group)).map((lag) => lagResource(scope, group, lag));
     return scope.list('KafkaConsumerLag', ['consumer-groups', group, 'lags'], data);
   });
+
   app.get<{ Params: LagParams }>(`${GROUPS}/:group/lags/:topic/partitions/:partition`, async (request) => {
     const scope = await Scope.of(context, request);
     const { group, topic, partition } = request.params;
@@ -65,12 +71,14 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     if (found === undefined) throw new RestError(404, `Consumer group ${group} has no lag for ${topic}-${partition}.`);
     return lagResource(scope, group, found);
   });
+
   app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lag-summary`, async (request) => {
     const scope = await Scope.of(context, request);
     const { group } = request.params;
     const lags = (await lagsIn(scope, group)).map(known);
     const [most] = lags.toSorted((a, b) => b.lag - a.lag);
     if (most === undefined) throw new RestError(404, `Consumer group ${group} has no offsets.`);
+
     const { topic, partition, lag, member } = most;
     return scope.resource('KafkaConsumerLagSummary', ['consumer-groups', group, 'lag-summary'], {
       consumer_group_id: group,

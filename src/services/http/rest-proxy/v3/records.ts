@@ -149,6 +149,7 @@ async function* reportsOf(
         : restV3Error(failure);
     }
   };
+
   let heldBytes = 0;
   try {
     for await (const chunk of body) {
@@ -156,18 +157,23 @@ async function* reportsOf(
         yield failed(restV3Error(loginEnded()));
         return;
       }
+
       if (!share.grow(chunk.length)) {
         yield failed(new RestError(503, 'http.max.in.flight.bytes has been reached'));
         return;
       }
       heldBytes += chunk.length;
+
       const reports = mapInSlices(stream.push(chunk), read, timeBudget).then((records) => produce(target, records));
       share.keepFor(reports);
       yield* await reports;
+
+      // Keep the memory of an incomplete record reserved until the rest of it arrives.
       const doneBytes = Math.max(0, heldBytes - stream.pendingChars);
       share.shrink(doneBytes);
       heldBytes -= doneBytes;
     }
+
     stream.end();
   } catch (failure) {
     if (!(failure instanceof JsonStreamError)) throw failure;

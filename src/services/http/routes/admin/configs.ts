@@ -138,6 +138,7 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
   const of = level === 'topic' ? 'topic' : 'broker';
   const key = of === 'topic' ? findTopicKey(name) : findBrokerKey(name);
   const isForAll = level === 'all brokers';
+
   const values = config.synonyms
     .map((each) => ({
       source: SOURCES.get(each.source) ?? 'default',
@@ -147,9 +148,11 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
       value: each.value !== null && unitOf(name) === 'ms' ? inMilliseconds(each.name, each.value) : each.value,
     }))
     .filter(({ source }) => !isForAll || source !== 'broker');
+
   const [first] = values;
   const isSet = first?.source === level && first.isOwnName;
   const fallback = isSecret ? null : (key?.default ?? (of === 'broker' ? defaultInOtherUnit(name) : null));
+
   return {
     name,
     value: (isForAll ? null : config.value) ?? first?.value ?? fallback,

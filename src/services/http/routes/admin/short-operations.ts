@@ -136,6 +136,7 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
       return admin.listThrottles(cluster);
     },
   );
+
   app.put<Body<'newThrottle'>>(
     '/cluster/throttles',
     described('setThrottle', 'Throttle the reassignments in progress', schemas.throttleSet, {
@@ -148,6 +149,7 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
       return { ...(await admin.setThrottle(cluster, throttleOptions)), changed: !preview };
     },
   );
+
   app.post<Body<'throttleRemoval'>>(
     '/cluster/throttles/remove',
     described('removeThrottles', 'Remove the throttles of all live brokers and all topics', schemas.throttlesRemoved, {

@@ -30,6 +30,7 @@ function canonical(type: AvroType, referenced: readonly NamedType[], isNormalize
   return printJson(new CanonicalWriter(referenced, isNormalized).write(type));
 }
 
+/** A parsed Avro schema, with its named types resolved. */
 class AvroSchema implements ParsedSchema {
   readonly text: string;
   readonly identity: string;

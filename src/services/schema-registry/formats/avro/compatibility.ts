@@ -24,6 +24,7 @@ function compare(types: Types, reader: AvroType, writer: AvroType): Incompatibil
     for (const [at, branch] of writer.branches.entries()) problems.push(...types.of(reader, branch, `/${at}`));
     return problems;
   }
+
   if (reader.kind === 'union') {
     for (const branch of reader.branches) {
       if ('fullName' in branch && !('fullName' in writer && hasName(branch, writer))) continue;
@@ -33,18 +34,22 @@ function compare(types: Types, reader: AvroType, writer: AvroType): Incompatibil
       problem('MISSING_UNION_BRANCH', '', `No union branch in {reader} can read ${branchName(writer)} from {writer}`),
     ];
   }
+
   if (reader.kind !== writer.kind) {
     if (PROMOTED[reader.kind]?.includes(writer.kind) === true) return [];
     return [problem('TYPE_MISMATCH', '', `The type is ${reader.kind} in {reader} and ${writer.kind} in {writer}`)];
   }
+
   if ('items' in reader && 'items' in writer) {
     return types.of(reader.items, writer.items, reader.kind === 'map' ? '/values' : '/items');
   }
+
   if (!('fullName' in reader && 'fullName' in writer)) return [];
   if (!hasName(reader, writer)) {
     const why = `The name is ${reader.fullName} in {reader} and ${writer.fullName} in {writer}, and there is no alias`;
     return [problem('NAME_MISMATCH', '/name', why)];
   }
+
   if (reader.kind === 'record' && writer.kind === 'record') return compareFields(types, reader, writer);
   if (reader.kind === 'enum' && writer.kind === 'enum') return compareSymbols(reader, writer);
   if (reader.kind !== 'fixed' || writer.kind !== 'fixed' || reader.size === writer.size) return [];

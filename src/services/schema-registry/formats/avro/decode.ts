@@ -19,6 +19,7 @@ export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): st
   return text;
 }
 
+/** Reads Avro values sequentially from a buffer, and returns each as JSON text. */
 class Decoder {
   readonly #bytes: Buffer;
   /** Limits the length of the JSON output, because a few bytes of Avro can encode an array of billions of nulls. */
@@ -37,6 +38,7 @@ class Decoder {
   value(type: AvroType, depth: number): string {
     checkDepth(depth, invalidValue);
     this.#limit.add(4);
+
     switch (type.kind) {
       case 'null':
         return 'null';

@@ -36,6 +36,7 @@ export function fits(type: AvroType, value: JsonTree): boolean {
   return new Encoder(Number.POSITIVE_INFINITY).write(type, value, 0, false) === null;
 }
 
+/** Writes Avro values to a growable buffer. If a value does not match its type, `write` returns the mismatch. */
 class Encoder {
   readonly #maxBytes: number;
   #buffer = Buffer.allocUnsafe(256);
@@ -156,6 +157,7 @@ class Encoder {
       if (types[index]!.kind !== 'null') mismatches.push(mismatch);
       return false;
     };
+
     const { indexes, objects, others } = branchesOf(types);
     if (isDefault) {
       // Per the Avro specification, the default value of a union field is encoded with the first branch that it
@@ -165,6 +167,7 @@ class Encoder {
       const [name = ''] = value.size === 1 ? value.keys() : [];
       const named = indexes.get(name);
       if (named !== undefined && attempt(named, value.get(name))) return null;
+
       const fitting = objects.find((index) => attempt(index));
       const rival = fitting === undefined ? undefined : objects.find((index) => index > fitting && attempt(index));
       if (fitting !== undefined && rival !== undefined) {
@@ -174,6 +177,7 @@ class Encoder {
       if (fitting !== undefined) return null;
       if (named !== undefined) return mismatches[0] ?? mustBe('null');
     } else if (others.some((index) => attempt(index))) return null;
+
     if (mismatches.length === 1) return mismatches[0]!;
     const names = () => types.slice(0, MAX_LISTED).map(branchName).join(', ');
     return mustBe(() => `one of ${names()}${value instanceof JsonNumber ? ', without rounding' : ''}`);

@@ -1,5 +1,3 @@
-/** Reads Avro schemas as Avro's Java library does (https://avro.apache.org/docs/1.12.0/specification/). */
-
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidSchema } from '../../errors.ts';
 import { checkDepth } from '../format.ts';
@@ -52,6 +50,7 @@ export function branchName(type: AvroType): string {
   return 'fullName' in type ? type.fullName : type.kind;
 }
 
+/** Reads Avro schemas as Avro's Java library does (https://avro.apache.org/docs/1.12.0/specification/). */
 export class TypeReader {
   /** Named types, keyed by full name. */
   readonly named = new Map<string, NamedType>();

@@ -111,6 +111,7 @@ function valuesOf({ kind, json }: Shape): Set<string> {
 function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const parts = distinctParts(reader);
   const before = distinctParts(writer);
+
   const isWider =
     reader.kind === writer.kind ||
     reader.kind === 'anyOf' ||
@@ -125,12 +126,14 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
       ),
     ];
   }
+
   if (reader.kind === 'allOf' && parts.length > before.length) {
     return [problem('PRODUCT_TYPE_EXTENDED', '', 'There are more conditions in {reader} than in {writer}')];
   }
   if (writer.kind !== 'allOf' && parts.length < before.length) {
     return [problem('SUM_TYPE_NARROWED', '', 'There are fewer alternatives in {reader} than in {writer}')];
   }
+
   // Each writer subschema needs its own compatible reader subschema. This is a bipartite matching problem, solved here
   // with augmenting paths.
   const partners = new Map<Shape, Shape>();
@@ -146,6 +149,7 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
     }
     return false;
   }
+
   for (const written of before) place(written, new Set(), 0);
   if (partners.size === Math.min(parts.length, before.length)) return [];
   return [

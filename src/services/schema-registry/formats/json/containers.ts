@@ -17,11 +17,13 @@ export function objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Inco
   const before = writer.members('properties');
   const required = namesIn(reader.json.get('required'));
   const wasRequired = namesIn(writer.json.get('required'));
+
   for (const name of new Set([...before.keys(), ...properties.keys()])) {
     const path = `/properties/${name}`;
     const now = properties.get(name);
     const then = before.get(name);
     const isNeeded = required.has(name) && now !== undefined && !hasDefault(reader, now);
+
     if (now !== undefined && then !== undefined) {
       problems.push(...pairs.of(reader.inner(now), writer.inner(then), path));
       if (isNeeded && !wasRequired.has(name)) {
@@ -40,11 +42,13 @@ export function objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Inco
       }
     }
   }
+
   for (const keyword of ['additionalProperties', 'unevaluatedProperties']) {
     const now = reader.inner(reader.json.get(keyword));
     const then = writer.inner(writer.json.get(keyword));
     problems.push(...restProblems(pairs, keyword, now, then));
   }
+
   return [...problems, ...dependencyProblems(pairs, reader, writer)];
 }
 

@@ -1,7 +1,3 @@
-/**
- * Collects and validates the subschemas of a JSON Schema and its references, and resolves each `$ref` without network
- * access.
- */
 import { invalidSchema } from '../../errors.ts';
 import { MAX_DEPTH } from '../format.ts';
 import { isStrings, type JsonMap, JsonNumber, type JsonTree, parseJson } from '../json-tree.ts';
@@ -51,6 +47,10 @@ const MODERN_DRAFT = /^https?:\/\/json-schema\.org\/draft\/(2019-09|2020-12)\/sc
 const ROOT = 'schema:///';
 const MAX_URL_LENGTH = 2000;
 
+/**
+ * Collects and validates the subschemas of a JSON Schema and its references, and resolves each `$ref` without network
+ * access.
+ */
 export class SchemaGraph {
   /** The base URL of each subschema, for resolving references. */
   readonly #bases = new Map<JsonMap, string>();

@@ -17,6 +17,7 @@ export function parseJsonSchema({ text, references }: Source): ParsedSchema {
   return new JsonSchema(graph, root, printJson(root));
 }
 
+/** A parsed JSON Schema. Its validator is compiled on first use. */
 class JsonSchema implements ParsedSchema {
   readonly text: string;
   readonly identity: string;
@@ -81,6 +82,7 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
     // Ajv uses `toString()` as the pattern's cache key.
     return { test, toString: () => source };
   };
+
   const code = { regExp: Object.assign(regExp, { code: 're2' }), optimize: false };
   const ajv = new Ajv2019({
     strict: false,
@@ -91,6 +93,7 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
     logger: false,
     code,
   });
+
   ajv.addKeyword({
     keyword: 'distinctItems',
     type: 'array',
@@ -100,6 +103,7 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
       return new Set(items.map(sortedJson)).size === items.length;
     },
   });
+
   const validate = ajv.compile(flattened(graph, root));
   return (value) => {
     try {
@@ -108,6 +112,7 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
       // Validation can also throw because a recursive schema overflows the stack.
       throw invalidValue(`the value cannot be checked: ${messageOf(failure)}`, failure);
     }
+
     const { instancePath, message, params } = validate.errors!.at(-1)!;
     const name = params.additionalProperty === undefined ? '' : `: ${params.additionalProperty}`;
     throw invalidValue(`${instancePath.slice(1).replaceAll('/', '.') || 'the value'} ${message}${name}`);

@@ -43,6 +43,7 @@ const IMPLIED_BY = {
   not: ['not'],
 };
 
+/** A subschema in the form that compatibility checks compare. */
 export class Shape {
   /**
    * The kind of the subschema: `any`, `never`, a combining keyword such as `allOf`, a JSON type, or a key of
@@ -83,6 +84,7 @@ export class Shape {
   }
 }
 
+/** Creates and caches the `Shape` of each subschema in a schema graph. */
 export class Shapes {
   readonly #graph: SchemaGraph;
   readonly #known = new Map<JsonMap, Shape>();

@@ -63,6 +63,7 @@ export function* wireFields(bytes: Buffer): Generator<WireField> {
 /** For each field that is present in an encoded message, lists all occurrences of that field. */
 type Occurrences = Map<protobuf.Field, WireField[]>;
 
+/** Decodes Protobuf messages, including the well-known types, to JSON text of limited length. */
 class Decoder {
   /** Limits the length of the output, which can be much larger than the input because the JSON includes field names. */
   readonly #limit: TextLimit;
@@ -165,6 +166,7 @@ class Decoder {
       const declared = fieldOf(type, number);
       return this.#field(declared, known.get(declared) ?? [], depth);
     };
+
     const textType = TEXT_TYPES.get(type.name);
     if (textType !== undefined) {
       const values = type.fieldsArray.slice(0, 2).map(({ id }): unknown => JSON.parse(field(id)));
@@ -177,6 +179,7 @@ class Decoder {
       }
       throw invalidValue(`invalid ${type.name} value`);
     }
+
     if (wellKnownName(type) === 'Any') {
       if (known.size === 0) return '{}';
       const url = field(1);
@@ -185,7 +188,9 @@ class Decoder {
       if (wellKnownName(inner) !== undefined) return `{"@type":${url},"value":${text}}`;
       return `{"@type":${url}${text === '{}' ? '' : ','}${text.slice(1)}`;
     }
+
     if (wellKnownName(type) !== 'Value') return field(1);
+
     const [kind] = known.keys();
     const text = kind && field(kind.id);
     // Reject values that would not survive a round trip through JSON: NaN would become a string, and an unknown

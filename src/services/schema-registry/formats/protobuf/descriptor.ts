@@ -158,6 +158,7 @@ export function camelCase(name: string): string {
 
 function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescriptor {
   const { messageType, enumType, extension } = describe(type.nestedArray, table);
+
   // In a descriptor, each proto3 optional field has a synthetic oneof, which must be listed after all explicitly
   // declared oneofs.
   const isOwn = (oneof: protobuf.OneOf): boolean => oneof.fieldsArray[0]?.options?.proto3_optional !== true;
@@ -165,16 +166,20 @@ function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescri
   const all = type.oneofsArray.filter((each) => each.fieldsArray[0]?.extend === undefined);
   const oneofs = [...all.filter(isOwn), ...all.filter((each) => !isOwn(each))];
   const indexes = new Map(oneofs.flatMap(({ oneof }, index) => oneof.map((name) => [name, index] as const)));
+
   const entries: MessageDescriptor[] = [];
   const field = type.fieldsArray.map((each): FieldDescriptor => {
     const described = describeField(each, table, indexes.get(each.name));
     if (!(each instanceof protobuf.MapField)) return described;
+
+    // A descriptor represents a map as a repeated field of a synthetic entry message.
     const name = `${camelCase(`_${each.name}`)}Entry`;
     const key = { name: 'key', number: 1, label: 'LABEL_OPTIONAL', ...typeOf(each.keyType) };
     const value = { name: 'value', number: 2, label: 'LABEL_OPTIONAL', ...typeOf(each.type) };
     entries.push({ name, field: [key, value], options: [{ name: 'map_entry', value: 'true' }] });
     return { ...described, label: 'LABEL_REPEATED', ...typeOf(name) };
   });
+
   return {
     name: type.name,
     field,

@@ -37,6 +37,7 @@ export function encodeProtobuf(type: protobuf.Type, value: JsonTree, writer: pro
   new Encoder(writer).message(type, value, 0);
 }
 
+/** Validates JSON values against their Protobuf types, and writes them to a protobufjs writer. */
 class Encoder {
   readonly #writer: protobuf.Writer;
   /** The path to the current value, for error messages. */

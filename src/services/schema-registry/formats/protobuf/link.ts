@@ -1,7 +1,3 @@
-/**
- * Resolves the type names in a file and its imports using Protobuf's scoping rules. The resolver in protobufjs is not
- * used, because it also searches unrelated messages.
- */
 import protobuf from 'protobufjs';
 import { invalidSchema } from '../../errors.ts';
 import type { Source } from '../format.ts';
@@ -41,6 +37,10 @@ const IMPORTS: Readonly<Record<string, string[]>> = {
 };
 const MAX_FIELD_NUMBER = 2 ** 29 - 1;
 
+/**
+ * Resolves the type names in a file and its imports using Protobuf's scoping rules. The resolver in protobufjs is not
+ * used, because it also searches unrelated messages.
+ */
 export class Linker {
   readonly declarations = new Map<string, Declaration>();
   /** Extension fields, keyed by the full name of the extended message and then by the extension's full name. */

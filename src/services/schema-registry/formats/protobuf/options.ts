@@ -1,8 +1,3 @@
-/**
- * Converts Protobuf options between `.proto` text and their binary form in a descriptor. Options must be preserved
- * because clients depend on them. For example, a field-masking rule uses `(confluent.field_meta).tags` to find the
- * fields to mask.
- */
 import protobuf from 'protobufjs';
 import { checkDepth } from '../format.ts';
 import { type FieldDescriptor, type FileDescriptor, isMapEntry, optionOwners, scalarOf } from './descriptor.ts';
@@ -25,6 +20,11 @@ const BOOLEANS = new Map([
   ...['false', 'False', 'f', '0'].map((each) => [each, false] as const),
 ]);
 
+/**
+ * Converts Protobuf options between `.proto` text and their binary form in a descriptor. Options must be preserved
+ * because clients depend on them. For example, a field-masking rule uses `(confluent.field_meta).tags` to find the
+ * fields to mask.
+ */
 export class OptionCodec {
   /** Options that cannot be converted, because they are undeclared or their values do not match their type. */
   readonly skipped: string[] = [];

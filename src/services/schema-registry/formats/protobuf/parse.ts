@@ -26,6 +26,7 @@ export function parseFile(text: string): ProtoFile {
   if (context.length > MAX_CONTEXT_LENGTH) {
     throw invalidSchema('the syntax, package and feature declarations are too long');
   }
+
   const parse = (statement: Statement) => parseStatement(context, statement);
   const dependency: string[] = [];
   const publicDependency: number[] = [];
@@ -33,11 +34,13 @@ export function parseFile(text: string): ProtoFile {
   const head = parse({ text: '', line: 1 });
   const { messageType, enumType, service, extension } = describe([]);
   const types: protobuf.ReflectionObject[] = [];
+
   for (const statement of all.filter((each) => !CONTEXT.test(each.text))) {
     const { space, imports, weakImports } = parse(statement);
     if (/^import\s+public\b/.test(statement.text)) publicDependency.push(dependency.length);
     if (weakImports !== undefined) weakDependency.push(dependency.length);
     dependency.push(...(imports ?? []), ...(weakImports ?? []));
+
     const described = describe(space.nestedArray, table);
     messageType.push(...described.messageType);
     enumType.push(...described.enumType);
@@ -45,6 +48,7 @@ export function parseFile(text: string): ProtoFile {
     extension.push(...described.extension);
     types.push(...space.nestedArray.filter((each) => each instanceof protobuf.Type || each instanceof protobuf.Enum));
   }
+
   const [, keyword, version] = /\b(syntax|edition) ?= ?["'](\w+)/.exec(context) ?? [];
   const descriptor = {
     package: head.package,

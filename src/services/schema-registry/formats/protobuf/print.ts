@@ -38,15 +38,18 @@ function message(type: MessageDescriptor, syntax: string): string[] {
   const { field: fields = [], nestedType = [], oneofDecl = [] } = type;
   const lines = [...optionLines(type.options), ...reserved(type, 1)];
   const entries = new Set<MessageDescriptor>();
+
   // Use the `map<>` syntax only for map entry types that come after all regular nested messages. Using it for an
   // earlier one would change the indexes of the nested messages, which encoded values refer to.
   const lastRegular = nestedType.findLastIndex((each) => !isMapEntry(each));
   const implicit = nestedType.slice(lastRegular + 1);
+
   const printedOneofs = new Set<number>();
   for (const each of fields) {
     const { oneofIndex, typeName = '' } = each;
     const entry = implicit.find(({ name }) => typeName.endsWith(`.${name}`));
     const group = nestedType.find(({ name }) => each.type === 'TYPE_GROUP' && typeName.endsWith(`.${name}`));
+
     if (group !== undefined) {
       entries.add(group);
       const [, ...body] = message(group, syntax);
@@ -63,6 +66,7 @@ function message(type: MessageDescriptor, syntax: string): string[] {
       lines.push(...block(`oneof ${name}`, body));
     }
   }
+
   lines.push(...ranges('extensions', type.extensionRange, 1), ...extensions(type.extension, syntax));
   for (const each of nestedType) if (!entries.has(each)) lines.push('', ...message(each, syntax));
   for (const each of type.enumType ?? []) lines.push('', ...enumeration(each));

@@ -52,6 +52,7 @@ function withEntriesLast(message: MessageDescriptor): MessageDescriptor {
   return { ...message, nestedType: nested.sort((a, b) => Number(isMapEntry(a)) - Number(isMapEntry(b))) };
 }
 
+/** A parsed Protobuf schema: a file descriptor and the declarations that its type names resolve to. */
 class ProtobufSchema implements ParsedSchema {
   readonly text: string;
   readonly identity: string;

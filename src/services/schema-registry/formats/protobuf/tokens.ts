@@ -1,7 +1,3 @@
-/**
- * A tokenizer and option parser for `.proto` files, needed because protobufjs loses repeated values, escapes and
- * numeric precision in options.
- */
 import { invalidSchema, type RegistryError } from '../../errors.ts';
 import { checkDepth } from '../format.ts';
 
@@ -23,6 +19,10 @@ const ESCAPE = /\\([0-7]{1,3}|[xX][\da-fA-F]{1,2}|u[\da-fA-F]{4}|U00(?:0[\da-fA-
 const CONTROLS: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 const MAX_NAME_LENGTH = 500;
 
+/**
+ * A tokenizer and option parser for `.proto` files, needed because protobufjs loses repeated values, escapes and
+ * numeric precision in options.
+ */
 export class Tokens {
   /** The next token, or an empty string at the end of the input. */
   next = '';
