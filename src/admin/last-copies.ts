@@ -21,9 +21,9 @@ export async function lastCopyCheck(
 ): Promise<LastCopyCheck> {
   const brokers = new Set(moves.flatMap((move) => (removedBy(move).length > 0 ? move.from.filter(isLive) : [])));
   // On a shared connection, a request to an unresponsive broker would block all later requests.
-  const apart = cluster.apart();
-  const ask = async (id: number) => (await apart.retrying(() => readReport(apart, id, 'missingHeads'))) ?? [];
-  const responses = await fromBrokers(apart, { timeoutMs: TIMEOUT_MS, brokers }, ask).finally(() => apart.close());
+  const child = cluster.createChild();
+  const ask = async (id: number) => (await child.retrying(() => readReport(child, id, 'missingHeads'))) ?? [];
+  const responses = await fromBrokers(child, { timeoutMs: TIMEOUT_MS, brokers }, ask).finally(() => child.close());
   const reports = new Map(responses.map(({ id, report }) => [id, report]));
 
   return (move, leader, isr) => {

@@ -278,9 +278,9 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
   const receivers = new Set(moves.flatMap(addedBy).filter(isLive));
   // Query the brokers over separate connections. On a shared connection, a request to an unresponsive broker would
   // block all later requests.
-  const apart = cluster.apart();
-  const asked = queryLogDirs(apart, receivers, { timeoutMs: INSPECT_MS, withSizes: true });
-  const [{ logDirs }, tiers] = await Promise.all([asked, tierReports(apart, receivers)]).finally(() => apart.close());
+  const child = cluster.createChild();
+  const asked = queryLogDirs(child, receivers, { timeoutMs: INSPECT_MS, withSizes: true });
+  const [{ logDirs }, tiers] = await Promise.all([asked, tierReports(child, receivers)]).finally(() => child.close());
   const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
   const full = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs.filter(isNearlyFull))]));
 

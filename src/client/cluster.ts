@@ -81,8 +81,8 @@ export class Cluster {
   #reached = new Set<number>();
   /** Leader IDs by topic and partition; −1 for leaderless partitions. */
   #leaders = new Map<string, number[]>();
-  /** Child clients created by `apart`. They are closed together with this one. */
-  readonly #apart = new Set<Cluster>();
+  /** Child clients created by `createChild`. They are closed together with this one. */
+  readonly #children = new Set<Cluster>();
   /** The parent's set of child clients, which contains this one. */
   #siblings: Set<Cluster> | undefined;
   #responded: Address | undefined;
@@ -100,15 +100,15 @@ export class Cluster {
    * ones on a shared connection. It is closed together with this client, but can also be closed earlier.
    * @param ports overrides for this client's ports
    */
-  apart(ports: Partial<ClientPorts> = {}): Cluster {
-    const apart = new Cluster(this.config, { ...this.ports, ...ports }, this.#open);
-    apart.#brokers = this.#brokers;
-    apart.#reached = this.#reached;
-    apart.#leaders = this.#leaders;
-    apart.#hasConnected = this.#hasConnected;
-    this.#apart.add(apart);
-    apart.#siblings = this.#apart;
-    return apart;
+  createChild(ports: Partial<ClientPorts> = {}): Cluster {
+    const child = new Cluster(this.config, { ...this.ports, ...ports }, this.#open);
+    child.#brokers = this.#brokers;
+    child.#reached = this.#reached;
+    child.#leaders = this.#leaders;
+    child.#hasConnected = this.#hasConnected;
+    this.#children.add(child);
+    child.#siblings = this.#children;
+    return child;
   }
 
   /**
@@ -338,7 +338,7 @@ export class Cluster {
   close(): void {
     this.#isClosed = true;
     this.#siblings?.delete(this);
-    for (const apart of this.#apart) apart.close();
+    for (const child of this.#children) child.close();
     this.#connections.close();
   }
 }

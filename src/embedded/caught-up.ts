@@ -11,7 +11,7 @@ const SETTLED = ['Stable', 'Empty'];
 
 /** Throws if the group has unread messages in any partition that is assigned to it or has a committed offset. */
 export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId: string): Promise<void> {
-  const cluster = client.cluster.apart({ clock });
+  const cluster = client.cluster.createChild({ clock });
   try {
     const group = await findGroup(cluster, groupId);
     if (!SETTLED.includes(group.state)) throw new Error(`group ${groupId} has no assignment yet: it is ${group.state}`);

@@ -308,7 +308,7 @@ export abstract class EmbeddedClient {
   /** Waits until a queue has no waiting, active or delayed messages, and resolves to its counts. */
   waitForQueue(name: string, options?: number | WaitOptions): Promise<JobCounts> {
     return this.waitFor(async () => {
-      const cluster = this.openLink().cluster.apart({ clock: this.wallClock });
+      const cluster = this.openLink().cluster.createChild({ clock: this.wallClock });
       return checkDrained(cluster, name).finally(() => cluster.close());
     }, options);
   }
@@ -347,7 +347,7 @@ export abstract class EmbeddedClient {
 
   async #runScenario(run: (scenarios: typeof Scenarios, cluster: Cluster) => Promise<void>): Promise<void> {
     const scenarios = await import('./faults/scenarios.ts');
-    const cluster = this.openLink().cluster.apart({ clock: this.wallClock });
+    const cluster = this.openLink().cluster.createChild({ clock: this.wallClock });
     return run(scenarios, cluster).finally(() => cluster.close());
   }
 

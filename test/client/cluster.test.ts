@@ -261,7 +261,7 @@ describe('cluster client', () => {
     expect(read).toEqual([1, 0]);
   });
 
-  test('a client derived with apart() knows the same brokers as its parent, and is closed when the parent is closed', async () => {
+  test('a client derived with createChild() knows the same brokers as its parent, and is closed when the parent is closed', async () => {
     const { port } = await startTestBroker();
     let isBootstrapGone = false;
     const cluster = clusterAt(port, { 'bootstrap.servers': `localhost:${port}` }, (address, ...rest) =>
@@ -269,12 +269,12 @@ describe('cluster client', () => {
         ? Promise.reject(new ConnectionError('gone'))
         : BrokerConnection.open(address, ...rest),
     );
-    const apart = cluster.apart();
+    const child = cluster.createChild();
     await cluster.metadata([]);
     isBootstrapGone = true;
-    expect((await apart.metadata([])).brokers).toHaveLength(1);
+    expect((await child.metadata([])).brokers).toHaveLength(1);
     cluster.close();
-    await expect(apart.metadata([])).rejects.toThrow('the client is closed');
+    await expect(child.metadata([])).rejects.toThrow('the client is closed');
   });
 
   test('a closed client rejects requests', async () => {

@@ -31,7 +31,7 @@ async function twoPartitions(settings: Record<string, string> = {}) {
     return made;
   };
   const watched = (before: Before = () => undefined) =>
-    watchedClient(broker.localClient(), before).cluster.apart({ clock: new FastClock() });
+    watchedClient(broker.localClient(), before).cluster.createChild({ clock: new FastClock() });
   const withProtocol = (protocol: string): Cluster => {
     const properties = { 'bootstrap.servers': `127.0.0.1:${port}`, 'group.protocol': protocol };
     const config = clientConfig(new Map(Object.entries({ ...properties, 'heartbeat.interval.ms': '20' })), () => '');

@@ -53,7 +53,7 @@ export async function newcomer(
   await client.produce('t', [{ value: 'a' }]);
   const clock = new FastClock();
   const onTrouble = vi.fn();
-  const cluster = watchedClient(broker.localClient(), before).cluster.apart({ clock, onTrouble });
+  const cluster = watchedClient(broker.localClient(), before).cluster.createChild({ clock, onTrouble });
   const consumer = new GroupConsumer(cluster, { groupId: 'g', topics, offsetReset });
   return { broker, consumer, cluster, clock, client, onTrouble };
 }

@@ -8,7 +8,7 @@ test('group lag is reported even while a partition has no leader', async () => {
   const { broker } = await startTestBroker({ 'num.partitions': '2' });
   const client = broker.localClient();
   for (const partition of [0, 1]) await client.produce('t', [{ partition, value: 'a' }]);
-  const whole = client.cluster.apart();
+  const whole = client.cluster.createChild();
   const partitions = [0, 1].map((partition) => ({ topic: 't', partition, offset: 0 }));
   await commitOffsets(whole, 'g', partitions);
   const described = await whole.metadata(['t']);
@@ -17,7 +17,7 @@ test('group lag is reported even while a partition has no leader', async () => {
   }
   const cluster = watchedClient(client, (request) =>
     request === 'MetadataRequest' ? Promise.resolve(described) : undefined,
-  ).cluster.apart();
+  ).cluster.createChild();
   const lags = await lagsOf(cluster, { groupId: 'g', type: 'classic', members: [] });
   expect(lags.map(({ partition, end, lag }) => [partition, end, lag]).sort()).toEqual([
     [0, 1, 1],

@@ -7,7 +7,7 @@ async function subscriptionToAll() {
   const { broker } = await startTestBroker();
   const client = broker.localClient();
   await client.produce('orders', [{ value: 'a' }]);
-  const cluster = client.cluster.apart();
+  const cluster = client.cluster.createChild();
   onTestFinished(() => cluster.close());
   const looks = vi.spyOn(cluster, 'metadata');
   return { subscription: new Subscription(cluster, { matching: async (names) => names }), looks };

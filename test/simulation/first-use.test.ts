@@ -18,7 +18,7 @@ it.each([[[1]], [[1, 2, 3]]])('OffsetFetch succeeds right after FindCoordinator,
   const fetchOffsets = async (index: number) => {
     await cluster.sleep(index * 4);
     const groupId = `group-${index}`;
-    const coordinator = await client.apart().coordinator(groupId);
+    const coordinator = await client.createChild().coordinator(groupId);
     const { groups } = await coordinator.send(api.offsetFetch, { groups: [{ groupId, topics: null }] });
     return groups[0]?.errorCode;
   };

@@ -88,7 +88,7 @@ export async function findPending(log: SchedulerLog, copies: Copies, timeBudget?
     const copy = copies.get(partitionKey(codec(deliveryKey, 0).decode(foreignReader(key))));
     if (copy === undefined) return;
     const { producerId, baseSequence, ids } = codec(deliveryValue, 0).decode(foreignReader(value));
-    for (const id of ids) pending.doubt(integerKey(id), { producerId, baseSequence }, copy);
+    for (const id of ids) pending.markInDoubt(integerKey(id), { producerId, baseSequence }, copy);
   };
 
   const idOf = (key: Buffer | null) => integerKey(codec(messageKey, 0).decode(foreignReader(key!)).id);
@@ -177,7 +177,7 @@ class PendingMessages {
     if (this.#slots.delete(id)) this.#freeSlots.push(slot!);
   }
 
-  doubt(id: IntegerKey, { producerId, baseSequence }: Delivery, copy: CopyOfTarget): void {
+  markInDoubt(id: IntegerKey, { producerId, baseSequence }: Delivery, copy: CopyOfTarget): void {
     const slot = this.#slots.get(id);
     if (slot === undefined) return;
     [this.#producerIds[slot], this.#baseSequences[slot], this.#copies[slot]] = [producerId, baseSequence, copy];

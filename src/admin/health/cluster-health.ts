@@ -73,9 +73,9 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   const live = new Set(brokers.map(({ nodeId }) => nodeId));
 
   // Use separate connections: the DescribeQuorum response may never come, and would block all later responses.
-  const apart = cluster.apart();
+  const child = cluster.createChild();
   const [quorum, { logDirs, unreachable }] = await Promise.all([
-    quorumOrReason(apart, { registered, live }, timeoutMs).finally(() => apart.close()),
+    quorumOrReason(child, { registered, live }, timeoutMs).finally(() => child.close()),
     queryLogDirs(cluster, live, { timeoutMs, withSizes: true }),
   ]);
 

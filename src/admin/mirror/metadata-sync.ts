@@ -23,7 +23,7 @@ import { SchemaSync } from './schema-sync.ts';
  * How long records or a topic must be missing from the source before the mirror concludes that they are gone. The delay
  * is needed because a broker with stale metadata can report an unknown topic, an old topic ID or a shorter log.
  */
-export const DOUBT_MS = 30_000;
+export const GRACE_PERIOD_MS = 30_000;
 const MAX_START_OFFSETS = 2000;
 
 /** A topic in the destination cluster, with its config overrides. */
@@ -137,7 +137,7 @@ export class MetadataSync {
     for (const name of this.#missingSinceMs.keys()) {
       if (this.isDeleted(name)) continue;
       result.problems.push(
-        `topic ${name} is missing in the source, and counts as deleted after ${DOUBT_MS / 1000} seconds`,
+        `topic ${name} is missing in the source, and counts as deleted after ${GRACE_PERIOD_MS / 1000} seconds`,
       );
     }
     if (deleted.length > 0) {
@@ -152,7 +152,7 @@ export class MetadataSync {
   /** Whether the source has deleted a mirrored topic, so that there is nothing left to copy. */
   isDeleted(topic: string): boolean {
     const sinceMs = this.#missingSinceMs.get(topic);
-    return sinceMs !== undefined && this.#checkedAtMs - sinceMs >= DOUBT_MS;
+    return sinceMs !== undefined && this.#checkedAtMs - sinceMs >= GRACE_PERIOD_MS;
   }
 
   /**

@@ -35,8 +35,8 @@ export async function listControllers(cluster: Cluster) {
   const registered = new Set(brokers.map(({ brokerId }) => brokerId));
   const live = new Set(brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId])));
   // Use separate connections: the DescribeQuorum response may never come, and would block all later responses.
-  const apart = cluster.apart();
-  const quorum = await quorumOrReason(apart, { registered, live }, TIMEOUT_MS).finally(() => apart.close());
+  const child = cluster.createChild();
+  const quorum = await quorumOrReason(child, { registered, live }, TIMEOUT_MS).finally(() => child.close());
   if (!('leaderId' in quorum)) {
     throw new KafkaError(quorum.status === 'warning' ? 'CLUSTER_AUTHORIZATION_FAILED' : 'NOT_CONTROLLER', quorum.text);
   }

@@ -1,7 +1,7 @@
 /** Loads automatic balancing lazily, so that it costs nothing on brokers where it is disabled. */
 
 import type { RunningParts } from '../../common/async/running-parts.ts';
-import type { ConfigFollowers } from '../config/config-followers.ts';
+import type { Reconfigurables } from '../config/reconfigurable.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { BrokerPorts } from '../ports.ts';
 
@@ -9,7 +9,7 @@ import type { BrokerPorts } from '../ports.ts';
 export async function watchAutoBalance(
   ports: BrokerPorts,
   metadata: MetadataNode,
-  configs: ConfigFollowers,
+  configs: Reconfigurables,
   running: RunningParts,
 ): Promise<void> {
   const stopping = new AbortController();
@@ -29,6 +29,6 @@ export async function watchAutoBalance(
       logger.error({ err }, 'failed to start automatic balancing');
     }
   };
-  configs.add({ check: async () => {}, altered: () => void check() });
+  configs.add({ validateReconfiguration: async () => {}, reconfigure: () => void check() });
   await check();
 }

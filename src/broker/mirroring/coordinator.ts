@@ -75,7 +75,7 @@ export class MirrorCoordinator {
 
   #connect({ definition, cluster: shared }: MirrorSource) {
     const { metadata, config } = this.#ports;
-    const cluster = shared.apart();
+    const cluster = shared.createChild();
     const localTopic = (topic: string) => {
       const image = metadata.image();
       const partitions = image.topicsByName.get(topic)?.partitions.size;

@@ -86,8 +86,8 @@ export class MirrorFetcher {
   constructor(ports: MirrorPorts, name: string, { cluster, definition }: MirrorSource, destination: Cluster) {
     this.#ports = ports;
     this.#name = name;
-    this.#source = cluster.apart();
-    this.#lookups = this.#source.apart();
+    this.#source = cluster.createChild();
+    this.#lookups = this.#source.createChild();
     this.#destination = destination;
     this.#bytesPerSecond = definition.bytesPerSecond ?? Number.POSITIVE_INFINITY;
   }
@@ -316,7 +316,9 @@ function assignLeader(
   } else if (error !== null) {
     copy.interrupt(error.message);
   } else if (topic.topicId !== copy.sourceTopicId) {
-    copy.doubt(`the source has recreated topic ${topic.name}: its ID is ${topic.topicId}, not ${copy.sourceTopicId}`);
+    copy.reportMismatch(
+      `the source has recreated topic ${topic.name}: its ID is ${topic.topicId}, not ${copy.sourceTopicId}`,
+    );
   } else if (found === undefined || found.leaderId < 0) {
     copy.interrupt(`${name} has no leader in the source`);
   } else {

@@ -2,7 +2,7 @@ import { allBatches, type BatchView, batches as batchesIn } from '../../../proto
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { checkSourceBatch, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
 import { deletedBefore } from '../../admin/copy/account.ts';
-import { DOUBT_MS } from '../../admin/mirror/metadata-sync.ts';
+import { GRACE_PERIOD_MS } from '../../admin/mirror/metadata-sync.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { abortMarkers, adoptBatch } from '../log/appends/mirror-batches.ts';
@@ -66,7 +66,7 @@ export class PartitionCopy {
   #isVerified = false;
   /** When the copy last had all of the source's records, or was empty. */
   #caughtUpAtMs: number | undefined;
-  #doubtSinceMs: number | undefined;
+  #mismatchSinceMs: number | undefined;
   #missingSinceMs: number | undefined;
 
   /**
@@ -137,11 +137,11 @@ export class PartitionCopy {
    * Handles an apparent mismatch between the source's log and the local copy. Works like `interrupt`, but if the
    * mismatch persists, mirroring of the partition fails permanently.
    */
-  doubt(reason: string): void {
+  reportMismatch(reason: string): void {
     const nowMs = this.#clock.monotonic();
-    this.#doubtSinceMs ??= nowMs;
+    this.#mismatchSinceMs ??= nowMs;
     this.interrupt(reason);
-    if (nowMs - this.#doubtSinceMs >= DOUBT_MS) this.failure = reason;
+    if (nowMs - this.#mismatchSinceMs >= GRACE_PERIOD_MS) this.failure = reason;
   }
 
   /**
@@ -152,7 +152,7 @@ export class PartitionCopy {
     const nowMs = this.#clock.monotonic();
     this.#missingSinceMs ??= nowMs;
     this.interrupt(reason);
-    if (nowMs - this.#missingSinceMs < DOUBT_MS) return;
+    if (nowMs - this.#missingSinceMs < GRACE_PERIOD_MS) return;
     this.problem = null;
     this.#sourceEndOffset = 0;
   }
@@ -160,7 +160,7 @@ export class PartitionCopy {
   /** Handles a fetch offset that the source has rejected, given the source's log start offset. */
   outOfRange(fetchOffset: number, sourceStartOffset: number): void {
     if (fetchOffset < sourceStartOffset) this.#sourceStartOffset = sourceStartOffset;
-    else this.doubt(this.#truncated(`it ends before offset ${fetchOffset}`));
+    else this.reportMismatch(this.#truncated(`it ends before offset ${fetchOffset}`));
   }
 
   /**
@@ -170,7 +170,7 @@ export class PartitionCopy {
   async take(fetchOffset: number, { records, highWatermark, logStartOffset }: Fetched): Promise<void> {
     const { partition } = this;
     const endOffset = partition.log.logEndOffset;
-    if (highWatermark < endOffset) return this.doubt(this.#truncated(`it ends at offset ${highWatermark}`));
+    if (highWatermark < endOffset) return this.reportMismatch(this.#truncated(`it ends at offset ${highWatermark}`));
 
     const taken = affordablePrefix(records ?? Buffer.alloc(0));
     const batches = [...verifiedBatches(taken, `${partition.name} of the source`, fetchOffset)];
@@ -184,7 +184,7 @@ export class PartitionCopy {
 
     // If the source has compacted or deleted the last batch, there is nothing to compare.
     this.#isVerified ||= batches.length > 0 || fetchOffset >= endOffset;
-    this.#doubtSinceMs = undefined;
+    this.#mismatchSinceMs = undefined;
 
     const isEmpty = fetchOffset === highWatermark;
     const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);

@@ -1,6 +1,6 @@
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { isMirrorKey } from '../../common/config/mirror-keys.ts';
-import type { ConfigFollowers } from '../config/config-followers.ts';
+import type { Reconfigurables } from '../config/reconfigurable.ts';
 import type { Mirrors } from './mirrors.ts';
 import type { MirrorPorts } from './ports.ts';
 
@@ -24,9 +24,9 @@ export class MirrorWatch {
   }
 
   /** Starts watching for mirrors. Call this once the broker is serving requests. */
-  start(configs: ConfigFollowers, running: RunningParts): void {
+  start(configs: Reconfigurables, running: RunningParts): void {
     running.add('mirrors', () => this.#stopping.abort());
-    configs.add({ check: async () => {}, altered: () => void this.#load() });
+    configs.add({ validateReconfiguration: async () => {}, reconfigure: () => void this.#load() });
     void this.#load();
   }
 

@@ -10,7 +10,7 @@ import type { BoundListener } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
-import type { ConfigFollower } from '../config/config-followers.ts';
+import type { Reconfigurable } from '../config/reconfigurable.ts';
 import type { Diagnostics } from '../diagnostics/diagnostics.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
@@ -152,8 +152,8 @@ export class Broker {
   }
 
   /** Notifies `follower` of broker config changes. Returns an unsubscribe function. */
-  onConfigs(follower: ConfigFollower): () => void {
-    return this.#opened.parts.configFollowers.add(follower);
+  addReconfigurable(component: Reconfigurable): () => void {
+    return this.#opened.parts.reconfigurables.add(component);
   }
 
   /** The broker's Prometheus metrics. The first call enables request timing. */

@@ -7,7 +7,7 @@ import type { BoundListener } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
-import type { ConfigFollower } from '../config/config-followers.ts';
+import type { Reconfigurable } from '../config/reconfigurable.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import { controllerDiskProblems } from '../health/disk-problems.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
@@ -82,8 +82,8 @@ export class ControllerNode {
    * Subscribes `follower` to config changes, and returns an unsubscribe function. A controller-only node never calls
    * `follower.check`.
    */
-  onConfigs(follower: ConfigFollower): () => void {
-    return this.#node.configFollowers.add(follower);
+  addReconfigurable(component: Reconfigurable): () => void {
+    return this.#node.reconfigurables.add(component);
   }
 
   /** Returns a named logger for use by code that is not part of the node itself. */
@@ -136,9 +136,9 @@ export class ControllerNode {
  * Watches for certificate changes made with `kafka-configs --bootstrap-controller … --entity-type brokers`, and uses
  * the new certificates for new connections.
  */
-function followCertificates({ ports, parts, configFollowers }: OpenNode): Promise<void> {
+function followCertificates({ ports, parts, reconfigurables }: OpenNode): Promise<void> {
   return parts.metadata.addListener(async (_, { configs }) => {
     if (![...configs.keys()].some((key) => configResource(key).type === ConfigResourceType.BROKER)) return;
-    configFollowers.altered(ports.view.current().settings);
+    reconfigurables.reconfigure(ports.view.current().settings);
   });
 }

@@ -17,7 +17,7 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     executor: node.executor,
     sandbox: node.sandbox,
     settings: () => node.settings,
-    onConfigs: (follower) => node.onConfigs(follower),
+    addReconfigurable: (follower) => node.addReconfigurable(follower),
     metrics: () => node.metrics(),
     problems: () => node.problems(),
     whyNotReady: () => node.whyNotReady(),

@@ -17,7 +17,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { HttpLogins } from '../../common/security/sasl-mechanism.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { ConfigFollower } from '../config/config-followers.ts';
+import type { Reconfigurable } from '../config/reconfigurable.ts';
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
 import type { Activity } from '../metrics/activity.ts';
@@ -47,7 +47,7 @@ export interface NodeFacade {
   /** The current settings, including dynamic changes. */
   settings(): Settings;
   /** Notifies `follower` of dynamic config changes. Returns a function that unsubscribes it. */
-  onConfigs(follower: ConfigFollower): () => void;
+  addReconfigurable(component: Reconfigurable): () => void;
 
   metrics(): Promise<MetricFamily[]>;
   /**

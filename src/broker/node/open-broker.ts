@@ -89,7 +89,7 @@ export async function openBroker(
 
   const fetchers = openFetchers(node.ports, parts);
   running.add('fetchers', () => fetchers.close());
-  parts.configFollowers.add({ check: async () => {}, altered: () => fetchers.resize() });
+  parts.reconfigurables.add({ validateReconfiguration: async () => {}, reconfigure: () => fetchers.resize() });
 
   const localClients: LocalClients = openLocalClients(node.ports, parts, apis, tracing);
   running.add('clients', () => stopClients(node, parts, localClients));
@@ -97,8 +97,8 @@ export async function openBroker(
 
   await node.unlessAborted(parts.life.unfence());
   startServing(node, parts, apis);
-  parts.mirrorWatch.start(parts.configFollowers, running);
-  await watchAutoBalance(node.ports, parts.metadata, parts.configFollowers, running);
+  parts.mirrorWatch.start(parts.reconfigurables, running);
+  await watchAutoBalance(node.ports, parts.metadata, parts.reconfigurables, running);
 
   return {
     node,
@@ -128,7 +128,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     ...peers,
     createInternalTopic: (name): Promise<void> => topics.ensureInternal(name),
   });
-  const { configFollowers } = node;
+  const { reconfigurables } = node;
   const topics = openTopicCreation(ports, member, coordinating.coordinators);
 
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
@@ -153,7 +153,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     ...coordinating,
     expiryClock: ports.expiryClock,
     reports: ports.reports,
-    configFollowers,
+    reconfigurables,
     mirrorWatch: new MirrorWatch({ ...ports, metadata, replicas }),
     topics,
     fetchMemory,
@@ -163,7 +163,8 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     scrub,
     losses,
     authorizer: node.authorizer(image),
-    checkListenerConfigs: (changes: ListenerConfigChanges) => configFollowers.check(view.settingsAfter(changes)),
+    checkListenerConfigs: (changes: ListenerConfigChanges) =>
+      reconfigurables.validateReconfiguration(view.settingsAfter(changes)),
     fetchSessions,
     clientMetrics: new ClientMetrics({ clock, random, image, maxBytes: config.telemetryMaxBytes, logger }),
     advertisedListeners: advertisedEndpoints(config, node.boundListeners),
@@ -236,7 +237,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
     nodeId: config.nodeId,
     onBrokerConfigs: () => {
       sockets.updateLimits(connectionLimits(view.current()));
-      parts.configFollowers.altered(view.current().settings);
+      parts.reconfigurables.reconfigure(view.current().settings);
       warnOfIdle(view.alteredKeys());
     },
     onTopicConfigs: (topics) => {

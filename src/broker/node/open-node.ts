@@ -25,8 +25,8 @@ import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts
 import { type Executor, InlineExecutor } from '../../common/platform/workers/executor.ts';
 import { InlineSandbox, type Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { ConfigFollowers } from '../config/config-followers.ts';
 import { rootLogLevel } from '../config/log-level.ts';
+import { Reconfigurables } from '../config/reconfigurable.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { AuditLog } from '../dispatch/audit-log.ts';
 import { DeferredDispatcher } from '../dispatch/deferred-dispatcher.ts';
@@ -112,7 +112,7 @@ export interface OpenNode {
   /** The APIs served on the controller listeners. */
   readonly controllers: NodeApis;
   readonly tls: ListenersTls | null;
-  readonly configFollowers: ConfigFollowers;
+  readonly reconfigurables: Reconfigurables;
   readonly stats: RequestStats;
   readonly loopWatch: LoopWatch | null;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
@@ -224,9 +224,9 @@ export async function openNode(
   const clientDispatcher = new DeferredDispatcher();
   const controllerDispatcher = new DeferredDispatcher();
 
-  const configFollowers = new ConfigFollowers();
+  const reconfigurables = new Reconfigurables();
   const settings = () => view.current().settings;
-  const reload = (): void => configFollowers.altered(settings());
+  const reload = (): void => reconfigurables.reconfigure(settings());
   const isRefused = () => certificates.refusals.size > 0;
   running.add(
     'TLS file checks',
@@ -253,9 +253,9 @@ export async function openNode(
   });
 
   // This precedes the wait for the quorum, which a node with an expired certificate cannot join until it is renewed.
-  configFollowers.add({
-    check: async (changed) => tls?.validate(changed),
-    altered: (changed) => {
+  reconfigurables.add({
+    validateReconfiguration: async (changed) => tls?.validate(changed),
+    reconfigure: (changed) => {
       void tls?.reload(changed, (listener, loaded) => sockets.updateTls(listener, loaded));
       void nodeConnections.reload();
     },
@@ -362,7 +362,7 @@ export async function openNode(
     clientDispatcher,
     controllers,
     tls,
-    configFollowers,
+    reconfigurables,
     stats,
     loopWatch,
     credentials,

@@ -39,8 +39,8 @@ export async function firstStart(
   if (roles.controller && others.length === 0) {
     const reason = directory.hasData ? undefined : standaloneBootstrapError(config);
     if (reason !== undefined) throw new ConfigError(reason);
-    const doubt = standaloneBootstrapWarning(config);
-    if (doubt !== undefined) ports.logger.warn({}, doubt);
+    const warning = standaloneBootstrapWarning(config);
+    if (warning !== undefined) ports.logger.warn({}, warning);
     return { voters: 'self', clusterId: clusterId ?? randomUuid(ports.random) };
   }
 

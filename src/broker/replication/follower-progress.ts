@@ -1,5 +1,4 @@
 /** A follower's fetch, as seen by the leader. */
-
 export interface FollowerFetch {
   readonly fetchOffset: number;
   readonly logStartOffset: number;

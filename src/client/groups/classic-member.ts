@@ -47,7 +47,7 @@ export class ClassicMember implements MemberProtocol {
 
   constructor(cluster: Cluster, options: GroupMemberOptions) {
     this.#cluster = cluster;
-    this.#joins = cluster.apart();
+    this.#joins = cluster.createChild();
     this.#options = options;
     this.#leader = new GroupLeader((topics) => cluster.retrying(() => cluster.metadata(topics)), cluster.ports.clock);
   }

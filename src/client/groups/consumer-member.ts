@@ -64,7 +64,7 @@ export class ConsumerMember implements MemberProtocol {
 
   constructor(cluster: Cluster, options: GroupMemberOptions) {
     this.#cluster = cluster;
-    this.#heartbeats = cluster.apart();
+    this.#heartbeats = cluster.createChild();
     this.#options = options;
     this.#memberId = randomUuid(cluster.ports.random);
   }

@@ -78,7 +78,7 @@ export class LocalClient {
     );
     this.#producer = new Producer(this.#cluster, { newPartitionTimeoutMs: NEW_PARTITION_TIMEOUT_MS });
     // Give fetches their own connections, so that other requests do not queue behind long polls.
-    this.#fetcher = new Fetcher(this.#cluster.apart());
+    this.#fetcher = new Fetcher(this.#cluster.createChild());
     this.onClose(() => {
       this.#cluster.close();
       this.#retryingCluster?.close();

@@ -126,7 +126,7 @@ export class Delivery {
   }
 
   /** The error of a batch that may or may not have been written, or null if there is no such batch. */
-  get doubt(): KafkaError | null {
+  get retriableError(): KafkaError | null {
     const [batches] = this.#waiting.values();
     return batches === undefined ? null : this.#outcomes[batches[0]!.places[0]!]!.error;
   }

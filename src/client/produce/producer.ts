@@ -89,13 +89,14 @@ export class Producer {
     try {
       await this.#cluster.retrying(async () => {
         outcomes = await this.deliver(delivery, this.#options, identity);
-        const { doubt } = delivery;
+        const { retriableError } = delivery;
         // The topic may have been deleted since its partition count was cached. Request its metadata, which recreates
         // the topic if auto-creation is enabled.
-        if (doubt?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic)) {
+        if (retriableError?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic)) {
           await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
         }
-        if (doubt !== null) throw doubt.cause instanceof ConnectionError ? doubt.cause : doubt;
+        if (retriableError !== null)
+          throw retriableError.cause instanceof ConnectionError ? retriableError.cause : retriableError;
       });
     } catch (failure) {
       if (!(failure instanceof KafkaError) && outcomes.every(({ error }) => error !== null)) throw failure;

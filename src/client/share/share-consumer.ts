@@ -123,7 +123,7 @@ export class ShareConsumer {
   /** Starts joining the group immediately. The consumer keeps its own connections until `close`. */
   constructor(cluster: Cluster, options: ShareConsumerOptions) {
     const { groupId, topics, settings = {}, createsTopics = false } = options;
-    this.#cluster = cluster.apart();
+    this.#cluster = cluster.createChild();
     this.#clock = cluster.ports.clock;
     this.#options = options;
     this.#receivers = new Receivers(this.#clock);

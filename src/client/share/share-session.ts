@@ -114,7 +114,7 @@ export class ShareSession {
 
   constructor(options: ShareSessionOptions) {
     this.#options = options;
-    this.#cluster = options.cluster.apart();
+    this.#cluster = options.cluster.createChild();
   }
 
   get lockCount(): number {

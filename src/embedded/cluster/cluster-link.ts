@@ -31,7 +31,7 @@ export class ClusterLink implements EmbeddedLink {
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
-    this.#fetcher = new Fetcher(cluster.apart());
+    this.#fetcher = new Fetcher(cluster.createChild());
   }
 
   /** Sends a request to any broker, without retries. */

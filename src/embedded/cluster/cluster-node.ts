@@ -168,7 +168,7 @@ export class ClusterNode implements ClusterBroker {
 
   /** Opens an in-process connection, which closes when the broker stops or is killed. */
   async connect(): Promise<BrokerLink> {
-    const connection = this.#running.client.cluster.apart();
+    const connection = this.#running.client.cluster.createChild();
     this.#connections.push(connection);
     return connection.any();
   }

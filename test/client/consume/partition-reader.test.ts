@@ -33,7 +33,7 @@ test("a partition's records are not lost if another partition in the response ha
     }
     return response;
   };
-  const reader = new PartitionReader(client.cluster.apart());
+  const reader = new PartitionReader(client.cluster.createChild());
   reader.assign([
     { topic: 't', partition: 0, offset: 0 },
     { topic: 't', partition: 1, offset: 0 },
@@ -51,7 +51,7 @@ test('a poll respects maxBytes but always returns at least one batch', async () 
   const client = broker.localClient({ clientId: 't', clientHost: '127.0.0.1', clientPort: 1 });
   for (const value of ['a', 'b', 'c']) await client.produce('t', [{ value: value.repeat(1000) }]);
   const ports = { clock: new SystemClock(), random: systemRandom };
-  const reader = new PartitionReader(client.cluster.apart(ports), { maxBytes: 1500 });
+  const reader = new PartitionReader(client.cluster.createChild(ports), { maxBytes: 1500 });
   reader.assign([{ topic: 't', partition: 0, offset: 0 }]);
   expect((await reader.poll()).flatMap(({ messages }) => messages).map(({ offset }) => offset)).toEqual([0]);
   expect((await reader.poll()).flatMap(({ messages }) => messages).map(({ offset }) => offset)).toEqual([1]);
@@ -70,7 +70,7 @@ test.each([0, -1])('a seek is not undone by an in-flight fetch from offset %d', 
     }
     return undefined;
   });
-  const reader = new PartitionReader(watched.cluster.apart(), { offsetReset: 'earliest' });
+  const reader = new PartitionReader(watched.cluster.createChild(), { offsetReset: 'earliest' });
   reader.assign([{ topic: 't', partition: 0, offset }]);
   expect(await reader.poll()).toEqual([]);
   expect((await reader.poll()).flatMap(({ messages }) => messages).map((message) => message.offset)).toEqual([2]);
@@ -112,7 +112,7 @@ test('a partition that cannot be read is reported while the others continue to b
   const clock = new StandingClock();
   const troubles: unknown[] = [];
   const ports = { clock, random: systemRandom, onTrouble: (failure: unknown) => troubles.push(failure) };
-  const reader = new PartitionReader(client.cluster.apart(ports), { retryTimeoutMs: 10_000 });
+  const reader = new PartitionReader(client.cluster.createChild(ports), { retryTimeoutMs: 10_000 });
   reader.assign(['t', 'gone'].map((topic) => ({ topic, partition: 0, offset: 0 })));
   const gone = expect.objectContaining({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
   for (const [nowMs, told] of [

@@ -44,7 +44,12 @@ test('a partition that is lost does not cost a look at the locks of other partit
       responses: [{ topicId, partitions: responses.shift() }],
     }),
   };
-  const cluster = { apart: () => cluster, broker: async () => link, close() {}, ports: { clock: new SystemClock() } };
+  const cluster = {
+    createChild: () => cluster,
+    broker: async () => link,
+    close() {},
+    ports: { clock: new SystemClock() },
+  };
   const options = { nodeId: 1, groupId: 'jobs', memberId: 'm', onAcknowledgement() {} };
   // The fake has only what a session uses.
   const session = new ShareSession({ ...options, cluster: cluster as never });

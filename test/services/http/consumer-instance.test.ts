@@ -15,7 +15,7 @@ test('a reassigned partition is consumed from its committed offset, even if the 
     request === 'ListOffsetsRequest' ? Promise.resolve({ topics: [{ name: 't', partitions: [noLeader] }] }) : undefined,
   );
   const instance = new ConsumerInstance(
-    watched.cluster.apart(),
+    watched.cluster.createChild(),
     {
       groupId: 'g',
       instanceId: 'i',

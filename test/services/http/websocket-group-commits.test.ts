@@ -26,7 +26,7 @@ test('a retried offset commit does not overwrite a more recent commit', async ()
     isJoined = resolve;
   });
   const membership = new GroupMembership({
-    cluster: watched.cluster.apart(),
+    cluster: watched.cluster.createChild(),
     groupId: 'g',
     topic: 't',
     sessionTimeoutMs: NEVER_MS,

@@ -45,7 +45,7 @@ export class Sites extends BrokerCluster {
     const id = ++this.#lastId;
     await this.boot([id], [id], { ...SETTINGS, ...settings });
     const cluster = this.newClient({ 'bootstrap.servers': `node${id}:9092` });
-    return { id, cluster, jobs: new Queue('jobs', {}, { cluster: cluster.apart(), ownOptions: [] }) };
+    return { id, cluster, jobs: new Queue('jobs', {}, { cluster: cluster.createChild(), ownOptions: [] }) };
   }
 
   override allKnow([id]: readonly number[]): boolean {

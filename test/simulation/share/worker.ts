@@ -58,7 +58,7 @@ export class Worker {
   async work(partition: number, isOver: () => boolean): Promise<void> {
     const { world } = this.#options;
     while (!isOver()) {
-      const connections = this.#client.apart();
+      const connections = this.#client.createChild();
       try {
         const session = await this.#open(connections, partition);
         while (session !== undefined && !isOver() && !world.chance(0.04) && (await this.#step(session))) {

@@ -217,7 +217,7 @@ export class TransactionClients {
   async #continueCopying(client: Cluster): Promise<PartitionReader> {
     const { written } = this.#options;
     const committed = await committedOffsets(client, GROUP, written);
-    const reader = new PartitionReader(client.apart(), { isolation: 'read_committed' });
+    const reader = new PartitionReader(client.createChild(), { isolation: 'read_committed' });
     reader.assign(written.map((each) => ({ ...each, offset: committed.get(partitionName(each))?.offset ?? 0 })));
     return reader;
   }

@@ -318,7 +318,7 @@ export class Appender {
       batch.setPartitionLeaderEpoch(leaderEpoch);
       if (isStamped) batch.setMaxTimestamp('LogAppendTime', nowMs);
       ({ nextOffset } = batch);
-      this.#book(batch, leader.transactionVersion);
+      this.#stageBatch(batch, leader.transactionVersion);
     }
     this.#log.stageUntil(nextOffset);
     if (origin === 'coordinator' && found[0]?.isControl === true) this.#rejectOvertaken(pending);
@@ -380,7 +380,7 @@ export class Appender {
 
     const { epochs } = this.#log;
     for (const batch of found) {
-      this.#book(batch);
+      this.#stageBatch(batch);
       const { partitionLeaderEpoch, baseOffset } = batch;
       if (partitionLeaderEpoch > (epochs.latest?.epoch ?? -1)) epochs.assign(partitionLeaderEpoch, baseOffset);
     }
@@ -411,13 +411,13 @@ export class Appender {
     for (const batch of found) {
       if (operation === 'append') adoptBatch(batch, leaderEpoch);
       else batch.setPartitionLeaderEpoch(leaderEpoch);
-      this.#book(batch);
+      this.#stageBatch(batch);
     }
     this.#log.stageUntil(last.nextOffset);
     return { pending, info, bytes: last.buffer };
   }
 
-  #book(batch: BatchView, transactionVersion?: number): void {
+  #stageBatch(batch: BatchView, transactionVersion?: number): void {
     const { sizeInBytes, lastOffset, maxTimestamp } = batch;
     this.#log.active.stage(sizeInBytes, lastOffset, maxTimestamp, this.#log.config.indexIntervalBytes);
     const aborted = this.#log.producers.apply(batch, transactionVersion);

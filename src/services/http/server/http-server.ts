@@ -226,9 +226,9 @@ export class HttpServer {
     brokerOptions?.broker.report('throttled', () => throttledClients(brokerOptions.broker.quotaUsage()));
 
     const unfollow = [
-      broker.onConfigs({
-        check: async () => {},
-        altered: (settings) => slots.updateLimits(broker.connectionLimits(settings)),
+      broker.addReconfigurable({
+        validateReconfiguration: async () => {},
+        reconfigure: (settings) => slots.updateLimits(broker.connectionLimits(settings)),
       }),
     ];
 

@@ -25,7 +25,7 @@ const RETRY_MS = 30_000;
 
 export interface HttpsOptions {
   readonly config: ServiceConfig;
-  readonly broker: Pick<NodeFacade, 'settings' | 'onConfigs' | 'trackCertificate'>;
+  readonly broker: Pick<NodeFacade, 'settings' | 'addReconfigurable' | 'trackCertificate'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -102,8 +102,8 @@ export class Https {
     retries.every(RETRY_MS, 'the reload of the HTTPS certificate', async () => {
       if (this.#refusal !== undefined) await this.#reloads.run(() => this.#reload(broker.settings(), servers));
     });
-    const unsubscribe = broker.onConfigs({
-      check: async (settings) => {
+    const unsubscribe = broker.addReconfigurable({
+      validateReconfiguration: async (settings) => {
         try {
           await this.#changed(settings);
           // A change to `ssl.client.auth` takes effect only after a restart, so check now that the broker will be able
@@ -114,7 +114,7 @@ export class Https {
           throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
         }
       },
-      altered: (settings) => {
+      reconfigure: (settings) => {
         void this.#reloads.run(() => this.#reload(settings, servers));
       },
     });

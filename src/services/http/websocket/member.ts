@@ -56,7 +56,7 @@ export async function serveMember(
   const read = (offsets: ReadonlyMap<number, number>): void =>
     consumer.assign(new TopicReader({ client, clock, topic, offsets, isolation }));
 
-  const cluster = client.cluster.apart({ clock });
+  const cluster = client.cluster.createChild({ clock });
   const membership = new GroupMembership({
     cluster,
     topic,

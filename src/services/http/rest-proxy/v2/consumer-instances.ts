@@ -75,7 +75,7 @@ export class ConsumerInstances {
       const sentence = `too many consumer instances: ${this.#kept.size} in total, ${held} owned by ${holder}; delete some`;
       throw new RestError(RestCode.TOO_MANY_INSTANCES, sentence);
     }
-    const instance = new ConsumerInstance(client.cluster.apart(this.#ports), { ...rest, instanceId }, memory);
+    const instance = new ConsumerInstance(client.cluster.createChild(this.#ports), { ...rest, instanceId }, memory);
     const kept: Kept = { instance, client, holder, login, endsMs: this.#idleEndMs(), timer: undefined };
     this.#kept.set(key, kept);
     this.#watch(key, kept);
