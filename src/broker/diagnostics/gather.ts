@@ -10,7 +10,7 @@ import { isAcquirable, isComplete } from '../share/window.ts';
 import { senderOf } from './collectors/clients.ts';
 import type { Collectors } from './collectors/collectors.ts';
 import { MAX_NAME_CHARS } from './collectors/recent.ts';
-import type { BlockedQueue, Evidence, GroupView, MemberView, PartitionView, Read } from './evidence.ts';
+import type { BlockedQueue, Evidence, GroupView, MemberView, PartitionView, Read, TopicReader } from './evidence.ts';
 import { evidenceFromWire, type LeaderEvidence } from './leader-evidence.ts';
 import type { DiagnosticsPorts } from './ports.ts';
 import { similarTopic } from './similar-topic.ts';
@@ -45,54 +45,42 @@ export class Gatherer {
 
   async gather(isFinal: boolean, createdTopics: Evidence['createdTopics']): Promise<Evidence> {
     const { clock, image } = this.#ports;
-    const { clients, failures, incidents: recorded, lookups, members, reads, samples, schemas } = this.#collectors;
+    const { clients, failures, incidents: recorded, lookups, samples, schemas } = this.#collectors;
     // Take the time first. On a busy broker, a state would otherwise seem to have lasted until after it was read.
     const nowMs = clock.monotonic();
-    const described = await this.#describeGroups();
-    const subscribed = new Set(described.flatMap((group) => group.members.flatMap(({ topics }) => topics ?? [])));
-    const sampled = new Set(samples.keys(clock.monotonic()).map(({ topic }) => topic));
-    const offsetsBefore = await this.#offsetsOf(described);
-    const committed = [...offsetsBefore.values()].flat().map(({ topic }) => topic);
-    const started = described.flatMap(({ groupId }) => members.group(groupId)?.started ?? []).map(({ topic }) => topic);
-    const assigned = described
-      .flatMap((group) => group.members.flatMap(({ partitions }) => partitions))
-      .map(({ topic }) => topic);
-    const bootstraps = lookups.bootstraps(clients.all(clock.monotonic()));
-    const inGroups = members.clientIds();
-    const tailing = reads.tailing().filter(({ client }) => !inGroups.has(client.clientId));
-    tailing.splice(MAX_TROUBLED);
-    const clientIds = [...bootstraps, ...tailing].map(({ client }) => client.clientId);
-    const first = await this.#fromLeaders(
-      [
-        ...new Set([
-          ...subscribed,
-          ...assigned,
-          ...started,
-          ...sampled,
-          ...committed,
-          ...tailing.map(({ topic }) => topic),
-        ]),
-      ],
-      clientIds,
-    );
-    const logs = new Map(first.partitions.map((log) => [partitionName(log), log]));
-    const partitionCount = (topic: string) => image().topicsByName.get(topic)?.partitions.size;
-    const written = (topic: string): number | undefined => {
-      const ends = Array.from({ length: partitionCount(topic) ?? 1 }, (_, partition) => {
-        return logs.get(partitionName({ topic, partition }))?.highWatermark ?? Number.NaN;
-      });
-      const sum = ends.reduce((a, b) => a + b);
-      return Number.isNaN(sum) ? undefined : sum;
-    };
 
+    // Find the topics that are in use.
+    const described = await this.#describeGroups();
+    const subscribed = subscribedTopics(described);
+    const sampled = new Set(topicsOf(samples.keys(clock.monotonic())));
+    const offsetsBefore = await this.#offsetsOf(described);
+    const committed = topicsOf([...offsetsBefore.values()].flat());
+    const started = this.#startedTopics(described);
+    const assigned = assignedTopics(described);
+
+    // These clients look stuck from here, but other brokers may know better.
+    const bootstraps = lookups.bootstraps(clients.all(clock.monotonic()));
+    const tailing = this.#tailingWithoutGroup();
+    const clientIds = [...bootstraps, ...tailing].map(({ client }) => client.clientId);
+
+    // Query the partition leaders about those topics and clients.
+    const topics = new Set([...subscribed, ...assigned, ...started, ...sampled, ...committed, ...topicsOf(tailing)]);
+    const leaders = await this.#fromLeaders([...topics], clientIds);
+    const logs = new Map(leaders.partitions.map((log) => [partitionName(log), log]));
+    const partitionCount = (topic: string) => image().topicsByName.get(topic)?.partitions.size;
+    const written = (topic: string) => sumOfHighWatermarks(topic, partitionCount(topic) ?? 1, logs);
+
+    // The name of a missing or empty topic may be a typo, so add the logs of topics with similar names.
     const missingTopics = lookups.missingTopics(clock.monotonic()).filter(({ topic }) => !partitionCount(topic));
     const unused = [...subscribed, ...started].filter((topic) => !partitionCount(topic) || written(topic) === 0);
-    const similar = await this.#findSimilar([...missingTopics.map(({ topic }) => topic), ...unused]);
+    const similar = await this.#findSimilar([...topicsOf(missingTopics), ...unused]);
     const unknown = [...similar.values()].filter((topic) => written(topic) === undefined);
-    for (const log of (await this.#fromLeaders(unknown, [])).partitions) logs.set(partitionName(log), log);
+    const similarLeaders = await this.#fromLeaders(unknown, []);
+    for (const log of similarLeaders.partitions) logs.set(partitionName(log), log);
 
     // Read the offsets after the logs. Kafka Streams deletes records as soon as it has committed them.
     const offsets = await this.#offsetsOf(described);
+
     // Read the registry after taking the incidents, so that it has every schema that their records can refer to.
     const incidents = recorded.all(clock.monotonic());
     let registry: Evidence['schemas'];
@@ -102,34 +90,43 @@ export class Gatherer {
       });
       await waitAtMost(clock, PEER_TIMEOUT_MS, reading);
     }
+
     return {
       nowMs,
       isFinal,
       settleMs: isFinal ? 0 : SETTLE_MS,
       brokerCount: image().brokers.size,
       createdTopics,
-      groups: withinReadLimit(
-        described.flatMap((group) =>
-          offsets.has(group.groupId)
-            ? [this.#viewOf(group, offsetsBefore.get(group.groupId) ?? [], offsets.get(group.groupId)!, logs)]
-            : [],
-        ),
-      ),
+      groups: withinReadLimit(this.#groupViews(described, offsetsBefore, offsets, logs)),
       troubled: this.#troubled(nowMs),
       tailing: tailing
-        .filter(({ client }) => first.isComplete && !first.inGroups.has(client.clientId))
-        .map((reader) => ({ ...reader, logs: first.partitions.filter(({ topic }) => topic === reader.topic) })),
+        .filter(({ client }) => leaders.isComplete && !leaders.inGroups.has(client.clientId))
+        .map((reader) => ({ ...reader, logs: leaders.partitions.filter(({ topic }) => topic === reader.topic) })),
       queues: this.#blockedQueues(nowMs),
       failures: failures.all(nowMs),
       incidents,
-      keys: first.keys.filter(({ topic }) => sampled.has(topic)),
-      bootstraps: bootstraps.filter(({ client }) => first.isComplete && !first.elsewhere.has(client.clientId)),
+      keys: leaders.keys.filter(({ topic }) => sampled.has(topic)),
+      bootstraps: bootstraps.filter(({ client }) => leaders.isComplete && !leaders.elsewhere.has(client.clientId)),
       missingTopics,
       partitionCount,
       written,
       similar,
       schemas: registry,
     };
+  }
+
+  /** The topics in the latest OffsetFetch request of each group. */
+  #startedTopics(described: readonly Described[]): string[] {
+    const { members } = this.#collectors;
+    return topicsOf(described.flatMap(({ groupId }) => members.group(groupId)?.started ?? []));
+  }
+
+  /** The clients that wait at the end of a topic, and are in no group that this broker coordinates. */
+  #tailingWithoutGroup(): TopicReader[] {
+    const { members, reads } = this.#collectors;
+    const inGroups = members.clientIds();
+    const tailing = reads.tailing().filter(({ client }) => !inGroups.has(client.clientId));
+    return tailing.slice(0, MAX_TROUBLED);
   }
 
   /** Describes the partitions of `topics` that this broker leads. */
@@ -336,6 +333,22 @@ export class Gatherer {
     return offsets;
   }
 
+  /** Leaves out the groups whose offsets were not read. */
+  #groupViews(
+    described: readonly Described[],
+    offsetsBefore: ReadonlyMap<string, Offsets>,
+    offsetsAfter: ReadonlyMap<string, Offsets>,
+    logs: ReadonlyMap<string, PartitionView>,
+  ): GroupView[] {
+    const views: GroupView[] = [];
+    for (const group of described) {
+      const before = offsetsBefore.get(group.groupId) ?? [];
+      const after = offsetsAfter.get(group.groupId);
+      if (after !== undefined) views.push(this.#viewOf(group, before, after, logs));
+    }
+    return views;
+  }
+
   #viewOf(
     group: Described,
     offsetsBefore: Offsets,
@@ -369,6 +382,33 @@ export class Gatherer {
       history: { memberships: [...(tracked?.members.values() ?? [])], changedMs, timeout, flaps, singleCommits },
     };
   }
+}
+
+function topicsOf(items: readonly { readonly topic: string }[]): string[] {
+  return items.map(({ topic }) => topic);
+}
+
+function subscribedTopics(groups: readonly Described[]): Set<string> {
+  const members = groups.flatMap((group) => group.members);
+  return new Set(members.flatMap(({ topics }) => topics ?? []));
+}
+
+function assignedTopics(groups: readonly Described[]): string[] {
+  const members = groups.flatMap((group) => group.members);
+  return topicsOf(members.flatMap(({ partitions }) => partitions));
+}
+
+/** Returns undefined unless `logs` has every partition of the topic. */
+function sumOfHighWatermarks(
+  topic: string,
+  partitionCount: number,
+  logs: ReadonlyMap<string, PartitionView>,
+): number | undefined {
+  const highWatermarks = Array.from({ length: partitionCount }, (_, partition) => {
+    return logs.get(partitionName({ topic, partition }))?.highWatermark ?? Number.NaN;
+  });
+  const sum = highWatermarks.reduce((a, b) => a + b);
+  return Number.isNaN(sum) ? undefined : sum;
 }
 
 /** Leaves out the groups with the most reads to examine, until the rest have at most `MAX_READS`. */

@@ -59,7 +59,8 @@ export class Client {
   }
 
   requested(nowMs: number): void {
-    this.#untimedLeft = this.#requests > UNTIMED_REQUESTS && nowMs - this.lastMs < BUSY_MS ? UNTIMED_REQUESTS : 0;
+    const isBusy = this.#requests > UNTIMED_REQUESTS && nowMs - this.lastMs < BUSY_MS;
+    this.#untimedLeft = isBusy ? UNTIMED_REQUESTS : 0;
     this.lastMs = nowMs;
     this.#advance(nowMs);
     this.#requests++;
@@ -67,7 +68,9 @@ export class Client {
 
   requestsPerSecond(nowMs: number): number {
     this.#advance(nowMs);
-    return (1000 * (this.#earlier.requests + this.#requests)) / Math.max(1000, nowMs - this.#earlier.startMs);
+    const requests = this.#earlier.requests + this.#requests;
+    const elapsedMs = Math.max(1000, nowMs - this.#earlier.startMs);
+    return (1000 * requests) / elapsedMs;
   }
 
   #advance(nowMs: number): void {
@@ -88,6 +91,7 @@ export class Client {
     // Samsa's queue workers look up topics and groups that need not exist, such as their retry topic.
     const isAbsent = error === 'UNKNOWN_TOPIC_OR_PARTITION' || error === 'GROUP_ID_NOT_FOUND';
     if (this.sender.family === 'samsa' && isAbsent && isRoutineError({ api, error })) return;
+
     const known = this.errors.find((each) => each.api === api && each.error === error);
     const latest = { api, error, count: (known?.count ?? 0) + 1, timestampMs };
     this.errors = [latest, ...this.errors.filter((each) => each !== known)].slice(0, MAX_ERRORS);
@@ -141,11 +145,11 @@ export class ClientTable {
   linkOf({ connection, context }: ObservedRequest, nowMs: number): Link | undefined {
     const known = this.#links.get(connection);
     const { clientId, principal, session } = context;
-    if (known !== undefined && known.clientId === clientId && known.client.principal === principalName(principal)) {
-      return known;
+    if (known !== undefined) {
+      const isSameIdentity = known.clientId === clientId && known.client.principal === principalName(principal);
+      if (isSameIdentity) return known;
+      this.#close(known);
     }
-
-    if (known !== undefined) this.#close(known);
     if (connection.isClosed) return undefined;
 
     const sender = senderOf(clientId, connection.clientHost, session);
@@ -220,7 +224,10 @@ export class ClientTable {
     this.#departed.clear();
     for (const client of this.#connected.values()) {
       for (const list of [client.produces, client.consumes, client.groups]) list.clear();
-      for (const link of client.links) [link.groupId, link.steadyTopic] = [null, null];
+      for (const link of client.links) {
+        link.groupId = null;
+        link.steadyTopic = null;
+      }
       client.errors = [];
     }
   }

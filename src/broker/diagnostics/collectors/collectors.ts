@@ -63,11 +63,7 @@ export class Collectors {
 
   /** @param known the result of `clients.known` */
   completed(observed: ObservedRequest, known: Link | undefined, nowMs: number): void {
-    // The request that completes authentication still has the anonymous principal.
-    if (
-      known === undefined &&
-      (observed.context.session.sasl?.isComplete === false || observed.is(SASL_AUTHENTICATE))
-    ) {
+    if (known === undefined && isAuthenticating(observed)) {
       this.#authenticating(observed, nowMs);
       return;
     }
@@ -96,7 +92,8 @@ export class Collectors {
       this.failures.completed(observed, client.sender, nowMs);
     } else if (observed.is(SHARE_FETCH) || observed.is(SHARE_ACKNOWLEDGE)) {
       // Share requests are frequent, so only failures and the first of a session, which names all topics, are summarized.
-      if (observed.request.shareSessionEpoch !== 0 && !hasShareError(observed.response)) return;
+      const opensSession = observed.request.shareSessionEpoch === 0;
+      if (!opensSession && !hasShareError(observed.response)) return;
       this.#list(observed, link);
       this.#summarize(observed, link, nowMs);
     } else {
@@ -134,14 +131,18 @@ export class Collectors {
     this.members.completed(observed, summary, link, nowMs);
     if (observed.is(LIST_OFFSETS)) this.reads.listedOffsets(observed, link);
     else if (observed.is(INIT_PRODUCER_ID)) this.writes.initialized(observed, link);
+
     const isMismatch = observed.is(SASL_HANDSHAKE) && observed.context.session.sasl === null;
     if (isMismatch) this.mismatched(link.client.sender, link.connection.listenerName, 'has no SASL');
+
     // MEMBER_ID_REQUIRED is a step of every join.
     if (summary.error === null || summary.error === 'MEMBER_ID_REQUIRED') return;
     link.client.failed(summary.api, summary.error, this.#ports.clock.now());
-    if (!isMismatch && !this.writes.failed(summary, link, nowMs)) {
-      this.failures.completed(observed, link.client.sender, nowMs);
-    }
+
+    // A listener mismatch and a fenced producer are recorded as incidents instead of failures.
+    if (isMismatch) return;
+    const wasFenced = this.writes.failed(summary, link, nowMs);
+    if (!wasFenced) this.failures.completed(observed, link.client.sender, nowMs);
   }
 
   /** A SASL listener closes the connection of a client that skips the handshake, without dispatching its request. */
@@ -161,6 +162,7 @@ export class Collectors {
       this.#unauthenticated.set(connection, created);
       state = created;
     }
+
     state.hasHandshake ||= observed.is(SASL_HANDSHAKE);
     this.failures.completed(observed, state.client, nowMs);
   }
@@ -186,6 +188,11 @@ export class Collectors {
     // Clients that stay connected across the reset have already reached the advertised address.
     for (const client of this.clients.all(0)) this.lookups.worked(client);
   }
+}
+
+function isAuthenticating(observed: ObservedRequest): boolean {
+  // The request that completes authentication still has the anonymous principal.
+  return observed.context.session.sasl?.isComplete === false || observed.is(SASL_AUTHENTICATE);
 }
 
 function hasShareError(response: ExchangeOf<typeof SHARE_FETCH>['response']): boolean {

@@ -11,7 +11,8 @@ export class CreatedTopics {
 
   completed({ response }: ExchangeOf<typeof CREATE_TOPICS>): void {
     for (const { name, errorCode } of response?.topics ?? []) {
-      if (name && (!errorCode || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS)) this.names.set(name, true);
+      const exists = !errorCode || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS;
+      if (name && exists) this.names.set(name, true);
     }
   }
 }

@@ -21,6 +21,7 @@ export class FailureCollector {
 
   completed(observed: ObservedRequest, client: Sender, atMs: number): void {
     if (observed.isFaulted || observed.connection.isClosed) return;
+
     const { api, groupId, transactionalId } = observed.summary();
     // The messages of other APIs can quote a credential or a config value.
     const hasMessage = hasTracedBody(api) || api === 'CreateTopics' || api === 'CreatePartitions';
@@ -36,11 +37,13 @@ export class FailureCollector {
   #reasonFor(observed: ObservedRequest, error: Failure['error']): string | null {
     if (error === 'SASL_AUTHENTICATION_FAILED') return observed.context.session.sasl?.failure ?? null;
     if (!observed.is(JOIN_GROUP)) return null;
+
     const { sessionTimeoutMs, protocols } = observed.request;
     const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = this.#config;
     if (error === 'INVALID_SESSION_TIMEOUT') {
       return `Its session timeout is ${sessionTimeoutMs} ms, and the broker allows ${min} to ${max} ms`;
     }
+
     if (error !== 'INCONSISTENT_GROUP_PROTOCOL' || protocols.length === 0) return null;
     const names = protocols.slice(0, 3).map(({ name }) => name);
     return `The other members do not support its assignor, ${names.join(' or ')}`;
@@ -49,20 +52,22 @@ export class FailureCollector {
   add({ client, api, error, atMs, ...texts }: Omit<Failure, 'count' | 'sinceMs'>): void {
     // Samsa's commands and queue workers explain their errors themselves.
     if (client.family === 'samsa' || isRoutineError({ api, error })) return;
+
     const cut = (text: string | null) => (text === null ? null : shortened(text));
     const about = { topic: cut(texts.topic), groupId: cut(texts.groupId), transactionalId: cut(texts.transactionalId) };
     const key = JSON.stringify([applicationOf(client), api, error, about]);
+
     const earlier = this.#latest.get(key);
-    const isRepeat = earlier !== undefined && atMs - earlier.atMs < (isTransient(error) ? TRANSIENT_GAP_MS : RECENT_MS);
-    const { count = 0, sinceMs = atMs } = isRepeat ? earlier : {};
+    const maxGapMs = isTransient(error) ? TRANSIENT_GAP_MS : RECENT_MS;
+    const isRepeat = earlier !== undefined && atMs - earlier.atMs < maxGapMs;
     this.#latest.set(key, {
       client,
       api,
       error,
       message: cut(texts.message),
       ...about,
-      count: count + 1,
-      sinceMs,
+      count: isRepeat ? earlier.count + 1 : 1,
+      sinceMs: isRepeat ? earlier.sinceMs : atMs,
       atMs,
     });
   }

@@ -52,30 +52,47 @@ export class LookupCollector {
     for (const { name: topic, errorCode } of failed.slice(0, MAX_MISSING_PER_REQUEST)) {
       // Samsa's commands look up topics that need not exist, and report it themselves if one must.
       if (client.sender.family === 'samsa') break;
-      if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || !topic || topic.length > MAX_NAME_CHARS) continue;
-      const key = `${topic} ${client.key}`;
-      const earlier = this.#missing.get(key);
-      const { sinceMs = nowMs, requests = 0 } = earlier !== undefined && isCurrent(earlier, nowMs) ? earlier : {};
-      const groupId = link.groupId ?? earlier?.groupId ?? null;
-      this.#missing.set(key, { asker: client, topic, groupId, sinceMs, requests: requests + 1, lastMs: nowMs });
+      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && topic) this.#recordMissing(topic, link, nowMs);
     }
+
     const attempt = this.#attemptOf(client);
     if (attempt !== null) {
       const brokers = (response?.brokers ?? []).map(({ host = '', port = 0 }) => ({ host, port }));
       // A client that has come through an advertised address can evidently reach it.
       if (brokers.some((broker) => leadsTo(broker, connection))) this.worked(client);
       attempt.advertised = brokers.slice(0, MAX_ADDRESSES).map(({ host, port }) => hostAndPort(host, port));
-      if ((request.topics?.length ?? 0) > failed.length) tried(attempt, nowMs);
+      const hasFoundTopic = (request.topics?.length ?? 0) > failed.length;
+      if (hasFoundTopic) tried(attempt, nowMs);
     }
+
     return failed[0] === undefined ? null : errorName(failed[0].errorCode!);
+  }
+
+  #recordMissing(topic: string, link: Link, nowMs: number): void {
+    if (topic.length > MAX_NAME_CHARS) return;
+
+    const key = `${topic} ${link.client.key}`;
+    const earlier = this.#missing.get(key);
+    const isRepeat = earlier !== undefined && isCurrent(earlier, nowMs);
+    this.#missing.set(key, {
+      asker: link.client,
+      topic,
+      groupId: link.groupId ?? earlier?.groupId ?? null,
+      sinceMs: isRepeat ? earlier.sinceMs : nowMs,
+      requests: isRepeat ? earlier.requests + 1 : 1,
+      lastMs: nowMs,
+    });
   }
 
   completed({ api, groupId, error }: RequestSummary, link: Link, nowMs: number): void {
     const { client } = link;
     if (!BOOTSTRAP_APIS.has(api)) this.worked(client);
-    if (api !== 'FindCoordinator' || groupId === null || error !== null || groupId.length > MAX_NAME_CHARS) return;
+
+    const hasFoundCoordinator = api === 'FindCoordinator' && error === null;
+    if (!hasFoundCoordinator || groupId === null || groupId.length > MAX_NAME_CHARS) return;
     link.groupId = groupId;
     client.uses(client.groups, groupId);
+
     const attempt = this.#attemptOf(client);
     if (attempt === null) return;
     attempt.coordinatorRequests++;
@@ -106,8 +123,10 @@ export class LookupCollector {
   bootstraps(clients: readonly Client[]): Bootstrap[] {
     return clients.flatMap((client) => {
       const attempt = this.#attempts.get(client);
+      if (!attempt || attempt.sinceMs === null || attempt.advertised.length === 0) return [];
       // A second connection is most likely one to an advertised address.
-      if (!attempt || attempt.sinceMs === null || attempt.advertised.length === 0 || client.links.size > 1) return [];
+      if (client.links.size > 1) return [];
+
       return [{ ...attempt, sinceMs: attempt.sinceMs, client: client.sender, isConnected: client.links.size > 0 }];
     });
   }
@@ -115,12 +134,12 @@ export class LookupCollector {
   missingTopics(nowMs: number): MissingTopic[] {
     return [...this.#missing.values()]
       .filter((missing) => isCurrent(missing, nowMs))
-      .map(({ asker, groupId, ...lookup }) => {
-        // librdkafka looks up the coordinator and the topics on different connections.
-        const groups = new Set(Array.from(asker.links, (link) => link.groupId).filter((each) => each !== null));
-        const only = groups.size === 1 ? [...groups][0]! : asker.groups.size === 1 ? [...asker.groups][0]! : null;
-        return { ...lookup, client: asker.sender, groupId: groupId ?? only, consumes: [...asker.consumes] };
-      });
+      .map(({ asker, groupId, ...lookup }) => ({
+        ...lookup,
+        client: asker.sender,
+        groupId: groupId ?? onlyGroupOf(asker),
+        consumes: [...asker.consumes],
+      }));
   }
 
   reset(): void {
@@ -129,9 +148,21 @@ export class LookupCollector {
   }
 }
 
+/** Returns the group that a client uses, or null if it has none or several. */
+function onlyGroupOf(client: Client): string | null {
+  // librdkafka looks up the coordinator and the topics on different connections.
+  const groupIds = Array.from(client.links, (link) => link.groupId);
+  const groups = new Set(groupIds.filter((groupId) => groupId !== null));
+  if (groups.size === 1) return [...groups][0]!;
+  if (client.groups.size === 1) return [...client.groups][0]!;
+  return null;
+}
+
 /** A client that stays connected repeats its lookup when it refreshes its metadata, by default every five minutes. */
 function isCurrent({ asker, lastMs }: { readonly asker: Client; readonly lastMs: number }, nowMs: number): boolean {
-  return nowMs - lastMs < (asker.links.size > 0 && lastMs >= asker.connectedMs ? 6 * RECENT_MS : RECENT_MS);
+  const hasStayedConnected = asker.links.size > 0 && lastMs >= asker.connectedMs;
+  const maxAgeMs = hasStayedConnected ? 6 * RECENT_MS : RECENT_MS;
+  return nowMs - lastMs < maxAgeMs;
 }
 
 function tried(attempt: Attempt, nowMs: number): void {

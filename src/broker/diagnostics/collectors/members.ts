@@ -78,11 +78,13 @@ export class MemberCollector {
 
   /** Whether a client has joined any group between two times. */
   hasJoined(client: Sender, afterMs: number, untilMs: number): boolean {
-    return [...this.#groups.values()].some(({ members }) =>
-      [...members.values()].some(
-        (member) => member.joinedMs > afterMs && member.joinedMs <= untilMs && isSameClient(member.client, client),
-      ),
-    );
+    for (const { members } of this.#groups.values()) {
+      for (const member of members.values()) {
+        const isInRange = member.joinedMs > afterMs && member.joinedMs <= untilMs;
+        if (isInRange && isSameClient(member.client, client)) return true;
+      }
+    }
+    return false;
   }
 
   /** The client IDs of current and recent members. */
@@ -106,20 +108,26 @@ export class MemberCollector {
   completed(observed: ObservedRequest, summary: RequestSummary, link: Link, nowMs: number): void {
     const { groupId, memberId, error } = summary;
     if (groupId === null || groupId.length > MAX_NAME_CHARS) return;
+
     const own = this.#ofLink.get(link)?.get(groupId);
     if (own !== undefined) {
       own.lastRequestMs = nowMs;
       if (error === 'UNKNOWN_MEMBER_ID') this.#wasRemoved(own, nowMs, observed.is(OFFSET_COMMIT));
     }
+
     const accept = (): Member | undefined =>
       memberId === null || !ACCEPTED.has(error) ? undefined : this.#accept(groupId, memberId, link, nowMs);
-    if (observed.is(JOIN_GROUP)) this.#joinedClassic(observed, accept(), nowMs);
-    else if (observed.is(HEARTBEAT)) accept();
-    else if (observed.is(LEAVE_GROUP)) {
+
+    if (observed.is(JOIN_GROUP)) {
+      this.#joinedClassic(observed, accept(), nowMs);
+    } else if (observed.is(HEARTBEAT)) {
+      accept();
+    } else if (observed.is(LEAVE_GROUP)) {
       const reason = observed.request.members[0]?.reason ?? null;
       if (own?.memberId === memberId && error === null) this.#left(own, reason, nowMs);
     } else if (observed.is(CONSUMER_GROUP_HEARTBEAT)) {
-      if (observed.request.memberEpoch >= 0) this.#heartbeat(observed, accept(), nowMs);
+      const isLeaving = observed.request.memberEpoch < 0;
+      if (!isLeaving) this.#heartbeat(observed, accept(), nowMs);
       else if (own !== undefined && error === null) this.#left(own, null, nowMs);
     } else if (own?.end === null && error === null) {
       if (observed.is(OFFSET_FETCH)) this.#started(own, summary, nowMs);
@@ -142,8 +150,10 @@ export class MemberCollector {
     const previous = ofLink.get(groupId);
     const isFull = previous === undefined && ofLink.size >= MAX_GROUPS_PER_LINK;
     if (isFull || link.isClosed || memberId.length > 2 * MAX_NAME_CHARS) return undefined;
+
     const group = this.#groups.get(groupId) ?? newGroup(groupId, nowMs);
     this.#groups.set(groupId, group);
+
     let member = group.members.get(memberId);
     if (member === undefined || member.end === 'left') {
       // In the consumer protocol, a client keeps its member ID when it joins again.
@@ -152,10 +162,12 @@ export class MemberCollector {
       group.members.set(memberId, member);
       group.changedMs = nowMs;
     }
+
     if (previous !== undefined && previous !== member) {
       this.#wasRemoved(previous, nowMs, false);
       this.#end(previous, 'replaced', nowMs);
     }
+
     member.link = link;
     member.end = null;
     member.endedMs = null;
@@ -167,12 +179,14 @@ export class MemberCollector {
   #joinedClassic({ request }: ExchangeOf<typeof JOIN_GROUP>, member: Member | undefined, nowMs: number): void {
     const [protocol] = request.protocols;
     if (member === undefined || protocol === undefined) return;
+
     if (protocol.name === KAFKAJS_ASSIGNOR) recognizeKafkajs(member.client);
     member.isStatic = request.groupInstanceId !== null;
     member.sessionTimeoutMs = request.sessionTimeoutMs;
     member.pollIntervalMs = request.rebalanceTimeoutMs;
     member.progressMs = nowMs;
     member.group.changedMs = nowMs;
+
     if (request.protocolType === 'consumer' && protocol.metadata.length <= MAX_SUBSCRIPTION_BYTES) {
       subscribed(member, readSubscription(protocol.metadata), nowMs);
     }
@@ -191,14 +205,17 @@ export class MemberCollector {
     const { pollIntervalMs, progressMs, client } = member;
     this.#end(member, 'left', nowMs);
     if (pollIntervalMs === null) return;
+
     if (reason?.includes(POLL_TIMEOUT_REASON)) {
       member.group.timeout = { client, kind: 'poll', timeoutMs: pollIntervalMs, atMs: nowMs };
       return;
     }
+
     // Other clients give no reason. kafkajs and the Go clients have no poll timer.
+    const hasPollTimer = !WITHOUT_POLL_TIMER.has(client.family);
     const hasLivedLongEnough = nowMs - member.joinedMs >= pollIntervalMs - 1000;
     const isOnTime = Math.abs(nowMs - progressMs - pollIntervalMs) <= COMMIT_SLACK_MS;
-    member.isPollSuspect = reason === null && !WITHOUT_POLL_TIMER.has(client.family) && hasLivedLongEnough && isOnTime;
+    member.isPollSuspect = reason === null && hasPollTimer && hasLivedLongEnough && isOnTime;
   }
 
   /**
@@ -207,10 +224,11 @@ export class MemberCollector {
    */
   #wasRemoved(member: Member, atMs: number, isCommitting: boolean): void {
     const { group, client, sessionTimeoutMs } = member;
-    const kind = isCommitting ? 'poll' : 'suspected poll';
+    const hasSessionExpired = sessionTimeoutMs !== null && member.silenceMs >= sessionTimeoutMs;
     if (member.isPollSuspect) {
+      const kind = isCommitting ? 'poll' : 'suspected poll';
       group.timeout = { client, kind, timeoutMs: member.pollIntervalMs!, atMs };
-    } else if (member.end === null && sessionTimeoutMs !== null && member.silenceMs >= sessionTimeoutMs) {
+    } else if (member.end === null && hasSessionExpired) {
       group.timeout = { client, kind: 'session', timeoutMs: sessionTimeoutMs, atMs };
     }
     member.isPollSuspect = false;
@@ -222,30 +240,36 @@ export class MemberCollector {
     member.endedMs = nowMs;
     const { group } = member;
     group.changedMs = nowMs;
+
     const ended = [...group.members.values()].filter(({ endedMs }) => endedMs !== null);
     if (ended.length <= MAX_ENDED) return;
-    group.members.delete(ended.reduce((a, b) => (b.endedMs! < a.endedMs! ? b : a)).memberId);
+    const oldest = ended.reduce((a, b) => (b.endedMs! < a.endedMs! ? b : a));
+    group.members.delete(oldest.memberId);
   }
 
   #started(member: Member, { partitions }: RequestSummary, atMs: number): void {
     const valid = partitions.filter(({ topic }) => topic.length <= MAX_NAME_CHARS);
     member.group.started = valid.slice(0, MAX_STARTED).map(({ topic, partition }) => ({ topic, partition }));
     member.started = member.group.started.slice(0, 4);
+
     for (const partition of valid) {
       const key = startKey(member.group.groupId, partition);
       const offset = partition.offset ?? -1;
       const earlier = this.#starts.get(key);
       // kafkajs recovers from OFFSET_OUT_OF_RANGE by committing a negative offset and looking it up again.
       if (earlier?.member === member && earlier.offset >= 0 && offset < 0) continue;
+
       let rejoins = 0;
       let restarts = 0;
       if (earlier?.offset === offset) {
         const { end } = earlier.member;
         // An application that never commits and shuts down cleanly may intend to read everything again.
         const isRestart = end === 'disconnected' || (end === 'left' && offset >= 0);
-        rejoins = earlier.rejoins + Number(end === null || end === 'replaced');
+        const isRejoin = end === null || end === 'replaced';
+        rejoins = earlier.rejoins + Number(isRejoin);
         restarts = earlier.restarts + Number(isRestart);
       }
+
       // Clients also look up committed offsets while they consume, which is no sign of progress.
       if (earlier?.member !== member) member.progressMs = atMs;
       this.#starts.set(key, { member, offset, atMs, rejoins, restarts, committed: offset });
@@ -263,12 +287,15 @@ export class MemberCollector {
       start.committed = partition.offset;
     }
     if (advance > 0) member.progressMs = nowMs;
+
     const { startMs, all, single } = group.commits;
     if (nowMs - startMs >= COMMIT_WINDOW_MS) {
       const perSecond = (1000 * single) / (nowMs - startMs);
-      group.singleCommits = single > 0.9 * all ? { client, perSecond, atMs: nowMs } : null;
+      const isMostlySingle = single > 0.9 * all;
+      group.singleCommits = isMostlySingle ? { client, perSecond, atMs: nowMs } : null;
       group.commits = { startMs: nowMs, all: 0, single: 0 };
     }
+
     group.commits.all++;
     if (advance === 1) group.commits.single++;
   }
@@ -284,9 +311,11 @@ function subscribed(member: Member, topics: readonly string[], atMs: number): vo
   const hash = topics.reduce((sum, topic) => sum ^ javaStringHash(topic), topics.length);
   const [current, previous, oldest] = member.subscriptions;
   if (hash === current) return;
+
   const { group, client } = member;
   // A pattern subscription also returns to an earlier state whenever a temporary topic is deleted.
-  if (hash === previous && current === oldest) group.flaps = [...group.flaps.slice(-MAX_ENDED), { client, atMs }];
+  const isAlternating = hash === previous && current === oldest;
+  if (isAlternating) group.flaps = [...group.flaps.slice(-MAX_ENDED), { client, atMs }];
   member.subscriptions = [hash, ...member.subscriptions.slice(0, 2)];
 }
 

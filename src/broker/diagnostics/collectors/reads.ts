@@ -75,9 +75,15 @@ export class ReadCollector {
         if (read === undefined) continue;
 
         // Include unidentified clients, because in a cluster only some brokers see the requests that reveal kafkajs.
-        if (records && (read.client.library ?? 'kafkajs') === 'kafkajs') read.compressed ??= firstCompressed(records);
-        if (!errorCode) delivered(read, (isReadCommitted ? lastStableOffset : highWatermark) ?? 0, nowMs);
-        else if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#outOfRange(read, topic!, partitionIndex, nowMs);
+        const mayBeKafkajs = (read.client.library ?? 'kafkajs') === 'kafkajs';
+        if (records && mayBeKafkajs) read.compressed ??= firstCompressed(records);
+
+        if (!errorCode) {
+          const endOffset = isReadCommitted ? lastStableOffset : highWatermark;
+          delivered(read, endOffset ?? 0, nowMs);
+        } else if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+          this.#outOfRange(read, topic!, partitionIndex, nowMs);
+        }
       }
     }
 
@@ -134,11 +140,13 @@ export class ReadCollector {
       const topic = topicOf(this.#ports.image(), name);
       const wanted = request.topics[at];
       if (topic === undefined || wanted === undefined || wanted.name !== name) continue;
+
       for (const [index, { partitionIndex = 0, offset = -1 }] of partitions.entries()) {
         const asked = wanted.partitions[index];
-        if (offset > 0 && asked?.partitionIndex === partitionIndex && Number(asked.timestamp) === LATEST_TIMESTAMP) {
-          this.#latest.set(latestKey(link, topic, partitionIndex), offset);
-        }
+        if (asked === undefined || asked.partitionIndex !== partitionIndex) continue;
+
+        const isLatest = Number(asked.timestamp) === LATEST_TIMESTAMP;
+        if (isLatest && offset > 0) this.#latest.set(latestKey(link, topic, partitionIndex), offset);
       }
     }
   }
@@ -147,9 +155,14 @@ export class ReadCollector {
     const reads = this.#open.get(link);
     if (reads === undefined) return;
     this.#open.delete(link);
+
     const { sender } = link.client;
-    for (const read of each(reads)) [read.closedMs, read.fetchedMs] = [nowMs, link.fetchedMs];
+    for (const read of each(reads)) {
+      read.closedMs = nowMs;
+      read.fetchedMs = link.fetchedMs;
+    }
     this.#counts.set(sender, (this.#counts.get(sender) ?? 0) - sizeOf(reads));
+
     this.#closed.add(reads);
     if (this.#closed.size > MAX_CLOSED) this.#dropOldest();
   }
@@ -162,8 +175,11 @@ export class ReadCollector {
 
   /** The reads of open and recently closed connections, by `partitionKey`. */
   byPartition(nowMs: number): Map<string, Read[]> {
+    for (const [link, reads] of this.#open) {
+      for (const read of each(reads)) read.fetchedMs = link.fetchedMs;
+    }
+
     const found = new Map<string, Read[]>();
-    for (const [{ fetchedMs }, reads] of this.#open) for (const read of each(reads)) read.fetchedMs = fetchedMs;
     for (const reads of [...this.#closed, ...this.#open.values()]) {
       for (const [topicId, partitions] of reads) {
         for (const [partition, read] of partitions) {
@@ -196,26 +212,40 @@ export class ReadCollector {
 }
 
 function delivered(read: Read, endOffset: number, atMs: number): void {
-  const { offset, rewind, offers } = read;
-  if (offset <= read.deliveredOffset) {
-    const earlier = rewind?.offset === offset && atMs - rewind.atMs < RECENT_MS ? rewind.count : 0;
-    read.rewind = { offset, count: earlier + 1, atMs, intervalMs: earlier > 0 ? atMs - rewind!.atMs : 0 };
-  }
-  const last = offers.at(-1);
-  if (last === undefined || endOffset > last.endOffset) {
-    if (offers.length > 1 && atMs - offers.at(-2)!.atMs < OFFER_SPACING_MS) {
-      last!.endOffset = endOffset;
-      last!.atMs = atMs;
-    } else if (offers.push({ endOffset, atMs }) > MAX_OFFERS) offers.shift();
-  }
-  read.deliveredOffset = offset;
+  if (read.offset <= read.deliveredOffset) recordRewind(read, atMs);
+  recordOffer(read, endOffset, atMs);
+  read.deliveredOffset = read.offset;
   read.firstDeliveryMs ??= atMs;
+}
+
+function recordRewind(read: Read, atMs: number): void {
+  const { offset, rewind } = read;
+  const isRepeat = rewind !== null && rewind.offset === offset && atMs - rewind.atMs < RECENT_MS;
+  const count = isRepeat ? rewind.count + 1 : 1;
+  const intervalMs = isRepeat ? atMs - rewind.atMs : 0;
+  read.rewind = { offset, count, atMs, intervalMs };
+}
+
+function recordOffer({ offers }: Read, endOffset: number, atMs: number): void {
+  const last = offers.at(-1);
+  const hasAdvanced = last === undefined || endOffset > last.endOffset;
+  if (!hasAdvanced) return;
+
+  const shouldMerge = offers.length > 1 && atMs - offers.at(-2)!.atMs < OFFER_SPACING_MS;
+  if (shouldMerge) {
+    last!.endOffset = endOffset;
+    last!.atMs = atMs;
+  } else {
+    offers.push({ endOffset, atMs });
+    if (offers.length > MAX_OFFERS) offers.shift();
+  }
 }
 
 function firstCompressed(records: Buffer | readonly MessagePart[]): Read['compressed'] {
   try {
     for (const part of [records].flat()) {
-      for (const { compression: codec, baseOffset: offset } of Buffer.isBuffer(part) ? batches(part) : []) {
+      if (!Buffer.isBuffer(part)) continue;
+      for (const { compression: codec, baseOffset: offset } of batches(part)) {
         if (codec !== 'none' && codec !== 'gzip') return { codec, offset };
       }
     }

@@ -44,12 +44,17 @@ export class SampleCollector {
   /** A `BatchListener`. */
   appended(batch: BatchView, partition: Partition, baseOffset: number, link: Link, nowMs: number): void {
     if (nowMs - this.#second.startMs >= 1000) this.#second = { startMs: nowMs, batches: 0 };
-    if (baseOffset < 0 || batch.sizeInBytes > MAX_BATCH_BYTES || this.#second.batches++ >= BATCHES_PER_SECOND) return;
+    if (baseOffset < 0 || batch.sizeInBytes > MAX_BATCH_BYTES) return;
+    this.#second.batches++;
+    if (this.#second.batches > BATCHES_PER_SECOND) return;
+
     const hasRegistry = this.#ports.image().topicsByName.has(this.#ports.config.schemaRegistryTopic);
     for (const [index, record] of firstRecords(batch).entries()) {
       if (record.key !== null) this.#addKey(record.key, partition, baseOffset + index, link, nowMs);
+
       const schemaId = hasRegistry ? schemaIdOf(record) : undefined;
       if (schemaId === undefined) continue;
+
       const { topicPartition } = partition;
       const { sender: client } = link.client;
       this.#incidents.add(`${schemaId} ${topicPartition.topic} ${applicationOf(client)}`, {
@@ -67,23 +72,29 @@ export class SampleCollector {
     const { topic, partition } = topicPartition;
     const partitionCount = this.#ports.image().topicsById.get(topicId)?.partitions.size ?? 1;
     if (partitionCount === 1) return;
+
     const subject = `${topicId} ${partitionCount} ${client.key}`;
-    const earlier = this.#samples.get(subject);
+    let sample = this.#samples.get(subject);
     // A producer that has restarted may have a new partitioner.
-    const sample: Sample = (earlier !== undefined && earlier.atMs >= client.connectedMs ? earlier : undefined) ?? {
-      client: client.sender,
-      topic,
-      partitionCount,
-      partitioners: ['murmur2', 'crc32'],
-      isSpreading: false,
-      keys: new Map(),
-      atMs,
-    };
+    if (sample === undefined || sample.atMs < client.connectedMs) {
+      sample = {
+        client: client.sender,
+        topic,
+        partitionCount,
+        partitioners: ['murmur2', 'crc32'],
+        isSpreading: false,
+        keys: new Map(),
+        atMs,
+      };
+    }
     this.#samples.set(subject, sample);
+
     const hashes = { murmur2: murmur2(key) & 0x7fffffff, crc32: crc32(key) };
     sample.partitioners = sample.partitioners.filter((name) => hashes[name] % partitionCount === partition);
-    sample.isSpreading ||= (sample.keys.get(hashes.murmur2)?.[1] ?? partition) !== partition;
+    const previousPartition = sample.keys.get(hashes.murmur2)?.[1] ?? partition;
+    sample.isSpreading ||= previousPartition !== partition;
     sample.atMs = atMs;
+
     sample.keys.set(hashes.murmur2, [hashes.murmur2, partition, offset]);
     // Keep the lowest hashes, so that the samples of different producers contain the same keys.
     if (sample.keys.size > MAX_KEYS) sample.keys.delete(Math.max(...sample.keys.keys()));
@@ -114,8 +125,17 @@ function firstRecords(batch: BatchView): Record[] {
 
 /** The ID in Confluent's wire format, null if the value has none, or undefined if that cannot be known. */
 function schemaIdOf({ value, headers }: Record): number | null | undefined {
-  if (value === null || value.length === 0 || headers.some(({ key }) => SCHEMA_HEADER.test(key))) return undefined;
-  // Magic byte 1 is followed by a GUID. Apicurio's IDs have eight bytes, so they begin with zeros.
-  if (value[0] === 1 && value.length >= 17) return undefined;
-  return value[0] === 0 && value.length >= 5 ? value.readInt32BE(1) || undefined : null;
+  if (value === null || value.length === 0) return undefined;
+  if (headers.some(({ key }) => SCHEMA_HEADER.test(key))) return undefined;
+
+  const magic = value[0];
+  const hasGuid = magic === 1 && value.length >= 17;
+  if (hasGuid) return undefined;
+
+  const hasId = magic === 0 && value.length >= 5;
+  if (!hasId) return null;
+
+  // Apicurio's IDs have eight bytes, so they begin with zeros.
+  const id = value.readInt32BE(1);
+  return id === 0 ? undefined : id;
 }

@@ -100,9 +100,12 @@ export class WriteCollector {
         hasError ||= isFailed;
         if (topic === undefined) continue;
 
-        const isFamiliar = producer.onlyTopic === null && link.client.produces.has(topic);
-        if (!isFailed && isFamiliar && transactionalId === null && this.#onBatch === undefined) continue;
-        if (!isFailed) link.client.uses(link.client.produces, topic);
+        if (!isFailed) {
+          const isFamiliar = producer.onlyTopic === null && link.client.produces.has(topic);
+          const needsBatch = transactionalId !== null || this.#onBatch !== undefined;
+          if (isFamiliar && !needsBatch) continue;
+          link.client.uses(link.client.produces, topic);
+        }
 
         const { records, index: partitionIndex } = partitionData[index]!;
         const partition = this.#ports.replicas.find(topic, partitionIndex);
@@ -117,7 +120,10 @@ export class WriteCollector {
 
         // Restores and mirrors send copies of old batches, with a reserved transactional ID.
         if (transactionalId !== null && !batch.isTransactional) continue;
-        producer.onlyTopic = producer.onlyTopic === undefined && batch.count === 1 ? topic : null;
+
+        const isOnlyRecord = producer.onlyTopic === undefined && batch.count === 1;
+        producer.onlyTopic = isOnlyRecord ? topic : null;
+
         if (batch.isTransactional && transactionalId !== null) {
           if (this.#writers.get(batch.producerId)?.producer !== producer) {
             this.#writers.set(batch.producerId, { producer, transactionalId: shortened(transactionalId) });
@@ -142,8 +148,12 @@ export class WriteCollector {
     atMs: number,
   ): void {
     const { retentionMs, cleanupPolicy, messageTimestampType } = log.config;
-    if (retentionMs < 0 || timestamp <= 0 || this.#ports.clock.now() - timestamp <= retentionMs + RECENT_MS) return;
+    if (retentionMs < 0 || timestamp <= 0) return;
+
+    const ageMs = this.#ports.clock.now() - timestamp;
+    if (ageMs <= retentionMs + RECENT_MS) return;
     if (!cleanupPolicy.has('delete') || messageTimestampType !== 'CreateTime') return;
+
     const incident = { client: link.client.sender, topic: topicPartition.topic, timestamp, retentionMs, atMs };
     this.#incidents.add(`${incident.topic} ${applicationOf(incident.client)}`, { kind: 'expired', ...incident });
   }
@@ -166,8 +176,10 @@ export class WriteCollector {
   ): void {
     const bytes = records.length;
     const maxBytes = log.config.maxMessageBytes;
-    const error = errorName(result?.errorCode ?? (bytes > maxBytes ? ErrorCode.MESSAGE_TOO_LARGE : ErrorCode.NONE));
+    const inferredCode = bytes > maxBytes ? ErrorCode.MESSAGE_TOO_LARGE : ErrorCode.NONE;
+    const error = errorName(result?.errorCode ?? inferredCode);
     if (!REJECTIONS.has(error)) return;
+
     const batch = new BatchView(records);
     this.#incidents.add(`${name} ${applicationOf(client.sender)}`, {
       kind: 'rejected',
@@ -187,18 +199,26 @@ export class WriteCollector {
     if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS) return;
     // CONCURRENT_TRANSACTIONS means that the open transaction is being aborted, which already fences its producer.
     if (response?.errorCode && response.errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS) return;
+
     const producer = this.#producerOf(link);
     const earlier = this.#owners.get(transactionalId)?.producer;
-    if (earlier !== producer) this.#owners.set(transactionalId, { producer, tookOver: earlier?.isConnected === true });
+    if (earlier === producer) return;
+
+    const tookOver = earlier?.isConnected === true;
+    this.#owners.set(transactionalId, { producer, tookOver });
   }
 
   /** Call this for each request that fails. Returns whether the producer was fenced. */
   failed({ transactionalId, error }: RequestSummary, link: Link, atMs: number): boolean {
     if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS) return false;
+
     const owner = this.#owners.peek(transactionalId);
-    const by = owner?.tookOver && owner.producer !== this.#producerOf(link) ? owner.producer.client : null;
+    const hasSuccessor = owner?.tookOver === true && owner.producer !== this.#producerOf(link);
     // A fenced producer gets INVALID_TXN_STATE if it commits just after its successor has aborted the transaction.
-    if (!FENCED.has(error) && !(error === 'INVALID_TXN_STATE' && by !== null)) return false;
+    const isFenced = FENCED.has(error) || (error === 'INVALID_TXN_STATE' && hasSuccessor);
+    if (!isFenced) return false;
+
+    const by = hasSuccessor ? owner.producer.client : null;
     this.#incidents.add(transactionalId, { kind: 'fenced', client: link.client.sender, transactionalId, by, atMs });
     return true;
   }
@@ -207,11 +227,14 @@ export class WriteCollector {
     const producer = this.#producers.get(link);
     if (producer === undefined) return;
     producer.isConnected = false;
+
     const { client, onlyTopic: topic } = producer;
     if (!topic) return;
+
     const subject = `${topic} ${applicationOf(client)}`;
     const earlier = this.#incidents.find('short-lived', subject);
-    const closedMs = [...(earlier?.kind === 'short-lived' ? earlier.closedMs.slice(1 - MAX_SHORT_LIVED) : []), atMs];
+    const earlierClosedMs = earlier?.kind === 'short-lived' ? earlier.closedMs.slice(1 - MAX_SHORT_LIVED) : [];
+    const closedMs = [...earlierClosedMs, atMs];
     this.#incidents.add(subject, { kind: 'short-lived', client, topic, closedMs, atMs });
   }
 
@@ -220,6 +243,7 @@ export class WriteCollector {
     if (lastStableOffset >= highWatermark) return null;
     const [oldest] = producers.ongoing();
     if (oldest?.currentTransactionFirstOffset !== lastStableOffset) return null;
+
     const writer = this.#writers.peek(oldest.producerId);
     const sinceMs = this.#heldSince(partition, nowMs);
     if (writer === undefined) return { sinceMs, producer: null };
@@ -256,8 +280,14 @@ export function isRoutine(observed: ObservedRequest, { steadyTopic }: Link): boo
   const { request, response, outcome } = observed;
   const { topicData, transactionalId } = request;
   if (transactionalId !== null || outcome !== 'completed') return false;
-  if (topicData.length !== 1 || (topicData[0]!.name || topicData[0]!.topicId) !== steadyTopic) return false;
+  if (topicData.length !== 1) return false;
+
+  const topic = topicData[0]!.name || topicData[0]!.topicId;
+  if (topic !== steadyTopic) return false;
+
   const results = response?.responses?.[0]?.partitionResponses ?? [];
-  for (let at = 0; at < results.length; at++) if (results[at]!.errorCode) return false;
+  for (let at = 0; at < results.length; at++) {
+    if (results[at]!.errorCode) return false;
+  }
   return true;
 }

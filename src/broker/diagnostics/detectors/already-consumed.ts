@@ -6,7 +6,10 @@ import { type Detector, type Found, found } from './detector.ts';
 /** A consumer is reported for this long after it has joined. */
 const REPORTED_MS = 10 * RECENT_MS;
 
-/** A consumer has received nothing, because its group had already committed every record. Any restart can look like this. */
+/**
+ * A consumer has received nothing, because its group had already committed every record. Any restart can look like
+ * this.
+ */
 export const alreadyConsumed: Detector = (evidence) =>
   evidence.groups.flatMap((group) => {
     const consumed = consumedPartition(group, evidence);
@@ -16,12 +19,14 @@ export const alreadyConsumed: Detector = (evidence) =>
 function consumedPartition({ isManaged, partitions }: GroupView, { nowMs, settleMs }: Evidence) {
   const started = partitions.filter(({ start }) => start !== undefined);
   if (isManaged || !started.every(hasResumedAtEnd)) return undefined;
+
   const isRecent = (joinedMs: number) => nowMs - joinedMs >= settleMs && nowMs - joinedMs < REPORTED_MS;
   return started.find(({ start, log }) => start!.offset > log!.logStartOffset && isRecent(start!.member.joinedMs));
 }
 
 function hasResumedAtEnd({ start, log, committed }: GroupPartition): boolean {
   if (start === undefined || log === undefined || start.member.hasCommitted) return false;
+
   // Many clients do not commit the marker that follows the last record of a transaction.
   const isAtEnd = Math.max(start.offset, log.logStartOffset) >= log.highWatermark - Number(log.isTransactional);
   return isAtEnd && start.offset === (committed ?? -1);
@@ -31,7 +36,12 @@ function describe({ groupId }: GroupView, { topic, start }: GroupPartition): Fou
   const { client } = start!.member;
   const terms = termsOf(client);
   const reset = shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`;
-  const text = `${nameOf(client)} has received nothing since it started, because its group ${groupId} had already committed all records of ${topic}.`;
-  const advice = `A group resumes at its committed offsets, even if you ${terms.earliest}. To read the records again, use a new ${terms.groupId}, or stop the group and run: ${reset}`;
+
+  const text =
+    `${nameOf(client)} has received nothing since it started, ` +
+    `because its group ${groupId} had already committed all records of ${topic}.`;
+  const advice =
+    `A group resumes at its committed offsets, even if you ${terms.earliest}. ` +
+    `To read the records again, use a new ${terms.groupId}, or stop the group and run: ${reset}`;
   return found(client, { code: 'already-consumed', status: 'note', groupId, topic, text, advice });
 }

@@ -12,7 +12,14 @@ export const blockedQueue: Detector = (evidence) =>
 function describe({ groupId, sinceMs, maxLocks, waiting, ...record }: BlockedQueue, nowMs: number): Found {
   const command = shellCommand`samsa config set group ${groupId} share.partition.max.record.locks=4000`;
   const raise = maxLocks < 4000 ? ` To wait less often, run: ${command}.` : '';
-  const text = `Queue ${groupId} has delivered nothing for ${seconds(nowMs - sinceMs)}, with ${count(waiting, 'record')} waiting, because offset ${record.offset} of ${partitionName(record)} is unfinished. A partition delivers at most ${maxLocks} records past its oldest unfinished one.`;
-  const advice = `Give the handler a timeout, or move long jobs to a queue of their own.${raise} See the job with: ${showRecord(record, record.offset)}`;
+
+  const text =
+    `Queue ${groupId} has delivered nothing for ${seconds(nowMs - sinceMs)}, ` +
+    `with ${count(waiting, 'record')} waiting, ` +
+    `because offset ${record.offset} of ${partitionName(record)} is unfinished. ` +
+    `A partition delivers at most ${maxLocks} records past its oldest unfinished one.`;
+  const advice =
+    `Give the handler a timeout, or move long jobs to a queue of their own.${raise} ` +
+    `See the job with: ${showRecord(record, record.offset)}`;
   return found(undefined, { code: 'stalled-consumer', status: 'warning', groupId, ...record, text, advice });
 }

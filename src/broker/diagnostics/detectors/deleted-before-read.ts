@@ -20,24 +20,27 @@ function ofGroup(group: GroupView, partition: GroupPartition, reads: readonly Re
   const skip = reads
     .flatMap(({ outOfRange }) => outOfRange ?? [])
     .findLast(({ offset, wasReading, atMs }) => nowMs - atMs < LOSS_MS && (wasReading || offset === start?.offset));
+
   if (skip === undefined || start === undefined) {
-    if (!isStable || members.length > 0 || committed === null || log === undefined) return [];
-    return describe(partition, committed, log.logStartOffset, { kind: 'pending', groupId });
+    const isStopped = isStable && members.length === 0;
+    if (!isStopped || committed === null || log === undefined) return [];
+    return ofDeletedRange(partition, committed, log.logStartOffset, { kind: 'pending', groupId });
   }
+
   const { offset: from, logStartOffset: to } = skip;
   // Another connection may have fetched the records: an earlier member's, or another application's with this client ID.
   const wereReceived = reads.some(
     ({ outOfRange, firstOffset, furthestOffset }) => outOfRange === null && firstOffset <= from && furthestOffset >= to,
   );
   const kind = wereReceived ? 'possible' : 'certain';
-  return describe(partition, from, to, { kind, groupId, client: start.member.client });
+  return ofDeletedRange(partition, from, to, { kind, groupId, client: start.member.client });
 }
 
 /** This covers consumers that assign partitions manually. Where a group has the same finding, that one is kept. */
 function ofReaders(log: PartitionView, nowMs: number): Found[] {
   return log.reads.flatMap(({ client, outOfRange: skip }) => {
     if (!skip?.wasReading || nowMs - skip.atMs >= LOSS_MS) return [];
-    return describe(log, skip.offset, skip.logStartOffset, { kind: 'certain', groupId: null, client });
+    return ofDeletedRange(log, skip.offset, skip.logStartOffset, { kind: 'certain', groupId: null, client });
   });
 }
 
@@ -47,23 +50,34 @@ interface Loss {
   readonly client?: Sender;
 }
 
+function ofDeletedRange(partition: TopicPartition, from: number, to: number, loss: Loss): Found[] {
+  // A single offset may be a transaction marker.
+  if (to - from < 2) return [];
+
+  // A reader without a group may be a tool that tails the topic, and loses nothing that matters.
+  const status = loss.kind === 'certain' && loss.groupId !== null ? 'warning' : 'note';
+  return [describe(partition, from, to, loss, status)];
+}
+
 function describe(
   { topic, partition }: TopicPartition,
   from: number,
   to: number,
   { kind, groupId, client }: Loss,
-): Found[] {
-  // A single offset may be a transaction marker.
-  if (to - from < 2) return [];
+  status: Found['status'],
+): Found {
   const who = groupId === null ? nameOf(client!) : `Group ${groupId}`;
-  const records = `${count(to - from, 'record')} of ${partitionName({ topic, partition })} (offsets ${from} to ${to - 1})`;
+  const name = partitionName({ topic, partition });
+  const records = `${count(to - from, 'record')} of ${name} (offsets ${from} to ${to - 1})`;
   const text = {
     pending: `${who} will never receive ${records}, although its lag includes them: they have been deleted.`,
     possible: `${who} may have missed ${records}, ${BECAUSE}.`,
     certain: `${who} has missed ${records}, ${BECAUSE}.`,
   }[kind];
-  const advice = `Keep consumers running, or keep records longer with retention.ms and retention.bytes. See them with: ${shellCommand`samsa config get topic ${topic} --all`}`;
-  // A reader without a group may be a tool that tails the topic, and loses nothing that matters.
-  const status = kind === 'certain' && groupId !== null ? 'warning' : 'note';
-  return [found(client, { code: 'deleted-before-read', status, groupId, topic, partition, offset: to, text, advice })];
+
+  const command = shellCommand`samsa config get topic ${topic} --all`;
+  const advice =
+    'Keep consumers running, or keep records longer with retention.ms and retention.bytes. ' +
+    `See them with: ${command}`;
+  return found(client, { code: 'deleted-before-read', status, groupId, topic, partition, offset: to, text, advice });
 }

@@ -26,7 +26,10 @@ type Subject = 'groupId' | 'transactionalId' | 'topic' | 'partition' | 'offset' 
 /** The clocks of two brokers are compared through a request, so their times can differ by this much. */
 export const SKEW_MS = 1000;
 
-/** After this long, a commit or fetch is overdue: it exceeds two default auto-commit intervals and any default fetch wait. */
+/**
+ * After this long, a commit or fetch is overdue: it exceeds two default auto-commit intervals and any default fetch
+ * wait.
+ */
 export const UNCOMMITTED_MS = 12_000;
 
 export function found(
@@ -94,7 +97,8 @@ export function showRecord({ topic, partition }: TopicPartition, offset: number)
 /** The advice for a record that may be a poison pill. Clients fetch ahead, so the user has to confirm that it is. */
 export function showAndSkip(groupId: string, { topic, partition }: TopicPartition, offset: number): string {
   const skip = shellCommand`samsa group reset ${groupId} --topic ${`${topic}:${partition}`} --to ${offset + 1}`;
-  return `See the record with: ${showRecord({ topic, partition }, offset)}. If it is the cause, stop the group and skip it with: ${skip}`;
+  const show = showRecord({ topic, partition }, offset);
+  return `See the record with: ${show}. If it is the cause, stop the group and skip it with: ${skip}`;
 }
 
 /** Limits the topics that a finding is linked to, because a member can subscribe to any number of names. */

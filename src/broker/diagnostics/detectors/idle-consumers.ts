@@ -9,24 +9,39 @@ export const idleConsumers: Detector = (evidence) =>
     const { members, isManaged } = group;
     const assigned = new Set(members.flatMap(({ partitions }) => partitions.map(({ topic }) => topic)));
     const topics = [...assigned];
-    const most = topics.reduce((max, topic) => Math.max(max, evidence.partitionCount(topic) ?? 0), 0);
-    const sharing = members.filter((member) => member.topics?.some((topic) => assigned.has(topic)) ?? true);
-    const waiting = sharing.filter(({ partitions }) => partitions.length === 0);
-    const hasTooMany = waiting.length > 0 && most > 0 && sharing.length > most;
+    const maxPartitions = topics.reduce((max, topic) => Math.max(max, evidence.partitionCount(topic) ?? 0), 0);
+
+    const subscribers = members.filter((member) => member.topics?.some((topic) => assigned.has(topic)) ?? true);
+    const idle = subscribers.filter(({ partitions }) => partitions.length === 0);
+    const hasTooMany = idle.length > 0 && maxPartitions > 0 && subscribers.length > maxPartitions;
     if (isManaged || !isSettled(group, evidence) || !hasTooMany) return [];
-    return describe(group, waiting, topics, most, sharing.length);
+
+    return describe(group, idle, topics, maxPartitions, subscribers.length);
   });
 
 function describe(
   { groupId, members }: GroupView,
-  waiting: MemberView[],
+  idle: MemberView[],
   topics: string[],
-  most: number,
+  maxPartitions: number,
   needed: number,
 ): Found {
+  const { client } = idle[0]!;
+  const topic = topics[0]!;
   const has = topics.length === 1 ? 'has only' : 'have at most';
-  const text = `${waiting.length} of the ${members.length} consumers in group ${groupId} will receive nothing, because ${some(topics)} ${has} ${count(most, 'partition')}. One of them is ${nameOf(waiting[0]!.client)}.`;
-  const advice = `If each consumer needs every record, give each its own group. To share the work, run: ${shellCommand`samsa topic alter ${topics[0]!} --partitions ${needed}`}`;
-  const about = { groupId, topic: topics[0]!, topics: topics.slice(0, MAX_TOPICS) };
-  return found(waiting[0]!.client, { code: 'idle-consumers', status: 'note', ...about, text, advice });
+  const text =
+    `${idle.length} of the ${members.length} consumers in group ${groupId} will receive nothing, ` +
+    `because ${some(topics)} ${has} ${count(maxPartitions, 'partition')}. One of them is ${nameOf(client)}.`;
+
+  const command = shellCommand`samsa topic alter ${topic} --partitions ${needed}`;
+  const advice = `If each consumer needs every record, give each its own group. To share the work, run: ${command}`;
+  return found(client, {
+    code: 'idle-consumers',
+    status: 'note',
+    groupId,
+    topic,
+    topics: topics.slice(0, MAX_TOPICS),
+    text,
+    advice,
+  });
 }

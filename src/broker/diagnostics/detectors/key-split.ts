@@ -9,30 +9,56 @@ import { type Detector, type Found, found, showRecord } from './detector.ts';
  */
 export const keySplit: Detector = ({ keys, partitionCount }) => {
   const current = keys.filter((sample) => sample.partitionCount === partitionCount(sample.topic));
-  return groupByTopic(current.map((sample) => [sample.topic, sample] as const)).flatMap(([topic, samples]) => {
-    // In a cluster, each leader has a part of a producer's sample.
-    const producers = groupByTopic(samples.map((each) => [JSON.stringify(each.client), each] as const))
-      .map(([, parts]) => combined(parts))
-      .filter(({ isSpreading }) => !isSpreading);
-    for (const usual of producers.filter(({ partitioners }) => partitioners.length > 0)) {
-      for (const other of producers) {
-        if (other.partitioners.includes('murmur2')) continue;
-        const split = [...other.keys].find(([hash, at]) => (usual.keys.get(hash) ?? at).partition !== at.partition);
-        if (split !== undefined) return describe(topic, usual, other, split[0]);
-      }
-    }
-    return [];
-  });
+  const byTopic = groupByTopic(current.map((sample) => [sample.topic, sample] as const));
+  return byTopic.flatMap(([topic, samples]) => ofTopic(topic, samples) ?? []);
 };
 
 type Producer = ReturnType<typeof combined>;
 
-function describe(topic: string, usual: Producer, other: Producer, keyHash: number): Found {
+function ofTopic(topic: string, samples: readonly KeySample[]): Found | undefined {
+  // In a cluster, each leader has a part of a producer's sample.
+  const byClient = groupByTopic(samples.map((each) => [JSON.stringify(each.client), each] as const));
+  const producers = byClient.map(([, parts]) => combined(parts)).filter(({ isSpreading }) => !isSpreading);
+
+  for (const usual of producers.filter(usesKnownHash)) {
+    for (const other of producers) {
+      if (other.partitioners.includes('murmur2')) continue;
+
+      const keyHash = findSplitKey(usual, other);
+      if (keyHash === undefined) continue;
+
+      const status = usesKnownHash(other) ? 'warning' : 'note';
+      return describe(topic, usual, other, keyHash, status);
+    }
+  }
+  return undefined;
+}
+
+function usesKnownHash({ partitioners }: Producer): boolean {
+  return partitioners.length > 0;
+}
+
+/** Returns the hash of a key that the two producers send to different partitions. */
+function findSplitKey(usual: Producer, other: Producer): number | undefined {
+  for (const [hash, { partition }] of other.keys) {
+    const expected = usual.keys.get(hash);
+    if (expected !== undefined && expected.partition !== partition) return hash;
+  }
+  return undefined;
+}
+
+function describe(topic: string, usual: Producer, other: Producer, keyHash: number, status: Found['status']): Found {
   const here = usual.keys.get(keyHash)!;
   const there = other.keys.get(keyHash)!;
-  const status = other.partitioners.length > 0 ? 'warning' : 'note';
-  const text = `${nameOf(usual.client)} sends a key of ${topic} to partition ${here.partition}, and ${nameOf(other.client)} sends the same key to partition ${there.partition}. Records with that key can be consumed out of order.`;
-  const advice = `Use the same partitioner in all producers. To hash keys as Java and kafkajs do, ${termsOf(other.client).murmur2} in ${nameOf(other.client)}. See one of its records with: ${showRecord({ topic, partition: there.partition }, there.offset)}`;
+
+  const text =
+    `${nameOf(usual.client)} sends a key of ${topic} to partition ${here.partition}, ` +
+    `and ${nameOf(other.client)} sends the same key to partition ${there.partition}. ` +
+    'Records with that key can be consumed out of order.';
+  const advice =
+    'Use the same partitioner in all producers. ' +
+    `To hash keys as Java and kafkajs do, ${termsOf(other.client).murmur2} in ${nameOf(other.client)}. ` +
+    `See one of its records with: ${showRecord({ topic, partition: there.partition }, there.offset)}`;
   return found(other.client, { code: 'key-split', status, topic, text, advice });
 }
 
@@ -43,6 +69,7 @@ function combined(parts: readonly KeySample[]) {
     isSpreading ||= (keys.get(hash)?.partition ?? partition) !== partition;
     keys.set(hash, { partition, offset });
   }
+
   const { client, partitioners } = parts[0]!;
   const common = partitioners.filter((name) => parts.every((part) => part.partitioners.includes(name)));
   return { client, partitioners: common, isSpreading, keys };

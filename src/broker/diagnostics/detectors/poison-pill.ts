@@ -1,5 +1,5 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { type Evidence, type GroupPartition, RECENT_MS, type Read, type Start } from '../evidence.ts';
+import { type Evidence, type GroupPartition, type GroupView, RECENT_MS, type Read, type Start } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
 import { type Detector, type Found, found, showAndSkip, withMemberReads } from './detector.ts';
 
@@ -19,19 +19,28 @@ const RETRY_TOPIC = /(retry|retries|delay|delayed|backoff)(?![a-z])/i;
  */
 export const poisonPill: Detector = (evidence) =>
   evidence.groups.flatMap((group) =>
-    withMemberReads(group).flatMap(([partition, reads]) => {
-      const { start, committed } = partition;
-      if (start === undefined) return [];
-      const retries = retried(reads, start, partition, group.partitions.length > 1, evidence);
-      const stuck = retries ?? restarted(reads, start, partition, evidence.nowMs);
-      if (stuck === undefined || (committed ?? -1) > stuck.offset) return [];
-      const finding = describe(group.groupId, partition, start, stuck);
-      const wasKilled = start.member.end === 'disconnected';
-      const hasExited = wasKilled || group.members.length === 0;
-      const stop = { ...partition, offset: stuck.offset, firstOffset: stuck.offset, wasKilled };
-      return evidence.isFinal && hasExited ? { ...finding, stops: [stop] } : finding;
-    }),
+    withMemberReads(group).flatMap(([partition, reads]) => ofPartition(group, partition, reads, evidence) ?? []),
   );
+
+function ofPartition(
+  group: GroupView,
+  partition: GroupPartition,
+  reads: readonly Read[],
+  evidence: Evidence,
+): Found | undefined {
+  const { start, committed } = partition;
+  if (start === undefined) return undefined;
+
+  const retries = retried(reads, start, partition, group.partitions.length > 1, evidence);
+  const stuck = retries ?? restarted(reads, start, partition, evidence.nowMs);
+  if (stuck === undefined || (committed ?? -1) > stuck.offset) return undefined;
+
+  const finding = describe(group.groupId, partition, start, stuck);
+  const wasKilled = start.member.end === 'disconnected';
+  const hasExited = wasKilled || group.members.length === 0;
+  const stop = { ...partition, offset: stuck.offset, firstOffset: stuck.offset, wasKilled };
+  return evidence.isFinal && hasExited ? { ...finding, stops: [stop] } : finding;
+}
 
 type Stuck = { readonly offset: number; readonly times: number; readonly isCertain: boolean };
 
@@ -39,8 +48,14 @@ function describe(groupId: string, at: GroupPartition, start: Start, { offset, t
   const { client } = start.member;
   const restarts = start.restarts > 0 ? ', and has restarted in between' : '';
   const record = isCertain ? 'This record' : 'Unless it pauses or waits on purpose, this record';
-  const text = `${nameOf(client)} in group ${groupId} has received offset ${offset} of ${partitionName(at)} ${times} times without committing it${restarts}.`;
-  const advice = `${record}, or an uncommitted one after it, may be crashing your handler. Catch the error, and skip or dead-letter the record. ${showAndSkip(groupId, at, offset)}`;
+
+  const text =
+    `${nameOf(client)} in group ${groupId} has received offset ${offset} of ${partitionName(at)} ` +
+    `${times} times without committing it${restarts}.`;
+  const advice =
+    `${record}, or an uncommitted one after it, may be crashing your handler. ` +
+    `Catch the error, and skip or dead-letter the record. ${showAndSkip(groupId, at, offset)}`;
+
   const status = isCertain ? 'warning' : 'note';
   return found(client, { code: 'poison-pill', status, groupId, ...at, offset, text, advice });
 }
@@ -55,11 +70,14 @@ function retried(
   const rewinds = reads.flatMap(({ rewind }) => rewind ?? []).sort((a, b) => b.atMs - a.atMs);
   const [latest] = rewinds;
   if (latest === undefined || nowMs - latest.atMs > RECENT_MS) return undefined;
+
   const same = rewinds.filter(({ offset }) => offset === latest.offset);
   const retries = same.reduce((sum, { count }) => sum + count, 0);
   const isAtRecord = reads.at(-1)?.offset === latest.offset;
+  const minRetries = isFinal && isAtRecord ? MIN_FINAL_RETRIES : MIN_RETRIES;
   // Each rebalance also sends a consumer back to its committed offset.
-  if (retries - start.rejoins < (isFinal && isAtRecord ? MIN_FINAL_RETRIES : MIN_RETRIES)) return undefined;
+  if (retries - start.rejoins < minRetries) return undefined;
+
   const isCertain = start.restarts >= MIN_RESTARTS;
   // Pausing discards prefetched records, so a consumer that pauses for each record fetches its other partitions again.
   const isWorking =
@@ -67,6 +85,7 @@ function retried(
     same.length === 1 &&
     latest.atMs - start.member.progressMs < 1.5 * Math.max(settleMs, latest.intervalMs);
   if (!isCertain && (isWorking || RETRY_TOPIC.test(topic))) return undefined;
+
   // A consumer that has got past the record may be about to commit it.
   const isRetrying = nowMs - latest.atMs < 2 * latest.intervalMs || isAtRecord;
   return { offset: latest.offset, times: retries + same.length, isCertain: isCertain || (isFinal && isRetrying) };
@@ -74,11 +93,13 @@ function retried(
 
 function restarted(reads: readonly Read[], start: Start, { log }: GroupPartition, nowMs: number) {
   if (start.restarts < MIN_RESTARTS || nowMs - start.atMs > RECENT_MS || log === undefined) return undefined;
+
   const offset = start.offset >= 0 ? start.offset : log.logStartOffset;
   const runs = reads.filter((read) => read.firstOffset === offset && read.firstDeliveryMs !== null);
   // What follows the last record of a transaction is its marker, which many clients do not commit.
   const isOnlyMarker = log.isTransactional && log.highWatermark === offset + 1;
   if (runs.length <= MIN_RESTARTS || isOnlyMarker) return undefined;
+
   const times = Math.min(runs.length, start.restarts + 1);
   const recentRuns = runs.filter(({ firstMs }) => nowMs - firstMs < RECENT_MS).length;
   return { offset, times, isCertain: Math.min(times, recentRuns) >= CRASH_LOOP_RUNS };

@@ -15,8 +15,11 @@ export const producerPerRecord: Detector = (evidence) =>
   });
 
 function describe(client: Sender, topic: string, times: number, status: Found['status']): Found {
-  const text = `${nameOf(client)} has connected at least ${times} times within a minute, each time to send a single record to ${topic}.`;
+  const text =
+    `${nameOf(client)} has connected at least ${times} times within a minute, ` +
+    `each time to send a single record to ${topic}.`;
   const advice =
-    'Create one producer at startup and share it. A new one costs several round trips, and cannot batch records or keep them in order.';
+    'Create one producer at startup and share it. ' +
+    'A new one costs several round trips, and cannot batch records or keep them in order.';
   return found(client, { code: 'producer-per-record', status, topic, text, advice });
 }

@@ -8,13 +8,14 @@ const MIN_REPEATS = 3;
 const TRANSIENT_MS = 15_000;
 
 /**
- * The broker keeps returning an error to a client. An error that is always a mistake is a warning the first time, because
- * many clients do not retry it.
+ * The broker keeps returning an error to a client. An error that is always a mistake is a warning the first time,
+ * because many clients do not retry it.
  */
 export const requestFailed: Detector = ({ failures, nowMs }) =>
   failures.flatMap((failure) => {
     const { api, error, count, sinceMs, atMs } = failure;
     if (explanationOf(error).isMistakeIn?.test(api)) return describe(failure, 'warning');
+
     const hasLasted = !isTransient(error) || (atMs - sinceMs >= TRANSIENT_MS && nowMs - atMs < TRANSIENT_GAP_MS);
     return count >= MIN_REPEATS && hasLasted ? describe(failure, 'note') : [];
   });
@@ -27,6 +28,7 @@ function describe(failure: Failure, status: Found['status']): Found {
   const request = subject === null ? api : `${api} for ${subject}`;
   const reason = (message ?? cause)?.replace(/\.?$/, '.');
   const why = reason === undefined ? '' : ` ${reason[0]!.toUpperCase()}${reason.slice(1)}`;
+
   const text = `${nameOf(client)} has received ${error}${times} from ${request}.${why}`;
   const advice = fix(termsOf(client), failure);
   return found(client, { code: 'request-failed', status, groupId, topic, transactionalId, text, advice });

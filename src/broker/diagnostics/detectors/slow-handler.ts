@@ -3,13 +3,15 @@ import { nameOf, termsOf } from '../libraries.ts';
 import { type Detector, type Found, found, seconds } from './detector.ts';
 
 /**
- * A member has lost its partitions although its process kept running. Only kafkajs sends heartbeats between calls of the
- * handler. Other clients miss them when the process or the network stalls, which need not be the application's fault.
+ * A member has lost its partitions although its process kept running. Only kafkajs sends heartbeats between calls of
+ * the handler. Other clients miss them when the process or the network stalls, which need not be the application's
+ * fault.
  */
 export const slowHandler: Detector = ({ groups, nowMs }) =>
   groups.flatMap(({ groupId, history: { timeout } }) => {
     // Keep the finding for one more timeout, because a handler that stays slow needs that long to time out again.
     if (timeout === null || nowMs - timeout.atMs > timeout.timeoutMs + RECENT_MS) return [];
+
     const isHandler = timeout.kind === 'poll' || (timeout.kind === 'session' && timeout.client.family === 'kafkajs');
     return describe(groupId, timeout, isHandler);
   });
@@ -18,6 +20,7 @@ function describe(groupId: string, { client, kind, timeoutMs }: Timeout, isHandl
   const terms = termsOf(client);
   const interval = `${terms.pollInterval} (${seconds(timeoutMs)})`;
   const blame = isHandler ? 'The handler is probably too slow. ' : '';
+
   const { cause, advice } = {
     poll: { cause: `did not poll within ${interval}`, advice: `The handler is too slow. ${terms.slowHandler}.` },
     'suspected poll': {
@@ -29,6 +32,9 @@ function describe(groupId: string, { client, kind, timeoutMs }: Timeout, isHandl
       advice: `${blame}${terms.missedHeartbeats}.`,
     },
   }[kind];
-  const text = `${nameOf(client)} lost its partitions in group ${groupId}, because it ${cause}. Records that it had not committed are delivered again.`;
+
+  const text =
+    `${nameOf(client)} lost its partitions in group ${groupId}, because it ${cause}. ` +
+    'Records that it had not committed are delivered again.';
   return found(client, { code: 'slow-handler', status: isHandler ? 'warning' : 'note', groupId, text, advice });
 }

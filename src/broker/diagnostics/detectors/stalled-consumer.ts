@@ -29,8 +29,9 @@ interface Stall extends Stop {
 }
 
 /**
- * A consumer has had records to process for a while, and has committed nothing. A long job looks like a hung handler, and
- * a shutdown like a crash, so it is a note. A group gets one finding per cause, however many partitions are affected.
+ * A consumer has had records to process for a while, and has committed nothing. A long job looks like a hung handler,
+ * and a shutdown like a crash, so it is a note. A group gets one finding per cause, however many partitions are
+ * affected.
  */
 export const stalledConsumer: Detector = (evidence) =>
   evidence.groups.filter(hasSeenCommits).flatMap((group) => {
@@ -43,6 +44,7 @@ function stallOf({ members }: GroupView, view: GroupPartition, evidence: Evidenc
   const { nowMs, settleMs, isFinal } = evidence;
   const { topic, partition, start, log, owner, committed } = view;
   if (start === undefined || log === undefined) return undefined;
+
   const { memberId, client, joinedMs, progressMs, end, endedMs } = start.member;
   const isOwner = owner?.memberId === memberId;
   // Outside a test, a consumer that was killed is usually being restarted.
@@ -53,6 +55,7 @@ function stallOf({ members }: GroupView, view: GroupPartition, evidence: Evidenc
   const reads = log.reads.filter((each) => isSameClient(each.client, client) && each.firstMs <= (endedMs ?? nowMs));
   const read = reads.findLast((each) => each.fetchedMs >= joinedMs - SKEW_MS && (hasExited || each.closedMs === null));
   if (read === undefined) return undefined;
+
   const { firstOffset, furthestOffset } = read;
   const offset = committed ?? firstOffset;
   const uncommitted = read.offers.find(({ endOffset }) => endOffset > offset + Number(log.isTransactional));
@@ -70,6 +73,7 @@ function stallOf({ members }: GroupView, view: GroupPartition, evidence: Evidenc
   // kafkajs waits for about ten seconds before it restarts a consumer.
   const isDue = hasExited ? forMs >= 4 * settleMs && forMs <= EXITED_MS : forMs >= stallMs(evidence);
   if (!isDue) return undefined;
+
   const cause = hasExited
     ? causeOfExit(start, offset, read, reads)
     : causeWhileRunning(start, isOwner, forMs, evidence);
@@ -98,29 +102,45 @@ function causeOfExit({ rejoins }: Start, offset: number, read: Read, reads: read
 
 function describe({ groupId }: GroupView, stalls: readonly Stall[], { isFinal }: Evidence): Found {
   const first = stalls[0]!;
-  const { cause, client, topic, partition, offset, forMs } = first;
+  const { cause, client, topic, partition, offset } = first;
   const topics = [...new Set(stalls.map((each) => each.topic))].slice(0, MAX_TOPICS);
-  const common = { status: 'note', groupId, topic, topics, advice: adviceFor(groupId, first) } as const;
-  const lasting = `for at least ${seconds(forMs)}, with a lag of ${stalls.reduce((sum, { lag }) => sum + lag, 0)}`;
+  const advice = adviceFor(groupId, first);
+  const text = textFor(groupId, stalls);
+  const common = { groupId, topic, topics, text, advice };
+  if (cause === 'slow') return found(client, { ...common, code: 'slow-batch', status: 'note' });
+
+  const status = isFinal && cause === 'exited after retries' ? 'warning' : 'note';
+  const finding = found(client, { ...common, code: 'stalled-consumer', status, partition, offset });
+  // A running member may have handled a malformed record, and be about to commit it.
+  return isFinal && cause !== 'slow or hung' ? { ...finding, stops: stalls } : finding;
+}
+
+function textFor(groupId: string, stalls: readonly Stall[]): string {
+  const first = stalls[0]!;
+  const { cause, client, offset, forMs } = first;
+  const totalLag = stalls.reduce((sum, { lag }) => sum + lag, 0);
+  const lasting = `for at least ${seconds(forMs)}, with a lag of ${totalLag}`;
   if (cause === 'slow') {
-    const text = `${nameOf(client)} in group ${groupId} has not committed ${lasting}. It still sends heartbeats, so unless it is paused, it is slowly working through a batch.`;
-    return found(client, { ...common, code: 'slow-batch', text });
+    return (
+      `${nameOf(client)} in group ${groupId} has not committed ${lasting}. ` +
+      'It still sends heartbeats, so unless it is paused, it is slowly working through a batch.'
+    );
   }
+
   const others = stalls.length > 1 ? ` (and is behind in ${count(stalls.length - 1, 'other partition')})` : '';
   const at = `offset ${offset} of ${partitionName(first)}${others}`;
   const waiting = `${nameOf(client)} in group ${groupId} has been at ${at} ${lasting}.`;
-  const left = `${nameOf(client)} has left group ${groupId} at ${at}, without committing the records that it had received from there. Nobody has taken over.`;
-  const text = {
+  const left =
+    `${nameOf(client)} has left group ${groupId} at ${at}, ` +
+    'without committing the records that it had received from there. Nobody has taken over.';
+
+  return {
     'slow or hung': waiting,
     'session expired': `${waiting} It is still connected, but its session has expired.`,
     exited: left,
     'exited again': `${left} Its previous run did not get past that offset either.`,
     'exited after retries': `${left} It had retried that offset.`,
   }[cause];
-  const status = isFinal && cause === 'exited after retries' ? 'warning' : 'note';
-  const finding = found(client, { ...common, code: 'stalled-consumer', status, partition, offset, text });
-  // A running member may have handled a malformed record, and be about to commit it.
-  return isFinal && cause !== 'slow or hung' ? { ...finding, stops: stalls } : finding;
 }
 
 /** Skipping loses a record, so it is offered only if the consumer has stopped at that record more than once. */
@@ -128,12 +148,18 @@ function adviceFor(groupId: string, stall: Stall): string {
   const { cause, client, offset } = stall;
   const show = `See the first uncommitted record with: ${showRecord(stall, offset)}`;
   const skip = showAndSkip(groupId, stall, offset);
+
   const noRestart = client.family === 'kafkajs' ? ' kafkajs does not restart after a SyntaxError or TypeError.' : '';
-  const crash = `Unless it was shut down, this record or one after it has crashed it.${noRestart} Catch errors in the handler.`;
+  const crash =
+    `Unless it was shut down, this record or one after it has crashed it.${noRestart} ` +
+    'Catch errors in the handler.';
   const previous = client.family === 'librdkafka' ? ', or with auto-commit on the one before' : '';
   const hang = `hanging on this record or one after it${previous}. Give its calls a timeout. ${show}`;
+
   return {
-    slow: 'kafkajs commits once per batch, so a crash would repeat the whole batch. To commit more often, pass autoCommitInterval to consumer.run().',
+    slow:
+      'kafkajs commits once per batch, so a crash would repeat the whole batch. ' +
+      'To commit more often, pass autoCommitInterval to consumer.run().',
     'slow or hung': `If it is slow and commits per batch, commit more often. Otherwise, the handler may be ${hang}`,
     'session expired': `Unless its work takes this long, the handler is ${hang}`,
     exited: `${crash} Restart it to see whether it stops here again. ${show}`,

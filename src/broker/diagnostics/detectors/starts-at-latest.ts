@@ -14,21 +14,32 @@ function ofGroup(group: GroupView, { isFinal }: Evidence): Found[] {
   const { groupId } = group;
   const partitions = withMemberReads(group).map(([partition, reads]) => {
     // A test may stop its consumer before it checks the findings.
-    const skipped = skippedIn(partition, isFinal && group.members.length === 0 ? reads : ownerReads(partition));
+    const hasStopped = isFinal && group.members.length === 0;
+    const skipped = skippedIn(partition, hasStopped ? reads : ownerReads(partition));
     return { ...partition, reads, skipped };
   });
-  return groupByTopic(partitions.map((each) => [each.topic, each] as const)).flatMap(([topic, ofTopic]) => {
+
+  const byTopic = groupByTopic(partitions.map((each) => [each.topic, each] as const));
+  return byTopic.flatMap(([topic, ofTopic]) => {
     const first = ofTopic.find(({ skipped }) => skipped > 0);
     const client = (first?.owner ?? first?.start?.member)?.client;
     if (client === undefined) return [];
+
     const hasReceived = ofTopic.some(({ reads }) => reads.some(hasDelivered));
-    return describeGroup(client, groupId, topic, recordsIn(ofTopic), isFinal && !hasReceived ? 'warning' : 'note');
+    const status = isFinal && !hasReceived ? 'warning' : 'note';
+    return describeGroup(client, groupId, topic, recordsIn(ofTopic), status);
   });
 }
 
 function describeGroup(client: Sender, groupId: string, topic: string, records: string, status: Found['status']) {
-  const text = `${nameOf(client)} has skipped the ${records} already in ${topic}, because its group ${groupId} had no committed offset and started at the latest.`;
-  const advice = `To read existing records, ${termsOf(client).earliest}. If the group has committed since, stop it and run: ${shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`}`;
+  const text =
+    `${nameOf(client)} has skipped the ${records} already in ${topic}, ` +
+    `because its group ${groupId} had no committed offset and started at the latest.`;
+
+  const reset = shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`;
+  const advice =
+    `To read existing records, ${termsOf(client).earliest}. ` +
+    `If the group has committed since, stop it and run: ${reset}`;
   return found(client, { code: 'starts-at-latest', status, groupId, topic, text, advice });
 }
 
@@ -37,12 +48,15 @@ function withoutGroup({ client, topic, logs }: Evidence['tailing'][number], { no
   const reads = logs.flatMap((log) => log.reads.findLast((read) => isSameClient(read.client, client)) ?? []);
   const isDeliberate = client.family === 'samsa' || /StreamThread|StateUpdater/.test(client.clientId);
   if (isDeliberate || reads.some(hasDelivered)) return [];
+
   const hasSkipped = reads.some(({ skipped, firstMs }) => skipped > 0 && nowMs - firstMs >= settleMs);
   return hasSkipped ? [describeReader(client, topic, recordsIn(reads))] : [];
 }
 
 function describeReader(client: Sender, topic: string, records: string): Found {
-  const text = `${nameOf(client)} has skipped the ${records} already in ${topic}, because it started at the latest offset, without a group. Nothing has arrived since.`;
+  const text =
+    `${nameOf(client)} has skipped the ${records} already in ${topic}, ` +
+    'because it started at the latest offset, without a group. Nothing has arrived since.';
   const advice = `To read existing records, ${termsOf(client).earliest}, or seek to the beginning.`;
   return found(client, { code: 'starts-at-latest', status: 'note', topic, text, advice });
 }
@@ -58,12 +72,11 @@ function recordsIn(parts: readonly Pick<Read, 'skipped'>[]): string {
 
 function skippedIn({ start, committed }: GroupPartition, reads: readonly Read[]): number {
   if (start?.offset !== -1) return 0;
-  const read = reads.find(
-    ({ skipped, firstMs, firstDeliveryMs, firstOffset }) =>
-      skipped > 0 &&
-      firstDeliveryMs === null &&
-      firstMs >= start.member.joinedMs - SKEW_MS &&
-      (committed ?? firstOffset) === firstOffset,
-  );
+
+  const read = reads.find((each) => {
+    const beganAfterJoin = each.firstMs >= start.member.joinedMs - SKEW_MS;
+    const hasCommittedOtherOffset = (committed ?? each.firstOffset) !== each.firstOffset;
+    return each.skipped > 0 && !hasDelivered(each) && beganAfterJoin && !hasCommittedOtherOffset;
+  });
   return read?.skipped ?? 0;
 }

@@ -5,8 +5,8 @@ import { type Detector, type Found, found } from './detector.ts';
 const MIN_RETRIES = 3;
 
 /**
- * A client has fetched metadata, but has not connected to an advertised address. It is a warning only for a consumer of a
- * single broker: a producer may have nothing to send, and in a cluster, a restarted coordinator forgets its clients.
+ * A client has fetched metadata, but has not connected to an advertised address. It is a warning only for a consumer of
+ * a single broker: a producer may have nothing to send, and in a cluster, a restarted coordinator forgets its clients.
  */
 export const unreachableAddress: Detector = ({ bootstraps, nowMs, settleMs }) =>
   bootstraps.flatMap(({ client, advertised, coordinatorRequests, sinceMs, lastMs, requests, isConnected }) => {
@@ -17,8 +17,12 @@ export const unreachableAddress: Detector = ({ bootstraps, nowMs, settleMs }) =>
   });
 
 function describe(client: Sender, advertised: readonly string[], status: Found['status']): Found {
-  const text = `${nameOf(client)} at ${client.host} has fetched metadata, but has not connected to the advertised address ${advertised.join(' or ')}.`;
+  const text =
+    `${nameOf(client)} at ${client.host} has fetched metadata, ` +
+    `but has not connected to the advertised address ${advertised.join(' or ')}.`;
   const advice =
-    'Clients use the bootstrap address only for metadata. Set advertised.listeners to an address that this client can reach. To test it, run on its machine: samsa doctor HOST:PORT';
+    'Clients use the bootstrap address only for metadata. ' +
+    'Set advertised.listeners to an address that this client can reach. ' +
+    'To test it, run on its machine: samsa doctor HOST:PORT';
   return found(client, { code: 'unreachable-address', status, text, advice });
 }

@@ -1,7 +1,7 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
-import type { GroupPartition, GroupView } from '../evidence.ts';
-import { nameOf } from '../libraries.ts';
+import type { GroupPartition, GroupView, Read } from '../evidence.ts';
+import { nameOf, type Sender } from '../libraries.ts';
 import {
   type Detector,
   type Found,
@@ -19,20 +19,34 @@ export const wrongCommit: Detector = ({ groups, nowMs }) =>
   groups.flatMap((group) => beyondTheEnd(group) ?? oneShort(group, nowMs) ?? []);
 
 function beyondTheEnd({ groupId, partitions }: GroupView): Found | undefined {
-  const wrong = partitions.find(
-    ({ committed, committedBefore, log }) => log && Math.min(committed ?? 0, committedBefore ?? 0) > log.logEndOffset,
-  );
-  return wrong && describeBeyondTheEnd(groupId, wrong);
-}
+  const wrong = partitions.find(isBeyondTheEnd);
+  if (wrong === undefined) return undefined;
 
-function describeBeyondTheEnd(groupId: string, wrong: GroupPartition): Found {
   const client = (wrong.owner ?? wrong.start?.member)?.client;
-  const hint =
-    client?.family === 'kafkajs' ? ': String(Number(message.offset) + 1), because the offset is a string' : '';
   // A group that has not run since the broker started may be obsolete.
   const status = client === undefined ? 'note' : 'warning';
-  const text = `Group ${groupId} has committed offset ${wrong.committed} of ${partitionName(wrong)}, which ends at offset ${wrong.log!.logEndOffset}. After a restart, it will skip records or read them again.`;
-  const advice = `${RULE}${hint}. Then stop the group, and move it with: ${shellCommand`samsa group reset ${groupId} --topic ${`${wrong.topic}:${wrong.partition}`} --to OFFSET`}`;
+  return describeBeyondTheEnd(groupId, wrong, client, status);
+}
+
+function isBeyondTheEnd({ committed, committedBefore, log }: GroupPartition): boolean {
+  return log !== undefined && Math.min(committed ?? 0, committedBefore ?? 0) > log.logEndOffset;
+}
+
+function describeBeyondTheEnd(
+  groupId: string,
+  wrong: GroupPartition,
+  client: Sender | undefined,
+  status: Found['status'],
+): Found {
+  const text =
+    `Group ${groupId} has committed offset ${wrong.committed} of ${partitionName(wrong)}, ` +
+    `which ends at offset ${wrong.log!.logEndOffset}. After a restart, it will skip records or read them again.`;
+
+  const hint =
+    client?.family === 'kafkajs' ? ': String(Number(message.offset) + 1), because the offset is a string' : '';
+  const target = `${wrong.topic}:${wrong.partition}`;
+  const reset = shellCommand`samsa group reset ${groupId} --topic ${target} --to OFFSET`;
+  const advice = `${RULE}${hint}. Then stop the group, and move it with: ${reset}`;
   return found(client, { code: 'wrong-commit', status, groupId, topic: wrong.topic, text, advice });
 }
 
@@ -40,25 +54,30 @@ function describeBeyondTheEnd(groupId: string, wrong: GroupPartition): Found {
 function oneShort(group: GroupView, nowMs: number): Found | undefined {
   const { groupId, partitions } = group;
   const received = partitions.filter((each) => each.committed !== null && lastOfferMs(each) !== undefined);
-  const isShort = (partition: GroupPartition): boolean => {
-    const { log, committed, start } = partition;
-    return (
-      start !== undefined &&
-      log?.isTransactional === false &&
-      committed === log.highWatermark - 1 &&
-      nowMs - Math.max(start.member.progressMs, lastOfferMs(partition)!) >= UNCOMMITTED_MS &&
-      ownerReads(partition).some((read) => read.offset === log.highWatermark && isFetching(read, nowMs))
-    );
-  };
   const [first] = received;
-  if (first === undefined || !hasSeenCommits(group) || !received.every(isShort)) return undefined;
+  if (first === undefined || !hasSeenCommits(group)) return undefined;
+  if (!received.every((partition) => isOneShort(partition, nowMs))) return undefined;
+
   return describeOneShort(groupId, first, received.length - 1);
+}
+
+function isOneShort(partition: GroupPartition, nowMs: number): boolean {
+  const { log, committed, start } = partition;
+  if (start === undefined || log === undefined || log.isTransactional) return false;
+  if (committed !== log.highWatermark - 1) return false;
+
+  const idleMs = nowMs - Math.max(start.member.progressMs, lastOfferMs(partition)!);
+  const isFetchingAtEnd = (read: Read) => read.offset === log.highWatermark && isFetching(read, nowMs);
+  return idleMs >= UNCOMMITTED_MS && ownerReads(partition).some(isFetchingAtEnd);
 }
 
 function describeOneShort(groupId: string, first: GroupPartition, otherCount: number): Found {
   const { client } = first.owner!;
   const others = otherCount > 0 ? ` The same goes for ${count(otherCount, 'other partition')}.` : '';
-  const text = `${nameOf(client)} in group ${groupId} has read all of ${partitionName(first)}, but has committed ${first.committed} instead of ${first.committed! + 1}.${others} After a restart, it will receive the last record again.`;
+  const text =
+    `${nameOf(client)} in group ${groupId} has read all of ${partitionName(first)}, ` +
+    `but has committed ${first.committed} instead of ${first.committed! + 1}.${others} ` +
+    'After a restart, it will receive the last record again.';
   const advice = `Unless the handler is still working on that record, it commits one too few. ${RULE}.`;
   return found(client, { code: 'wrong-commit', status: 'note', groupId, topic: first.topic, text, advice });
 }

@@ -8,12 +8,16 @@ const MIN_LOOKUPS = 3;
 const MAX_MISSING_PER_GROUP = 10;
 
 /** A client uses a topic that does not exist, or subscribes to an empty topic next to a similar one with records. */
-export const wrongTopic: Detector = (evidence) =>
-  [
-    ...evidence.groups.filter((group) => isSettled(group, evidence)).flatMap((group) => ofGroup(group, evidence)),
-    ...evidence.missingTopics.filter((each) => isAwaited(each, evidence)).map((each) => missing(each, evidence)),
-    // Queue workers subscribe to their retry topic before it exists.
-  ].filter(({ topic }) => !topic?.startsWith('samsa.'));
+export const wrongTopic: Detector = (evidence) => {
+  const settledGroups = evidence.groups.filter((group) => isSettled(group, evidence));
+  const ofGroups = settledGroups.flatMap((group) => ofGroup(group, evidence));
+
+  const awaited = evidence.missingTopics.filter((lookup) => isAwaited(lookup, evidence));
+  const ofLookups = awaited.map((lookup) => describeMissing(lookup, evidence));
+
+  // Queue workers subscribe to their retry topic before it exists.
+  return [...ofGroups, ...ofLookups].filter(({ topic }) => !topic?.startsWith('samsa.'));
+};
 
 type Use = Pick<MissingTopic, 'client' | 'topic' | 'groupId'>;
 
@@ -21,25 +25,35 @@ function isAwaited(lookup: MissingTopic, evidence: Evidence): boolean {
   const { nowMs, settleMs, similar } = evidence;
   const { requests, topic, groupId, sinceMs, lastMs } = lookup;
   const isRetrying = requests >= MIN_LOOKUPS && (similar.has(topic) || lastMs - sinceMs >= settleMs);
-  return nowMs - sinceMs >= settleMs && (groupId !== null || isRetrying) && !readsSimilar(lookup, evidence);
+  const hasLasted = nowMs - sinceMs >= settleMs;
+  return hasLasted && (groupId !== null || isRetrying) && !readsSimilar(lookup, evidence);
 }
 
 function ofGroup({ groupId, members, partitions }: GroupView, evidence: Evidence): Found[] {
   const { isFinal, similar, partitionCount } = evidence;
   const subscribers = new Map(members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])));
+
   // A test may stop its consumer before it checks the findings.
-  for (const { topic, start } of isFinal && members.length === 0 ? partitions : []) {
-    if (start !== undefined && partitionCount(topic)) subscribers.set(topic, start.member.client);
+  if (isFinal && members.length === 0) {
+    for (const { topic, start } of partitions) {
+      if (start !== undefined && partitionCount(topic)) subscribers.set(topic, start.member.client);
+    }
   }
+
   let missingLeft = MAX_MISSING_PER_GROUP;
   return [...subscribers].flatMap(([topic, client]) => {
     const use = { client, topic, groupId };
     const other = similar.get(topic);
     const exists = partitionCount(topic) !== undefined;
-    if (other === undefined) return !exists && missingLeft-- > 0 ? missing(use, evidence) : [];
+    if (other === undefined) {
+      if (exists || missingLeft === 0) return [];
+      missingLeft--;
+      return describeMissing(use, evidence);
+    }
+
     if (subscribers.has(other)) return [];
-    if (!exists) return missing(use, evidence);
-    return isLikelyTypo(topic, other, evidence) ? empty(use, other, evidence) : [];
+    if (!exists) return describeMissing(use, evidence);
+    return isLikelyTypo(topic, other, evidence) ? describeEmpty(use, other, evidence) : [];
   });
 }
 
@@ -48,11 +62,14 @@ function isLikelyTypo(topic: string, other: string, { written, createdTopics }: 
   return !areBothIntended && written(topic) === 0 && (written(other) ?? 0) > 0;
 }
 
-function empty({ client, topic, groupId }: Use, other: string, { groups, isFinal, written }: Evidence): Found {
+function describeEmpty({ client, topic, groupId }: Use, other: string, { groups, isFinal, written }: Evidence): Found {
   // Two topics that each have their own consumers may both be intended.
   const isOtherRead = groups.some(({ partitions }) => partitions.some((each) => each.topic === other));
   const status = isFinal && !isOtherRead ? 'warning' : 'note';
-  const text = `${nameOf(client)} subscribes to ${topic}, which has never had a record, while ${other} has had ${count(written(other)!, 'record')}.`;
+
+  const text =
+    `${nameOf(client)} subscribes to ${topic}, which has never had a record, ` +
+    `while ${other} has had ${count(written(other)!, 'record')}.`;
   const advice = 'If one of the names is a typo, correct it. A misspelled topic is created automatically on first use.';
   return found(client, { code: 'empty-topic', status, groupId, topic, topics: [topic, other], text, advice });
 }
@@ -64,7 +81,7 @@ function readsSimilar({ topic, groupId, consumes }: MissingTopic, { groups, simi
   return other !== undefined && (consumes.includes(other) || members.some(({ topics }) => topics?.includes(other)));
 }
 
-function missing({ client, topic, groupId }: Use, evidence: Evidence): Found {
+function describeMissing({ client, topic, groupId }: Use, evidence: Evidence): Found {
   const other = evidence.similar.get(topic);
   const create = shellCommand`samsa topic create ${topic}`;
   return found(client, {
