@@ -7,7 +7,7 @@ import { CatchUp } from '../raft/catch-up.ts';
 import { FIRST_CHECKPOINT, readCheckpoint } from '../raft/checkpoint.ts';
 import { KRaftNode } from '../raft/kraft-node.ts';
 import type { Voters } from '../raft/logged-batch.ts';
-import type { Peer, RaftNetwork } from '../raft/messages.ts';
+import type { Peer, RaftNetwork, VoterEndpoint } from '../raft/messages.ts';
 import { openRaftLog, type RaftLogOptions } from '../raft/open-raft-log.ts';
 import { quorumStateFile, rememberedVoters } from '../raft/quorum-state.ts';
 import { defaultRaftConfig, type RaftConfig } from '../raft/raft-config.ts';
@@ -90,6 +90,24 @@ interface Parts {
   readonly closeNetwork: () => void;
 }
 
+/** This node's place in the quorum. */
+interface Membership {
+  readonly clusterId: string;
+  readonly local: ReplicaKey;
+  readonly endpoint: VoterEndpoint;
+  readonly staticVoters: Voters;
+}
+
+/** The on-disk state that Raft starts from. */
+interface RaftStorage {
+  readonly directory: string;
+  readonly log: RaftLog;
+  readonly snapshots: SnapshotFiles;
+  readonly catchUp: CatchUp | undefined;
+  /** The highest metadata offset that the log directories record as committed. */
+  readonly committedBeforeStart: number;
+}
+
 /**
  * If startup is still waiting for a quorum leader after this long, the node logs the reason. The value is longer than a
  * normal election takes.
@@ -135,7 +153,7 @@ export class MetadataNode {
    * accepts requests from other nodes; `ready` may be unable to resolve until it has handled some of them.
    */
   static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
-    const { nodeId, fs, clock, random, logger, config, metadataLogDir, quorum } = options;
+    const { nodeId, fs, random, metadataLogDir, quorum } = options;
     const { controllerEndpoints: own = [] } = options;
     const [endpoint = DEFAULT_CONTROLLER_ENDPOINT] = own;
 
@@ -148,75 +166,21 @@ export class MetadataNode {
     const previousEpoch = previousBrokerEpoch(fs, options.logDirs);
     const snapshots = await SnapshotFiles.open(fs, directory, random);
 
-    let staticVoters = quorum?.staticVoters ?? [];
-    // If the voters are static but none are configured, the node may run on its own only if it was the sole voter in
-    // its previous run.
-    if (staticVoters.length === 0 && rememberedVoters(fs, directory)?.join() === String(nodeId)) {
-      staticVoters = [voterAt({ id: nodeId, directoryId: NO_DIRECTORY }, endpoint)];
-    }
+    // `CatchUp` may restrict how a static voter votes. Open it before Raft first writes the quorum state.
+    const staticVoters = staticVotersOf(options, directory, endpoint);
     const voterIds = staticVoters.map(({ voterId }) => voterId);
     const catchUp = await CatchUp.open(fs, directory, nodeId, voterIds);
 
-    const openLog = options.openLog ?? openRaftLog;
     const committedBeforeStart = committedOffset(fs, options.logDirs);
-    const log = await readingFrom(
-      directory,
-      openLog({
-        directory,
-        fs,
-        clock,
-        random,
-        logger,
-        segments: options.logSegments,
-        committedOffset: committedBeforeStart,
-      }),
-    );
+    const log = await openMetadataLog(options, directory, committedBeforeStart);
+    const storage = { directory, log, snapshots, catchUp, committedBeforeStart };
 
+    // Raft needs the listener, and the controller and the snapshot generator need Raft, so they are connected last.
     const local = { id: nodeId, directoryId: directoryIds.get(metadataLogDir)! };
-    const listener = new QuorumListener({
-      clusterId,
-      logger,
-      bootstrap: () => readBootstrap(fs, metadataLogDir),
-      onFatal: options.onFatal,
-    });
-    const { loader } = listener;
-
-    const opened = KRaftNode.open({
-      local,
-      clusterId,
-      log,
-      snapshots,
-      clock,
-      random,
-      logger,
-      config: options.raftConfig ?? defaultRaftConfig,
-      store: quorumStateFile(fs, directory),
-      staticVoters,
-      catchUp,
-      committedBeforeStart,
-      bootstrap: quorum?.bootstrap ?? [],
-      joinsQuorum: quorum?.joinsQuorum ?? false,
-      network: quorum?.network ?? noNetwork,
-      listenerName: endpoint.name,
-      listener,
-      onFailure: (failure) => listener.fail(failure),
-    });
-    const raft = await readingFrom(directory, opened);
-
-    const generator = new SnapshotGenerator({
-      raft,
-      log,
-      snapshots,
-      clock,
-      logger,
-      config: options.snapshotConfig ?? defaultSnapshotConfig,
-    });
-
-    const known = () =>
-      voterWithId(raft.voters, nodeId)?.endpoints.map((at) => ({ ...at, securityProtocol: PLAINTEXT }));
-    const endpoints = () => (own.length > 0 ? own : (known() ?? []));
-    const { hasEnded = () => Promise.resolve(false) } = options;
-    const controller = new QuorumController({ raft, loader, config, endpoints, hasEnded, clock, random, logger });
+    const listener = createListener(options, clusterId);
+    const raft = await openRaft(options, { clusterId, local, endpoint, staticVoters }, storage, listener);
+    const generator = createSnapshotGenerator(options, raft, storage);
+    const controller = createController(options, raft, listener.loader);
     listener.connect({ raft, controller, generator });
 
     const node = new MetadataNode(nodeId, {
@@ -231,13 +195,12 @@ export class MetadataNode {
     });
 
     try {
-      const others = [...raft.voters.filter(({ voterId }) => voterId !== nodeId), ...(quorum?.bootstrap ?? [])];
-      if (quorum === undefined || others.length === 0) requireOnlyVoter(raft, local, directory);
-      if (raft.voters.length === 0 && rememberedVoters(fs, directory)?.includes(nodeId)) throw stillStatic(directory);
+      // Run every check before `raft.start`, after which the node may vote and append to the log.
+      checkQuorumConfig(options, raft, local, directory);
 
       if (raft.isOnlyVoter) {
         await readingFrom(directory, raft.load());
-        const image = loader.committedImage();
+        const image = listener.loader.committedImage();
         checkFeatures(image, directory);
         checkMetadataAge(fs, options, image.offset);
       } else if (catchUp === undefined && isVoter(raft.voters, local)) {
@@ -340,6 +303,109 @@ export class MetadataNode {
 const noNetwork: RaftNetwork = {
   send: (peer) => Promise.reject(new Error(`no route to node ${peer.id}`)),
 };
+
+function staticVotersOf(
+  { nodeId, fs, quorum }: MetadataNodeOptions,
+  directory: string,
+  endpoint: VoterEndpoint,
+): Voters {
+  const configured = quorum?.staticVoters ?? [];
+  if (configured.length > 0) return configured;
+
+  // If the voters are static but none are configured, the node may run on its own only if it was the sole voter in
+  // its previous run.
+  const wasSoleVoter = rememberedVoters(fs, directory)?.join() === String(nodeId);
+  return wasSoleVoter ? [voterAt({ id: nodeId, directoryId: NO_DIRECTORY }, endpoint)] : configured;
+}
+
+function openMetadataLog(
+  options: MetadataNodeOptions,
+  directory: string,
+  committedBeforeStart: number,
+): Promise<RaftLog> {
+  const { fs, clock, random, logger, logSegments: segments } = options;
+  const openLog = options.openLog ?? openRaftLog;
+  const opened = openLog({ directory, fs, clock, random, logger, segments, committedOffset: committedBeforeStart });
+  return readingFrom(directory, opened);
+}
+
+function createListener(options: MetadataNodeOptions, clusterId: string): QuorumListener {
+  const { fs, logger, metadataLogDir } = options;
+  return new QuorumListener({
+    clusterId,
+    logger,
+    bootstrap: () => readBootstrap(fs, metadataLogDir),
+    onFatal: options.onFatal,
+  });
+}
+
+function openRaft(
+  options: MetadataNodeOptions,
+  { clusterId, local, endpoint, staticVoters }: Membership,
+  { directory, log, snapshots, catchUp, committedBeforeStart }: RaftStorage,
+  listener: QuorumListener,
+): Promise<KRaftNode> {
+  const { fs, clock, random, logger, quorum } = options;
+
+  const opened = KRaftNode.open({
+    local,
+    clusterId,
+    log,
+    snapshots,
+    clock,
+    random,
+    logger,
+    config: options.raftConfig ?? defaultRaftConfig,
+    store: quorumStateFile(fs, directory),
+    staticVoters,
+    catchUp,
+    committedBeforeStart,
+    bootstrap: quorum?.bootstrap ?? [],
+    joinsQuorum: quorum?.joinsQuorum ?? false,
+    network: quorum?.network ?? noNetwork,
+    listenerName: endpoint.name,
+    listener,
+    onFailure: (failure) => listener.fail(failure),
+  });
+  return readingFrom(directory, opened);
+}
+
+function createSnapshotGenerator(
+  options: MetadataNodeOptions,
+  raft: KRaftNode,
+  { log, snapshots }: RaftStorage,
+): SnapshotGenerator {
+  const { clock, logger } = options;
+  return new SnapshotGenerator({
+    raft,
+    log,
+    snapshots,
+    clock,
+    logger,
+    config: options.snapshotConfig ?? defaultSnapshotConfig,
+  });
+}
+
+function createController(options: MetadataNodeOptions, raft: KRaftNode, loader: MetadataLoader): QuorumController {
+  const { nodeId, config, clock, random, logger, controllerEndpoints: own = [] } = options;
+
+  const known = () => voterWithId(raft.voters, nodeId)?.endpoints.map((at) => ({ ...at, securityProtocol: PLAINTEXT }));
+  const endpoints = () => (own.length > 0 ? own : (known() ?? []));
+  const { hasEnded = () => Promise.resolve(false) } = options;
+  return new QuorumController({ raft, loader, config, endpoints, hasEnded, clock, random, logger });
+}
+
+/** Throws if the configuration does not let this node take part in the quorum that its metadata log belongs to. */
+function checkQuorumConfig(
+  { nodeId, fs, quorum }: MetadataNodeOptions,
+  raft: KRaftNode,
+  local: ReplicaKey,
+  directory: string,
+): void {
+  const others = [...raft.voters.filter(({ voterId }) => voterId !== nodeId), ...(quorum?.bootstrap ?? [])];
+  if (quorum === undefined || others.length === 0) requireOnlyVoter(raft, local, directory);
+  if (raft.voters.length === 0 && rememberedVoters(fs, directory)?.includes(nodeId)) throw stillStatic(directory);
+}
 
 function requireOnlyVoter({ voters, isOnlyVoter }: KRaftNode, local: ReplicaKey, directory: string): void {
   if (isOnlyVoter) return;

@@ -17,17 +17,7 @@ export async function clusterMetrics({
   slices,
 }: Pick<ObservedNode, 'config' | 'metadata' | 'slices'>): Promise<MetricFamily[]> {
   const image = metadata.image();
-  const counts = {
-    replicas: 0,
-    leaders: 0,
-    underReplicated: 0,
-    underMinIsr: 0,
-    offlineReplicas: 0,
-    reassigning: 0,
-    partitions: 0,
-    offline: 0,
-    imbalanced: 0,
-  };
+  const counts = zeroCounts();
   const underMinIsr: Sample[] = [{ value: 0 }];
   const atMinIsr: Sample[] = [{ value: 0 }];
   const replicaCounts: Sample[] = [];
@@ -63,13 +53,45 @@ export async function clusterMetrics({
     if (replicasOfTopic > 0) replicaCounts.push({ labels: { topic: name }, value: replicasOfTopic });
   }
 
+  const ofCluster = controllerMetrics(metadata, image, counts);
+  if (!config.roles.broker) return ofCluster;
+
+  return [
+    ...replicaManagerMetrics(counts),
+    ...partitionMetrics(underMinIsr, atMinIsr, replicaCounts),
+    // Always RUNNING, because metrics can only be read from a running broker.
+    gauge('kafka_server_kafkaserver_brokerstate', "The broker's state: 3 is running", RUNNING),
+    ...ofCluster,
+  ];
+}
+
+type PartitionCounts = ReturnType<typeof zeroCounts>;
+
+/** `partitions`, `offline` and `imbalanced` cover the whole cluster. The other counts cover only this broker. */
+function zeroCounts() {
+  return {
+    replicas: 0,
+    leaders: 0,
+    underReplicated: 0,
+    underMinIsr: 0,
+    offlineReplicas: 0,
+    reassigning: 0,
+    partitions: 0,
+    offline: 0,
+    imbalanced: 0,
+  };
+}
+
+function controllerMetrics(
+  metadata: ObservedNode['metadata'],
+  image: MetadataImage,
+  counts: PartitionCounts,
+): MetricFamily[] {
   const brokers = [...image.brokers.values()];
-  const ofReplicas = (name: string, help: string, value: number): MetricFamily =>
-    gauge(`kafka_server_replicamanager_${name}`, help, value);
   const ofController = (name: string, help: string, value: number): MetricFamily =>
     gauge(`kafka_controller_kafkacontroller_${name}`, help, value);
 
-  const ofCluster = [
+  return [
     ofController(
       'activecontrollercount',
       'Whether this node is the active controller',
@@ -87,7 +109,11 @@ export async function clusterMetrics({
     ),
     ofController('preferredreplicaimbalancecount', 'Partitions not led by their preferred replica', counts.imbalanced),
   ];
-  if (!config.roles.broker) return ofCluster;
+}
+
+function replicaManagerMetrics(counts: PartitionCounts): MetricFamily[] {
+  const ofReplicas = (name: string, help: string, value: number): MetricFamily =>
+    gauge(`kafka_server_replicamanager_${name}`, help, value);
 
   return [
     ofReplicas('partitioncount', 'Partitions with a replica on this broker', counts.replicas),
@@ -104,6 +130,11 @@ export async function clusterMetrics({
     ),
     ofReplicas('offlinereplicacount', 'Replicas of this broker on failed disks', counts.offlineReplicas),
     ofReplicas('reassigningpartitions', 'Partitions led by this broker that are being reassigned', counts.reassigning),
+  ];
+}
+
+function partitionMetrics(underMinIsr: Sample[], atMinIsr: Sample[], replicaCounts: Sample[]): MetricFamily[] {
+  return [
     // Kafka emits a series for every partition, and nearly all of them are 0. Samsa omits the zero-valued series, which
     // does not affect sums.
     gauge(
@@ -121,9 +152,6 @@ export async function clusterMetrics({
       'Replicas of partitions led by this broker, by topic',
       replicaCounts,
     ),
-    // Always RUNNING, because metrics can only be read from a running broker.
-    gauge('kafka_server_kafkaserver_brokerstate', "The broker's state: 3 is running", RUNNING),
-    ...ofCluster,
   ];
 }
 

@@ -151,7 +151,7 @@ export class Broker {
     return this.#opened.parts.view.current().settings;
   }
 
-  /** Notifies `follower` of broker config changes. Returns an unsubscribe function. */
+  /** Notifies `component` of broker config changes. Returns an unsubscribe function. */
   addReconfigurable(component: Reconfigurable): () => void {
     return this.#opened.parts.reconfigurables.add(component);
   }

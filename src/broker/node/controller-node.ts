@@ -79,8 +79,8 @@ export class ControllerNode {
   }
 
   /**
-   * Subscribes `follower` to config changes, and returns an unsubscribe function. A controller-only node never calls
-   * `follower.check`.
+   * Subscribes `component` to config changes, and returns an unsubscribe function. A controller-only node never calls
+   * `component.validateReconfiguration`.
    */
   addReconfigurable(component: Reconfigurable): () => void {
     return this.#node.reconfigurables.add(component);

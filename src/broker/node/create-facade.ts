@@ -17,7 +17,7 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     executor: node.executor,
     sandbox: node.sandbox,
     settings: () => node.settings,
-    addReconfigurable: (follower) => node.addReconfigurable(follower),
+    addReconfigurable: (component) => node.addReconfigurable(component),
     metrics: () => node.metrics(),
     problems: () => node.problems(),
     whyNotReady: () => node.whyNotReady(),

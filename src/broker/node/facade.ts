@@ -46,7 +46,7 @@ export interface NodeFacade {
 
   /** The current settings, including dynamic changes. */
   settings(): Settings;
-  /** Notifies `follower` of dynamic config changes. Returns a function that unsubscribes it. */
+  /** Notifies `component` of dynamic config changes. Returns a function that unsubscribes it. */
   addReconfigurable(component: Reconfigurable): () => void;
 
   metrics(): Promise<MetricFamily[]>;

@@ -24,6 +24,7 @@ import {
 } from '../effective-config/coordinator-topics.ts';
 import type { SharePositions } from '../handlers/context.ts';
 import { TRANSACTION_VERSION } from '../metadata/features.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import { markerChannel } from '../peers/marker-channel.ts';
@@ -59,6 +60,13 @@ interface Dependencies {
   readonly createInternalTopic: (name: string) => Promise<void>;
 }
 
+/** What every coordinator is built from. */
+interface CoordinatorParts {
+  readonly ports: BrokerPorts;
+  readonly image: () => MetadataImage;
+  readonly writer: CoordinatorPartitions;
+}
+
 /** Creates the broker's coordinators. Each serves the partitions of its internal topic that this broker leads. */
 export function openCoordinators(
   ports: BrokerPorts,
@@ -66,7 +74,7 @@ export function openCoordinators(
   replicas: ReplicaManager,
   { brokerClient, producerIds, createInternalTopic }: Dependencies,
 ): OpenCoordinators {
-  const { config, view, loggers, clock, expiryClock, timeBudget, random } = ports;
+  const { config, loggers, clock } = ports;
   const image = () => metadata.image();
 
   const verifications = new VerificationStats();
@@ -75,28 +83,13 @@ export function openCoordinators(
   setMaxListeners(0, stopping.signal);
   const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
   const writer = new CoordinatorPartitions(replicas, transactionalWrites);
-
-  // The configured partition count is used only until the topic is created. After that, the topic's actual partition
-  // count applies.
-  const numPartitions =
-    ({ name, numPartitions }: CoordinatorTopic) =>
-    () =>
-      image().topicsByName.get(name)?.partitions.size ?? numPartitions;
-  const maxStateBytes = () => view.current().samsaCoordinatorMaxStateBytes ?? getHeapStatistics().heap_size_limit / 4;
+  const parts = { ports, image, writer };
 
   const ofShares = shareStateTopic(config);
   const shareWriteTimes = new TimeHistogram();
-  const shareStates = new ShareCoordinator({
-    clock,
-    timeBudget,
-    image,
-    writer,
-    logger: loggers.named('samsa.coordinator.share'),
-    config: shareCoordinatorConfig(config),
-    numPartitions: numPartitions(ofShares),
-    onWritten: (durationMs) => shareWriteTimes.took(durationMs),
-  });
+  const shareStates = createShareCoordinator(parts, ofShares, shareWriteTimes);
 
+  // The persister precedes the group coordinator, which uses it to initialize and delete the state of share groups.
   const persister = new ClusterPersister({
     clock,
     image,
@@ -104,44 +97,12 @@ export function openCoordinators(
     createStateTopic: () => createInternalTopic(ofShares.name),
   });
 
-  const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
   const ofGroups = offsetsTopic(config);
-  const groups = new GroupCoordinator({
-    clock,
-    expiryClock,
-    timeBudget,
-    image,
-    random,
-    writer,
-    persister,
-    maxStateBytes,
-    logger: loggers.named('samsa.coordinator.group'),
-    config: groupCoordinatorConfig(config, {
-      groupNumber: (groupId, name) => groupNumber(view.current().settings, configsOf(groupId), name),
-      rackAwareTags: (groupId) => rackAwareTags(view.current().settings, configsOf(groupId)),
-    }),
-    numPartitions: numPartitions(ofGroups),
-  });
+  const groups = createGroupCoordinator(parts, ofGroups, persister);
 
   const ofTransactions = transactionTopic(config);
-  const transactions = new TransactionCoordinator({
-    clock,
-    expiryClock,
-    timeBudget,
-    image,
-    writer,
-    producerIds,
-    maxStateBytes,
-    logger: loggers.named('samsa.coordinator.transaction'),
-    config: transactionCoordinatorConfig(config),
-    numPartitions: numPartitions(ofTransactions),
-    transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
-    markers: markerChannel(brokerClient, image),
-  });
-
-  ports.limits.watch('groups', () => groups.usage('groups'));
-  ports.limits.watch('offsets', () => groups.usage('offsets'));
-  ports.limits.watch('transactional-ids', () => transactions.usage());
+  const transactions = createTransactionCoordinator(parts, ofTransactions, brokerClient, producerIds);
+  watchStateLimits(ports, groups, transactions);
 
   const ofScheduler = scheduledMessagesTopic(config);
   const scheduling = openScheduler(ports, {
@@ -149,7 +110,7 @@ export function openCoordinators(
     writer,
     brokerClient,
     producerIds,
-    numPartitions: numPartitions(ofScheduler),
+    numPartitions: () => partitionCount(image(), ofScheduler),
     isDiskFull: (partition) => replicas.find(ofScheduler.name, partition)?.log.diskSpace?.isFull === true,
     createTopic: () => createInternalTopic(ofScheduler.name),
   });
@@ -181,4 +142,90 @@ export function openCoordinators(
     verifications,
     abortCoordinatorRequests,
   };
+}
+
+function createShareCoordinator(
+  { ports, image, writer }: CoordinatorParts,
+  topic: CoordinatorTopic,
+  shareWriteTimes: TimeHistogram,
+): ShareCoordinator {
+  const { config, loggers, clock, timeBudget } = ports;
+  return new ShareCoordinator({
+    clock,
+    timeBudget,
+    image,
+    writer,
+    logger: loggers.named('samsa.coordinator.share'),
+    config: shareCoordinatorConfig(config),
+    numPartitions: () => partitionCount(image(), topic),
+    onWritten: (durationMs) => shareWriteTimes.took(durationMs),
+  });
+}
+
+function createGroupCoordinator(
+  { ports, image, writer }: CoordinatorParts,
+  topic: CoordinatorTopic,
+  persister: Persister,
+): GroupCoordinator {
+  const { config, view, loggers, clock, expiryClock, timeBudget, random } = ports;
+  const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
+
+  return new GroupCoordinator({
+    clock,
+    expiryClock,
+    timeBudget,
+    image,
+    random,
+    writer,
+    persister,
+    maxStateBytes: () => maxStateBytes(ports),
+    logger: loggers.named('samsa.coordinator.group'),
+    config: groupCoordinatorConfig(config, {
+      groupNumber: (groupId, name) => groupNumber(view.current().settings, configsOf(groupId), name),
+      rackAwareTags: (groupId) => rackAwareTags(view.current().settings, configsOf(groupId)),
+    }),
+    numPartitions: () => partitionCount(image(), topic),
+  });
+}
+
+function createTransactionCoordinator(
+  { ports, image, writer }: CoordinatorParts,
+  topic: CoordinatorTopic,
+  brokerClient: BrokerClient,
+  producerIds: ProducerIds,
+): TransactionCoordinator {
+  const { config, loggers, clock, expiryClock, timeBudget } = ports;
+  return new TransactionCoordinator({
+    clock,
+    expiryClock,
+    timeBudget,
+    image,
+    writer,
+    producerIds,
+    maxStateBytes: () => maxStateBytes(ports),
+    logger: loggers.named('samsa.coordinator.transaction'),
+    config: transactionCoordinatorConfig(config),
+    numPartitions: () => partitionCount(image(), topic),
+    transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
+    markers: markerChannel(brokerClient, image),
+  });
+}
+
+function watchStateLimits(
+  { limits }: BrokerPorts,
+  groups: GroupCoordinator,
+  transactions: TransactionCoordinator,
+): void {
+  limits.watch('groups', () => groups.usage('groups'));
+  limits.watch('offsets', () => groups.usage('offsets'));
+  limits.watch('transactional-ids', () => transactions.usage());
+}
+
+/** The topic's actual partition count, or the configured count until the topic is created. */
+function partitionCount(image: MetadataImage, { name, numPartitions }: CoordinatorTopic): number {
+  return image.topicsByName.get(name)?.partitions.size ?? numPartitions;
+}
+
+function maxStateBytes({ view }: BrokerPorts): number {
+  return view.current().samsaCoordinatorMaxStateBytes ?? getHeapStatistics().heap_size_limit / 4;
 }

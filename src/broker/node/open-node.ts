@@ -40,12 +40,13 @@ import {
 } from '../effective-config/component-options.ts';
 import { ConfigView } from '../effective-config/config-view.ts';
 import { StatusReports } from '../health/status-reports.ts';
-import { lockDirectories } from '../log/directories/directory-lock.ts';
+import { type LockedDirectories, lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskSpace } from '../log/directories/disk-space.ts';
 import { ExpiryClock } from '../log/expiry-clock.ts';
 import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { securityRecords } from '../metadata/image/security-records.ts';
+import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { LoopWatch } from '../metrics/loop-watch.ts';
 import { SocketServer } from '../network/server.ts';
 import type { ControllerChannel } from '../peers/controller-channel.ts';
@@ -124,30 +125,112 @@ export interface OpenNode {
   readonly unlessAborted: <T>(work: Promise<T>) => Promise<T>;
 }
 
-/** Resolves once the node has loaded the metadata, which requires a quorum leader. */
-export async function openNode(
-  {
-    config,
-    logger,
-    fs = new NodeFileSystem(),
-    clock: clockBelow = new SystemClock(),
-    livenessClock: livenessBelow,
-    random = systemRandom,
-    network = nodeNetwork,
-    executor = new DefaultExecutor(clockBelow, logger),
-    sandbox = executor instanceof InlineExecutor ? new InlineSandbox() : new DefaultSandbox(logger),
-    buffers = new BufferPool(),
-    onFatal,
-    signal = new AbortController().signal,
-    watchesLoop = false,
-  }: NodeOptions,
-  running: RunningParts,
-): Promise<OpenNode> {
+/** The ports, and the other services that are created with them. */
+interface Services {
+  readonly startedMs: number;
+  readonly ports: BrokerPorts;
+  readonly certificates: CertificateExpiry;
+  readonly stats: RequestStats;
+  readonly loopWatch: LoopWatch | null;
+  /** The map behind `ports.diskSpaces`. It is empty until `openDirectories` fills it. */
+  readonly diskSpaces: Map<string, DiskSpace>;
+}
+
+/** The socket server, and the components that its connections pass through. */
+interface Server {
+  readonly sockets: SocketServer;
+  readonly tls: ListenersTls | null;
+  readonly quotas: Quotas;
+  readonly clientDispatcher: DeferredDispatcher;
+  readonly controllerDispatcher: DeferredDispatcher;
+}
+
+interface Directories extends Pick<LockedDirectories, 'failed' | 'ignoresCase'> {
+  /** The usable entries of `log.dirs`. */
+  readonly logDirs: readonly string[];
+}
+
+/**
+ * Resolves once the node has loaded the metadata, which requires a quorum leader. The order of the phases also
+ * determines the shutdown order, because `running` stops its components in reverse.
+ */
+export async function openNode(options: NodeOptions, running: RunningParts): Promise<OpenNode> {
+  const { config, logger, signal = new AbortController().signal } = options;
+
+  let isLoaded = false;
+  // Until the metadata is loaded, assume that there are other nodes.
+  const hasPeers = (): boolean => !isLoaded || nodeIdsOf(metadata).some((id) => id !== config.nodeId);
+
+  const services = createServices(options, hasPeers, running);
+  const { ports, stats, loopWatch, startedMs } = services;
+  const { view, random } = ports;
+
+  // Enable TLS reloads before waiting for the quorum, which a node cannot join with an expired certificate.
+  const reconfigurables = new Reconfigurables();
+  const tls = await loadTls(services, reconfigurables, hasPeers, running);
+  const server = createServer(ports, tls);
+  enableTlsReloads(ports, server, reconfigurables);
+  watchSocketLimits(ports, server);
+
+  // Lock before any write: two nodes that share a directory would destroy each other's data.
+  const directories = await openDirectories(services, logger, running);
+
+  // Listen before joining the quorum: the node advertises its bound ports, and new controllers query each other to
+  // bootstrap a cluster.
+  const { sockets, quotas, clientDispatcher } = server;
+  const boundListeners = await sockets.start();
+  running.add('sockets', () => sockets.stop(0));
+
+  const metadata = await joinQuorum(services, server, directories, boundListeners, signal);
+  running.add('metadata log', () => metadata.close());
+
+  // Serve the controller APIs before waiting for the metadata, because electing a leader may need this node's vote.
+  const { parts, authorizer } = createHandlerParts(services, quotas, metadata, () => isLoaded);
+  const credentials = { image: () => metadata.image(), random, tokenSecret: config.delegationTokenSecretKey };
+  const controllers = await controllerApis(parts, { stats, tls, credentials });
+  serveControllerApis(parts, server, controllers, running);
+
+  // Dynamic configs, quotas and ACLs apply only once the metadata has caught up, because earlier images may be stale.
+  await unlessAborted(metadata.ready(), signal);
+  isLoaded = true;
+  view.follow(() => metadata.image());
+  quotas.follow(() => metadata.image());
+
+  const channel = openChannel(ports, metadata, controllers.serveBroker);
+  running.add('channel to the controller', () => channel.close());
+
+  if (config.samsaAutoVoters && config.roles.controller) await startAutoVoters(ports, metadata, running);
+  startDiskSpaceChecks(ports, running);
+
+  return {
+    ports,
+    parts,
+    channel,
+    sockets,
+    boundListeners,
+    clientDispatcher,
+    controllers,
+    tls,
+    reconfigurables,
+    stats,
+    loopWatch,
+    credentials,
+    startedMs,
+    authorizer,
+    failedDirs: directories.failed,
+    unlessAborted: (work) => unlessAborted(work, signal),
+  };
+}
+
+/** Creates the services that all later phases use. */
+function createServices(options: NodeOptions, hasPeers: () => boolean, running: RunningParts): Services {
+  const { config, logger, onFatal, watchesLoop = false } = options;
+  const { fs, baseClock, baseLivenessClock, random, network, executor, sandbox, buffers } = platformOf(options);
   running.add('executor', () => executor.close());
   running.add('sandbox', () => sandbox.close());
 
-  const clock = new TimerHeap(clockBelow);
-  const livenessClock = livenessBelow === undefined ? clock : new TimerHeap(livenessBelow);
+  const clock = new TimerHeap(baseClock);
+  const livenessClock = baseLivenessClock === undefined ? clock : new TimerHeap(baseLivenessClock);
   const startedMs = clock.monotonic();
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
   const view = new ConfigView(config, loggers, logger);
@@ -155,24 +238,9 @@ export async function openNode(
   const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
   running.add('certificate checks', () => certificates.close());
 
-  const reports = new StatusReports();
-  reports.provide('certificates', () => certificates.findings());
-  reports.provide('version', () => packageJson.version);
+  const limits = createLimits();
+  const reports = createStatusReports(config, certificates, limits);
 
-  const limits = new Limits();
-  limits.watch('heap', () => {
-    const { used_heap_size: used, heap_size_limit: max } = getHeapStatistics();
-    return { used, max };
-  });
-  reports.provide('limits', () =>
-    limits
-      .warnings()
-      .map(({ text, advice }) => ({ status: 'warning', text: `node ${config.nodeId} has ${text}`, advice })),
-  );
-
-  let isLoaded = false;
-  // Until the metadata is loaded, assume that there are other nodes.
-  const hasPeers = (): boolean => !isLoaded || nodeIdsOf(metadata).some((id) => id !== config.nodeId);
   const nodeConnections = new NodeConnections({
     config,
     certificates,
@@ -191,7 +259,7 @@ export async function openNode(
   const expiryClock = new ExpiryClock({
     clock,
     fs,
-    suspendedMs: () => clockBelow.suspendedMs?.() ?? 0,
+    suspendedMs: () => baseClock.suspendedMs?.() ?? 0,
     logger: loggers.named('samsa.log'),
     directory: config.metadataLogDir,
     graceMs: () => view.current().samsaClockJumpGraceMs,
@@ -221,20 +289,72 @@ export async function openNode(
     },
   };
 
-  const clientDispatcher = new DeferredDispatcher();
-  const controllerDispatcher = new DeferredDispatcher();
+  return { startedMs, ports, certificates, stats, loopWatch, diskSpaces };
+}
 
-  const reconfigurables = new Reconfigurables();
+/** The platform implementations that the caller supplied, with defaults for the rest. */
+function platformOf({
+  logger,
+  fs = new NodeFileSystem(),
+  clock: baseClock = new SystemClock(),
+  livenessClock: baseLivenessClock,
+  random = systemRandom,
+  network = nodeNetwork,
+  executor = new DefaultExecutor(baseClock, logger),
+  sandbox = executor instanceof InlineExecutor ? new InlineSandbox() : new DefaultSandbox(logger),
+  buffers = new BufferPool(),
+}: NodeOptions) {
+  return { fs, baseClock, baseLivenessClock, random, network, executor, sandbox, buffers };
+}
+
+/** Creates the registry of resource limits, starting with the heap. Other components add their own limits. */
+function createLimits(): Limits {
+  const limits = new Limits();
+  limits.watch('heap', () => {
+    const { used_heap_size: used, heap_size_limit: max } = getHeapStatistics();
+    return { used, max };
+  });
+  return limits;
+}
+
+function createStatusReports(config: BrokerConfig, certificates: CertificateExpiry, limits: Limits): StatusReports {
+  const reports = new StatusReports();
+  reports.provide('certificates', () => certificates.findings());
+  reports.provide('version', () => packageJson.version);
+  reports.provide('limits', () =>
+    limits
+      .warnings()
+      .map(({ text, advice }) => ({ status: 'warning', text: `node ${config.nodeId} has ${text}`, advice })),
+  );
+  return reports;
+}
+
+/** Loads the keystores and truststores for inbound and outbound connections, and watches their files. */
+async function loadTls(
+  { ports, certificates }: Services,
+  reconfigurables: Reconfigurables,
+  hasPeers: () => boolean,
+  running: RunningParts,
+): Promise<ListenersTls | null> {
+  const { config, view, loggers, clock, nodeConnections } = ports;
+
+  // Watch the files before loading them, so that no change is missed.
   const settings = () => view.current().settings;
   const reload = (): void => reconfigurables.reconfigure(settings());
   const isRefused = () => certificates.refusals.size > 0;
-  running.add(
-    'TLS file checks',
-    await watchTlsFiles(settings, reload, isRefused, clock, loggers.named('samsa.network')),
-  );
+  const stopWatching = await watchTlsFiles(settings, reload, isRefused, clock, loggers.named('samsa.network'));
+  running.add('TLS file checks', stopWatching);
 
   const tls = await listenersTls(config, clock, loggers.named('samsa.network'), certificates, hasPeers);
   await nodeConnections.preload();
+  return tls;
+}
+
+/** Creates the socket server, which does not listen yet. */
+function createServer(ports: BrokerPorts, tls: ListenersTls | null): Server {
+  const { config, loggers, fs, clock, livenessClock, timeBudget, network, buffers } = ports;
+  const clientDispatcher = new DeferredDispatcher();
+  const controllerDispatcher = new DeferredDispatcher();
 
   const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
   const sockets = new SocketServer({
@@ -252,7 +372,14 @@ export async function openNode(
     whereHttpIs: whereHttpIs(config),
   });
 
-  // This precedes the wait for the quorum, which a node with an expired certificate cannot join until it is renewed.
+  return { sockets, tls, quotas, clientDispatcher, controllerDispatcher };
+}
+
+function enableTlsReloads(
+  { nodeConnections }: BrokerPorts,
+  { sockets, tls }: Server,
+  reconfigurables: Reconfigurables,
+): void {
   reconfigurables.add({
     validateReconfiguration: async (changed) => tls?.validate(changed),
     reconfigure: (changed) => {
@@ -260,24 +387,38 @@ export async function openNode(
       void nodeConnections.reload();
     },
   });
+}
 
+function watchSocketLimits({ config, view, fs, limits }: BrokerPorts, { sockets }: Server): void {
   limits.watch('connections', () => ({
     used: sockets.connectionCount,
     max: Math.min(connectionLimits(view.current()).maxConnections, fs.maxDescriptors),
   }));
+
   const { queuedMaxRequestBytes: requestBytes } = netLimits(config);
   limits.watch('request-memory', () => ({
     used: sockets.queuedRequestBytes,
     max: requestBytes < 0 ? DEFAULT_QUEUED_REQUEST_BYTES : requestBytes,
   }));
+}
 
+/** Locks the log directories and the metadata directory, and measures their free space. */
+async function openDirectories(
+  { ports, diskSpaces }: Services,
+  logger: Logger,
+  running: RunningParts,
+): Promise<Directories> {
+  const { config, loggers, fs, clock } = ports;
+
+  // Check before locking, so that not even a lock file is written to a directory that is used for something else.
   const directories = [...config.logDirs, config.metadataLogDir];
   refuseForeignContent(fs, directories);
-  // Lock the directories first, because two nodes that shared a directory would destroy each other's data.
+
   const locked = await lockDirectories(directories, fs, logger);
   running.add('locks', () => locked.release());
   const usableDirs = usableLogDirs(config, locked.failed, logger);
 
+  // If a disk is full, this releases part of its reserve, so it must precede the writes of later phases.
   const diskSpaceOptions = {
     fs,
     clock,
@@ -288,11 +429,21 @@ export async function openNode(
     diskSpaces.set(directory, await DiskSpace.open(directory, diskSpaceOptions));
   }
 
-  const boundListeners = await sockets.start();
-  running.add('sockets', () => sockets.stop(0));
+  return { logDirs: usableDirs, failed: locked.failed, ignoresCase: locked.ignoresCase };
+}
 
-  const beforeMetadata = { config, clock, timeBudget, sandbox, network, buffers, view, loggers };
-  const metadata = await openMetadata(ports, { logDirs: usableDirs, ignoresCase: locked.ignoresCase }, boundListeners, {
+/** Opens the metadata log. While a new controller has no cluster, it serves only the APIs needed to bootstrap one. */
+function joinQuorum(
+  { ports, stats }: Services,
+  { tls, controllerDispatcher }: Server,
+  directories: Directories,
+  boundListeners: readonly BoundListener[],
+  signal: AbortSignal,
+): Promise<MetadataNode> {
+  const { random } = ports;
+  const beforeMetadata = partsBeforeMetadata(ports);
+
+  return openMetadata(ports, directories, boundListeners, {
     signal,
     startServing: async (self, clusterId) => {
       controllerDispatcher.early = await newControllerApis(beforeMetadata, { stats, tls, random }, self, clusterId);
@@ -301,22 +452,36 @@ export async function openNode(
       };
     },
   });
-  running.add('metadata log', () => metadata.close());
+}
+
+/** The components that request handlers can use before the metadata log is open. */
+function partsBeforeMetadata({ config, clock, timeBudget, sandbox, network, buffers, view, loggers }: BrokerPorts) {
+  return { config, clock, timeBudget, sandbox, network, buffers, view, loggers };
+}
+
+/** Creates the components that request handlers use, and a factory with which the broker creates its own authorizer. */
+function createHandlerParts(
+  { ports, certificates }: Services,
+  quotas: Quotas,
+  metadata: MetadataNode,
+  isLoaded: () => boolean,
+): Pick<OpenNode, 'parts' | 'authorizer'> {
+  const { config, view, loggers, clock } = ports;
 
   const acls = authorizerConfig(config.settings);
   const deadLetterPrefix = () => view.current().settings.text('errors.deadletterqueue.topic.name.prefix') ?? '';
-  const authorizer = (image: () => MetadataImage): Authorizer | null =>
-    acls === null
-      ? null
-      : new Authorizer({
-          ...acls,
-          deadLetterPrefix,
-          configs: () => image().configsByResource,
-          acls: () => (isLoaded ? securityRecords(image()).acls : undefined),
-        });
+  const authorizer = (image: () => MetadataImage): Authorizer | null => {
+    if (acls === null) return null;
+    return new Authorizer({
+      ...acls,
+      deadLetterPrefix,
+      configs: () => image().configsByResource,
+      acls: () => (isLoaded() ? securityRecords(image()).acls : undefined),
+    });
+  };
 
   const parts = {
-    ...beforeMetadata,
+    ...partsBeforeMetadata(ports),
     metadata,
     quotas,
     certificates,
@@ -324,57 +489,45 @@ export async function openNode(
     authorizer: authorizer(() => metadata.committedImage()),
   };
 
-  const credentials = { image: () => metadata.image(), random, tokenSecret: config.delegationTokenSecretKey };
-  const controllers = await controllerApis(parts, { stats, tls, credentials });
+  return { parts, authorizer };
+}
+
+function serveControllerApis(
+  { config, metadata }: NodeParts,
+  { sockets, controllerDispatcher }: Server,
+  controllers: NodeApis,
+  running: RunningParts,
+): void {
+  // On shutdown, the node resigns before these listeners close, so that it can still vote for its successor.
   running.add("controllers' listeners", () => sockets.stop(STOP_GRACE_MS, config.controllerListenerNames));
   running.add('quorum leadership', () => metadata.quorum.resign());
+
   controllerDispatcher.start(controllers.serve);
+}
 
-  await unlessAborted(metadata.ready(), signal);
-  isLoaded = true;
-  view.follow(() => metadata.image());
-  quotas.follow(() => metadata.image());
+async function startAutoVoters(
+  { config, loggers, clock }: BrokerPorts,
+  metadata: MetadataNode,
+  running: RunningParts,
+): Promise<void> {
+  const { AutoVoters } = await import('../metadata/auto-voters.ts');
+  const voters = new AutoVoters({
+    metadata,
+    lostMs: config.samsaAutoVotersLostMs,
+    fetchTimeoutMs: config.controllerQuorumFetchTimeoutMs,
+    clock,
+    logger: loggers.named('samsa.metadata'),
+  });
+  running.add('automatic voter management', () => voters.close());
+}
 
-  const channel = openChannel(ports, metadata, controllers.serveBroker);
-  running.add('channel to the controller', () => channel.close());
-
-  if (config.samsaAutoVoters && config.roles.controller) {
-    const { AutoVoters } = await import('../metadata/auto-voters.ts');
-    const voters = new AutoVoters({
-      metadata,
-      lostMs: config.samsaAutoVotersLostMs,
-      fetchTimeoutMs: config.controllerQuorumFetchTimeoutMs,
-      clock,
-      logger: loggers.named('samsa.metadata'),
-    });
-    running.add('automatic voter management', () => voters.close());
-  }
-
+function startDiskSpaceChecks({ diskSpaces }: BrokerPorts, running: RunningParts): void {
   for (const diskSpace of diskSpaces.values()) diskSpace.start();
   running.add('disk space checks', () => Promise.all(Array.from(diskSpaces.values(), (diskSpace) => diskSpace.stop())));
-
-  return {
-    ports,
-    parts,
-    channel,
-    sockets,
-    boundListeners,
-    clientDispatcher,
-    controllers,
-    tls,
-    reconfigurables,
-    stats,
-    loopWatch,
-    credentials,
-    startedMs,
-    authorizer,
-    failedDirs: locked.failed,
-    unlessAborted: (work) => unlessAborted(work, signal),
-  };
 }
 
 /** The IDs of all voters and registered nodes, including any that are down. */
-function nodeIdsOf(metadata: NodeParts['metadata']): number[] {
+function nodeIdsOf(metadata: MetadataNode): number[] {
   const { brokers, controllers } = metadata.image();
   return [...metadata.quorum.voters.map(({ voterId }) => voterId), ...brokers.keys(), ...controllers.keys()];
 }

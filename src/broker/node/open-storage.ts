@@ -24,22 +24,13 @@ export interface Storage {
 /** Opens the logs in all directories except the `failed` ones. The metadata is applied to the replicas later. */
 export async function openStorage(
   ports: BrokerPorts,
-  { metadata, channel, life }: ClusterMember,
+  member: ClusterMember,
   failed: ReadonlyMap<string, Error>,
   running: RunningParts,
 ): Promise<Storage> {
-  const { config, view, reports, loggers, clock, expiryClock, onFatal } = ports;
-  const logDirs = new LogDirs({
-    life,
-    clock,
-    onFatal,
-    nodeId: config.nodeId,
-    image: () => metadata.image(),
-    controller: channel,
-    metadataLogDir: config.metadataLogDir,
-    logger: loggers.named('samsa.log'),
-    failureTimeoutMs: config.logDirFailureTimeoutMs,
-  });
+  const { config, expiryClock } = ports;
+  const { metadata, life } = member;
+  const logDirs = createLogDirs(ports, member);
 
   expiryClock.start();
   running.add('clock checkpoints', () => expiryClock.stop());
@@ -51,65 +42,26 @@ export async function openStorage(
     onLogFailure: () => onLogFailure(),
     onMissingHead: (topicPartition) => onMissingHead(topicPartition),
   });
+  // Components stop in reverse order, so the logs close after everything below that writes to them.
   running.add('logs', () => {
     logs.followedMetadata(metadata.appliedImage().offset);
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
+  reportDataSafety(ports, logs);
 
-  reports.provide('dataSafety', () => [
-    ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
-    ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
-  ]);
-  reports.provide('missingHeads', () =>
-    [...logs.all()].flatMap(({ topicPartition, missingHead }) =>
-      missingHead === undefined ? [] : { ...topicPartition, firstOffset: missingHead.to },
-    ),
-  );
-
+  // Only after log recovery is it known whether this broker has lost records.
   life.recovered({
     haveLostRecords: logs.haveLostRecords || lacksEligibleLog(metadata.image(), config.nodeId, logs),
     epochBeforeKill: logs.epochBeforeKill,
   });
   await logs.recordBrokerEpoch(life.epochForCleanStop);
 
-  const handovers = new ReplicaHandovers({
-    nodeId: config.nodeId,
-    image: () => metadata.image(),
-    logs,
-    clock,
-    hasBetterFollower: ({ topicPartition: { topic, partition } }): boolean =>
-      replicas.find(topic, partition)?.hasBetterFollower === true,
-    diskSpaces: ports.diskSpaces.values(),
-    logger: loggers.named('samsa.log'),
-    assign: (assignments) =>
-      channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
-  });
+  const hasBetterFollower = ({ topic, partition }: TopicPartition): boolean =>
+    replicas.find(topic, partition)?.hasBetterFollower === true;
+  const handovers = createHandovers(ports, member, logs, hasBetterFollower);
   running.add('handover of replicas', () => handovers.stop());
 
-  const replicas = new ReplicaManager({
-    localBrokerId: config.nodeId,
-    brokerEpoch: () => life.epoch,
-    mayBeFenced: () => life.mayBeFenced,
-    image: () => metadata.image(),
-    uncleanEpoch: (topicId, partition) => metadata.uncleanEpoch(topicId, partition),
-    alterPartitions: (request) => channel.alterPartitions(request),
-    maxLagMs: config.replicaLagTimeMaxMs,
-    throttle: {
-      windows: config.replicationQuotaWindowNum,
-      windowMs: config.replicationQuotaWindowSizeSeconds * 1000,
-      bytesPerSecond: (role) => view.replicationBytesPerSecond(role),
-    },
-    logs,
-    clock,
-    logger: loggers.named('samsa.replication'),
-    onMisplaced: (replica) => {
-      const home = logs.directories().find(({ id }) => id === replica.directoryId);
-      // Do not report the replica if its log directory is full. In that case, `ReplicaHandovers` decides which
-      // directory to report.
-      if (home === undefined || ports.diskSpaces.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
-    },
-  });
-
+  const replicas = createReplicaManager(ports, member, logs, logDirs);
   onLogFailure = () => {
     replicas.onDirectoryFailure();
     handovers.startChecks();
@@ -121,17 +73,27 @@ export async function openStorage(
   running.add('replicas', () => replicas.stop());
 
   const onlineDirs = logDirs.watch(logs, replicas);
-  const moves = new LogDirMoves({
-    logs,
-    replicas,
-    clock,
-    logger: loggers.named('samsa.replication'),
-    maxBytesPerSecond: () => view.logDirMoveBytesPerSecond(),
-    assign: (replica) => logDirs.assign(replica),
-  });
+  const moves = createLogDirMoves(ports, logs, replicas, logDirs);
   running.add('moves between log directories', () => moves.stop());
 
   return { logs, replicas, moves, logDirs, onlineDirs };
+}
+
+function createLogDirs(
+  { config, loggers, clock, onFatal }: BrokerPorts,
+  { metadata, channel, life }: ClusterMember,
+): LogDirs {
+  return new LogDirs({
+    life,
+    clock,
+    onFatal,
+    nodeId: config.nodeId,
+    image: () => metadata.image(),
+    controller: channel,
+    metadataLogDir: config.metadataLogDir,
+    logger: loggers.named('samsa.log'),
+    failureTimeoutMs: config.logDirFailureTimeoutMs,
+  });
 }
 
 function openLogs(
@@ -185,5 +147,83 @@ function openLogs(
       const registration = metadata.image().topicsById.get(topicId)?.partitions.get(partition);
       return registration?.directories[registration.replicas.indexOf(config.nodeId)];
     },
+  });
+}
+
+function reportDataSafety({ config, reports, clock, expiryClock }: BrokerPorts, logs: LogManager): void {
+  reports.provide('dataSafety', () => [
+    ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
+    ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
+  ]);
+  reports.provide('missingHeads', () =>
+    [...logs.all()].flatMap(({ topicPartition, missingHead }) =>
+      missingHead === undefined ? [] : { ...topicPartition, firstOffset: missingHead.to },
+    ),
+  );
+}
+
+function createHandovers(
+  { config, loggers, clock, diskSpaces }: BrokerPorts,
+  { metadata, channel, life }: ClusterMember,
+  logs: LogManager,
+  hasBetterFollower: (topicPartition: TopicPartition) => boolean,
+): ReplicaHandovers {
+  return new ReplicaHandovers({
+    nodeId: config.nodeId,
+    image: () => metadata.image(),
+    logs,
+    clock,
+    hasBetterFollower: ({ topicPartition }) => hasBetterFollower(topicPartition),
+    diskSpaces: diskSpaces.values(),
+    logger: loggers.named('samsa.log'),
+    assign: (assignments) =>
+      channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
+  });
+}
+
+function createReplicaManager(
+  { config, view, loggers, clock, diskSpaces }: BrokerPorts,
+  { metadata, channel, life }: ClusterMember,
+  logs: LogManager,
+  logDirs: LogDirs,
+): ReplicaManager {
+  return new ReplicaManager({
+    localBrokerId: config.nodeId,
+    brokerEpoch: () => life.epoch,
+    mayBeFenced: () => life.mayBeFenced,
+    image: () => metadata.image(),
+    uncleanEpoch: (topicId, partition) => metadata.uncleanEpoch(topicId, partition),
+    alterPartitions: (request) => channel.alterPartitions(request),
+    maxLagMs: config.replicaLagTimeMaxMs,
+    throttle: {
+      windows: config.replicationQuotaWindowNum,
+      windowMs: config.replicationQuotaWindowSizeSeconds * 1000,
+      bytesPerSecond: (role) => view.replicationBytesPerSecond(role),
+    },
+    logs,
+    clock,
+    logger: loggers.named('samsa.replication'),
+    onMisplaced: (replica) => {
+      const home = logs.directories().find(({ id }) => id === replica.directoryId);
+      // Do not report the replica if its log directory is full. In that case, `ReplicaHandovers` decides which
+      // directory to report.
+      if (home === undefined || diskSpaces.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
+    },
+  });
+}
+
+function createLogDirMoves(
+  { view, loggers, clock }: BrokerPorts,
+  logs: LogManager,
+  replicas: ReplicaManager,
+  logDirs: LogDirs,
+): LogDirMoves {
+  return new LogDirMoves({
+    logs,
+    replicas,
+    clock,
+    logger: loggers.named('samsa.replication'),
+    maxBytesPerSecond: () => view.logDirMoveBytesPerSecond(),
+    assign: (replica) => logDirs.assign(replica),
   });
 }

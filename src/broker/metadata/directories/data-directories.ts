@@ -72,34 +72,14 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   const paths = [...new Set([metadataLogDir, ...logDirs])];
   await Promise.all(paths.map((path) => fs.makeDirectory(path)));
 
-  const found = new Map<string, MetaProperties>();
-  for (const path of paths) {
-    const properties = readMetaProperties(fs, path);
-    if (properties !== undefined) found.set(path, properties);
-  }
+  const found = readFormatted(fs, paths);
   const known = agreedClusterId(options, found);
   const isNew = !found.has(metadataLogDir);
 
-  const begin =
-    options.firstStart ?? (async () => ({ voters: 'self', clusterId: known ?? randomUuid(options.random) }));
-
-  let newId: string | undefined;
-  const keepId = async (): Promise<string> => {
-    const path = join(metadataLogDir, NEW_DIRECTORY_ID);
-    newId = fs.startup.readFile(path)?.toString() ?? randomUuid(options.random);
-    await syncParents(fs, metadataLogDir);
-    await fs.replaceFile(path, newId);
-    return newId;
-  };
-
-  const hasData = found.size > 0 || paths.some((path) => wasUsed(fs, path));
-  let first: Promise<FirstStart> | undefined;
-  // Call `begin` lazily. A node's first startup may wait for other nodes, and configuration errors should be reported
+  // A node's first startup may wait for other nodes. `firstStart` is lazy, so that configuration errors are reported
   // before that wait begins.
-  const firstStart = (): Promise<FirstStart> => {
-    first ??= begin({ clusterId: known, hasData, keepId });
-    return first;
-  };
+  const hasData = found.size > 0 || paths.some((path) => wasUsed(fs, path));
+  const { firstStart, keptId } = lazyFirstStart(options, known, hasData);
 
   // A node that joins a multi-node quorum can fetch the metadata from its peers, so it is allowed to start without a
   // local metadata log.
@@ -111,29 +91,12 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
         'directory that is already formatted, or start with all directories empty',
     );
   }
-
-  const unknown = found.size === 0 ? undefined : paths.find((path) => !found.has(path) && wasUsed(fs, path));
-  if (unknown !== undefined) {
-    throw new DirectoryError(
-      `${unknown} has logs but no meta.properties, which identifies their cluster and node: restore that file. If they belong to this node, ` +
-        '`samsa format --ignore-formatted` writes a new one',
-    );
-  }
+  refuseUnidentifiedLogs(fs, paths, found);
 
   const clusterId = isNew ? (await firstStart()).clusterId : known!;
-  const directoryIds = new Map<string, string>();
-  for (const path of paths) {
-    const newIdHere = path === metadataLogDir ? newId : undefined;
-    const directoryId = found.get(path)?.directoryId ?? newIdHere ?? randomUuid(options.random);
-    const other = [...directoryIds].find(([, id]) => id === directoryId);
-    if (other !== undefined) {
-      throw new DirectoryError(
-        `${path} and ${other[0]} have the same directory.id ${directoryId}: one is a copy of the other`,
-      );
-    }
-    directoryIds.set(path, directoryId);
-  }
+  const directoryIds = assignDirectoryIds(options, paths, found, keptId());
 
+  // Write the initial metadata before meta.properties, which marks the directory as formatted.
   if (isNew) {
     const directoryId = directoryIds.get(metadataLogDir)!;
     options.logger.info(
@@ -156,10 +119,95 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   // Finish formatting the metadata directory before the log directories. Otherwise a crash could leave log directories
   // that refer to metadata that does not exist.
   await finish(metadataLogDir);
-  if (newId !== undefined) await fs.remove(join(metadataLogDir, NEW_DIRECTORY_ID));
+  if (keptId() !== undefined) await fs.remove(join(metadataLogDir, NEW_DIRECTORY_ID));
   await Promise.all(paths.map((path) => (path === metadataLogDir ? undefined : finish(path))));
 
   return { clusterId, directoryIds };
+}
+
+/** The meta.properties of each directory that has one, by path. */
+function readFormatted(fs: FileSystem, paths: readonly string[]): Map<string, MetaProperties> {
+  const found = new Map<string, MetaProperties>();
+  for (const path of paths) {
+    const properties = readMetaProperties(fs, path);
+    if (properties !== undefined) found.set(path, properties);
+  }
+  return found;
+}
+
+interface LazyFirstStart {
+  /** Decides how to format the metadata directory. Later calls return the same decision. */
+  readonly firstStart: () => Promise<FirstStart>;
+  /** The ID that `NewDirectory.keepId` assigned to the metadata directory, if it was called. */
+  readonly keptId: () => string | undefined;
+}
+
+function lazyFirstStart(
+  options: DataDirectoriesOptions,
+  knownClusterId: string | undefined,
+  hasData: boolean,
+): LazyFirstStart {
+  const { fs, metadataLogDir } = options;
+  const begin =
+    options.firstStart ?? (async () => ({ voters: 'self', clusterId: knownClusterId ?? randomUuid(options.random) }));
+
+  let newId: string | undefined;
+  const keepId = async (): Promise<string> => {
+    const path = join(metadataLogDir, NEW_DIRECTORY_ID);
+    newId = fs.startup.readFile(path)?.toString() ?? randomUuid(options.random);
+    await syncParents(fs, metadataLogDir);
+    await fs.replaceFile(path, newId);
+    return newId;
+  };
+
+  let decision: Promise<FirstStart> | undefined;
+  const firstStart = (): Promise<FirstStart> => {
+    decision ??= begin({ clusterId: knownClusterId, hasData, keepId });
+    return decision;
+  };
+
+  return { firstStart, keptId: () => newId };
+}
+
+/** Throws `DirectoryError` if some directories are formatted, but another has logs and no meta.properties. */
+function refuseUnidentifiedLogs(
+  fs: FileSystem,
+  paths: readonly string[],
+  found: ReadonlyMap<string, MetaProperties>,
+): void {
+  const unknown = found.size === 0 ? undefined : paths.find((path) => !found.has(path) && wasUsed(fs, path));
+  if (unknown !== undefined) {
+    throw new DirectoryError(
+      `${unknown} has logs but no meta.properties, which identifies their cluster and node: restore that file. If they belong to this node, ` +
+        '`samsa format --ignore-formatted` writes a new one',
+    );
+  }
+}
+
+/**
+ * Returns the ID of each directory, generating those that are missing. Throws `DirectoryError` on a duplicate.
+ * @param newId the ID already assigned to a new metadata directory, if any
+ */
+function assignDirectoryIds(
+  { metadataLogDir, random }: DataDirectoriesOptions,
+  paths: readonly string[],
+  found: ReadonlyMap<string, MetaProperties>,
+  newId: string | undefined,
+): Map<string, string> {
+  const directoryIds = new Map<string, string>();
+  for (const path of paths) {
+    const newIdHere = path === metadataLogDir ? newId : undefined;
+    const directoryId = found.get(path)?.directoryId ?? newIdHere ?? randomUuid(random);
+    const other = [...directoryIds].find(([, id]) => id === directoryId);
+    if (other !== undefined) {
+      throw new DirectoryError(
+        `${path} and ${other[0]} have the same directory.id ${directoryId}: one is a copy of the other`,
+      );
+    }
+    directoryIds.set(path, directoryId);
+  }
+
+  return directoryIds;
 }
 
 /**
