@@ -150,70 +150,90 @@ function addStartCommand(program: CommandType): void {
       new Option('--storage <kind>', 'where to keep the data (default: memory)').choices(['memory', 'temporary']),
     )
     .option('--loses-writes', 'a killed broker loses unflushed writes, as in a power failure')
-    .action(async (file: string | undefined, options: StartArguments, command) => {
-      if (options.durable === true) options.set = collect(DURABLE, options.set);
-      const { stdout, stderr } = process;
-      // A closed terminal or a full disk must not crash the broker.
-      for (const stream of [stdout, stderr]) stream.on('error', () => {});
+    .action(runStartCommand);
+}
 
-      const { init, brokers, supervised: isSupervised = false } = options;
-      const common = { file, ...sourcesOf(options), init, startedMs, stdout, stderr, signals: process };
-      if (options.clusterId !== undefined) common.env.CLUSTER_ID = options.clusterId;
+async function runStartCommand(file: string | undefined, options: StartArguments, command: CommandType): Promise<void> {
+  if (options.durable === true) options.set = collect(DURABLE, options.set);
+  // A closed terminal or a full disk must not crash the broker.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 
-      const { control, parentPid, storage, losesWrites, fromEnv } = options;
-      if (options.test === true) {
-        if (options.dataDir !== undefined) {
-          command.error(
-            'error: test mode discards its data, so it takes no --data-dir; for files on disk, use --storage temporary',
-          );
-        }
+  const common = commonStartOptions(file, options);
+  if (options.test === true) process.exit(await runTestCluster(common, options, command));
 
-        const { runTestMode } = await import('./test-mode/test-mode.ts');
-        process.exit(
-          await runTestMode({
-            ...common,
-            // A test must not depend on the SAMSA_* variables of the developer's shell either.
-            env: fromEnv === true ? common.env : {},
-            parentPid: parentPid ?? parentAtStart,
-            brokers,
-            control,
-            storage,
-            losesWrites,
-            onReady: whenReady,
-          }),
-        );
-      }
+  const testModeOption = options.control ?? options.parentPid ?? options.storage ?? options.losesWrites;
+  if (testModeOption !== undefined) {
+    command.error('error: the options of test mode need --test');
+  }
 
-      if ((control ?? parentPid ?? storage ?? losesWrites) !== undefined) {
-        command.error('error: the options of test mode need --test');
-      }
+  const { brokers, host, join, supervised: isSupervised = false } = options;
+  if (brokers !== undefined) {
+    const { startNodes } = await import('./nodes/start-nodes.ts');
+    process.exit(await startNodes({ ...common, brokers, host, join, onReady: whenReady }));
+  }
 
-      if (brokers !== undefined) {
-        const { startNodes } = await import('./nodes/start-nodes.ts');
-        const { host, join } = options;
-        process.exit(await startNodes({ ...common, brokers, host, join, onReady: whenReady }));
-      }
+  const exitCode = await runSingleNode(common, isSupervised);
+  // Exit explicitly. Shutdown is complete and the log output has been flushed, so leftover handles must not keep
+  // the process alive.
+  process.exit(exitCode);
+}
 
-      const { start } = await import('./start.ts');
-      // Shut down if the supervisor requests it or dies; see `startNode`.
-      // As with a real signal, the process just exits if startup has not installed its handler yet.
-      const stop = () => process.emit('SIGTERM') || process.exit(ExitCode.FAILED);
-      if (isSupervised) process.once('message', stop).once('disconnect', stop);
+type CommonStartOptions = ReturnType<typeof commonStartOptions>;
 
-      const exitCode = await start({
-        ...common,
-        isSupervised,
-        async onReady(address, httpUrl) {
-          if (isSupervised) process.send?.({ address, httpUrl });
-          whenReady();
-          await tuneEngine();
-        },
-      });
+/** Returns the options that test mode, a cluster and a single node all take. */
+function commonStartOptions(file: string | undefined, options: StartArguments) {
+  const { stdout, stderr } = process;
+  const { init } = options;
+  const common = { file, ...sourcesOf(options), init, startedMs, stdout, stderr, signals: process };
+  if (options.clusterId !== undefined) common.env.CLUSTER_ID = options.clusterId;
+  return common;
+}
 
-      // Exit explicitly. Shutdown is complete and the log output has been flushed, so leftover handles must not keep
-      // the process alive.
-      process.exit(exitCode);
-    });
+/** Runs `samsa start --test` until it stops, and returns the exit code. */
+async function runTestCluster(
+  common: CommonStartOptions,
+  options: StartArguments,
+  command: CommandType,
+): Promise<number> {
+  if (options.dataDir !== undefined) {
+    command.error(
+      'error: test mode discards its data, so it takes no --data-dir; for files on disk, use --storage temporary',
+    );
+  }
+
+  const { brokers, control, parentPid, storage, losesWrites, fromEnv } = options;
+  const { runTestMode } = await import('./test-mode/test-mode.ts');
+  return runTestMode({
+    ...common,
+    // A test must not depend on the SAMSA_* variables of the developer's shell either.
+    env: fromEnv === true ? common.env : {},
+    parentPid: parentPid ?? parentAtStart,
+    brokers,
+    control,
+    storage,
+    losesWrites,
+    onReady: whenReady,
+  });
+}
+
+/** Runs one node in this process until it stops, and returns the exit code. */
+async function runSingleNode(common: CommonStartOptions, isSupervised: boolean): Promise<number> {
+  const { start } = await import('./start.ts');
+
+  // Shut down if the supervisor requests it or dies; see `startNode`.
+  // As with a real signal, the process just exits if startup has not installed its handler yet.
+  const stop = () => process.emit('SIGTERM') || process.exit(ExitCode.FAILED);
+  if (isSupervised) process.once('message', stop).once('disconnect', stop);
+
+  return start({
+    ...common,
+    isSupervised,
+    async onReady(address, httpUrl) {
+      if (isSupervised) process.send?.({ address, httpUrl });
+      whenReady();
+      await tuneEngine();
+    },
+  });
 }
 
 function addFileCommands(program: CommandType): void {

@@ -131,6 +131,38 @@ interface Passes {
   readonly refusals: Map<string, string>;
 }
 
+/** What the phases of one pass share. */
+interface Pass {
+  readonly cluster: Cluster;
+  readonly clusterId: string;
+  readonly archive: Archive;
+  readonly options: BackupOptions;
+  /** Whether `--topics` limits the backup. */
+  readonly isSelection: boolean;
+  readonly account: Account;
+  /** The IDs of the backups in the archive, oldest first. */
+  readonly ids: readonly string[];
+  readonly previousId: string | null;
+  /** Undefined if there is no previous backup, or if it is damaged. */
+  readonly previous: Backup | undefined;
+  /** The sentences that `recordOmission` has collected. */
+  readonly omissions: string[];
+}
+
+/** What one pass backs up: the cluster state, and an offset range of each partition. */
+interface Snapshot {
+  readonly topics: readonly Topic[];
+  /** One per partition. */
+  readonly jobs: readonly Job[];
+  readonly state: ClusterState;
+  /** The number of pending delayed messages. */
+  readonly pending: number;
+  /** The cut offsets were read between this time and `timeMs`. */
+  readonly cutAfterMs: number;
+  /** The time in the backup's ID. */
+  readonly timeMs: number;
+}
+
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
   const passes: Passes = {
     account: new Account(),
@@ -153,62 +185,153 @@ async function takePass(
   options: BackupOptions,
   passes: Passes,
 ): Promise<BackupResult | undefined> {
-  const { account, newOffsets } = passes;
-  const { warn, omit } = account;
-  const omissions: string[] = [];
-  /** Like `omit`, but also stores the sentence in the backup, so that `verify` and a restore repeat it. */
-  const record = (sentence: string): void => {
-    omit(sentence);
-    omissions.push(sentence.slice(0, MAX_OMISSION_CHARS));
+  const pass = await beginPass(cluster, store, options, passes.account);
+  const { archive, clusterId, account } = pass;
+
+  const selected = await selectAndCheckTopics(pass);
+  const snapshot = await takeSnapshot(pass, selected);
+  const { jobs, timeMs } = snapshot;
+
+  const { checkpoint, truncated } = await resumeFromArchive(pass, snapshot, passes);
+  countNewOffsets(jobs, passes);
+  if (options.dryRun === true) {
+    return { id: null, ...summarize(pass, snapshot, passes), copiedBytes: 0, totalBytes: null };
+  }
+
+  // Writing the index reserves this location for this cluster's backups.
+  if (pass.ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
+  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, passes);
+  passes.copiedBytes += copiedBytes;
+
+  // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during
+  // the backup, the copied records may belong to the new topic.
+  const topicIds = await currentTopicIds(cluster);
+  const existing = withoutDeleted(snapshot.topics, topicIds, account);
+  if (pass.previous === undefined) reportDeletedOffsets(jobs, passes);
+
+  const copiedJobs = jobs.filter((job) => topicIds.has(job.topicId) && !unreadable.has(job.definition));
+  const exposed = await exposedToCompaction(cluster, copiedJobs);
+  if (exposed.size > 0 && ++passes.count < MAX_PASSES) {
+    passes.checkpoint = { ...checkpoint, logs: Object.fromEntries(jobs.map((job) => [partitionKey(job), job.log])) };
+    return undefined;
+  }
+  recordUnrestorable(pass, exposed, passes);
+
+  const copied = { ...snapshot, topics: existing.filter((topic) => !unreadable.has(topic)) };
+  const backup = backupMetadata(pass, copied, truncated);
+  await commit(archive, backup);
+  await unlessRefused(cluster, 'the time of this backup was not recorded in the cluster', account.warn, () =>
+    recordBackup(cluster, timeMs),
+  );
+
+  return {
+    id: backup.id,
+    ...summarize(pass, copied, passes),
+    copiedBytes: passes.copiedBytes,
+    totalBytes: totalBytes(segmentsOf(backup).values()),
   };
+}
+
+async function beginPass(cluster: Cluster, store: Store, options: BackupOptions, account: Account): Promise<Pass> {
   const archive = new Archive(store);
   const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
-  const { ids, previous } = await openArchive(archive, clusterId, warn);
+  const { ids, previous } = await openArchive(archive, clusterId, account.warn);
+
   const previousId = ids.at(-1) ?? null;
-  let topics = await selectTopics(cluster, options, omit);
+  const isSelection = (options.topics ?? []).length > 0;
+  return { cluster, clusterId, archive, options, isSelection, account, ids, previousId, previous, omissions: [] };
+}
+
+/** Returns the topics to back up. Rejects if their backup must not supersede the previous one. */
+async function selectAndCheckTopics({ cluster, archive, options, account, ids, previous }: Pass): Promise<Topic[]> {
+  const topics = await selectTopics(cluster, options, account.omit);
   for (const name of await forbiddenTopics(cluster, [options.schemasTopic ?? SCHEMAS_TOPIC])) {
     account.note(`schemas are not backed up, because this user may not describe ${name}`);
   }
-  if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
-  if (previous !== undefined) await checkNotRebuilt(cluster, store, previous, ids);
-  const names = topics.filter(({ role }) => role === 'data').map(({ name }) => name);
-  const pending = await countDelayedMessages(cluster, names, warn);
-  const isSelection = (options.topics ?? []).length > 0;
+
+  if (previous !== undefined) {
+    if (options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
+    await checkNotRebuilt(cluster, archive.store, previous, ids);
+  }
+  return topics;
+}
+
+async function takeSnapshot(pass: Pass, selected: readonly Topic[]): Promise<Snapshot> {
+  const { cluster, account, isSelection } = pass;
+  const names = selected.filter(({ role }) => role === 'data').map(({ name }) => name);
+  const pending = await countDelayedMessages(cluster, names, account.warn);
+
   // Group offsets are read before the end offsets, so they never point past the archived records.
-  const state = await readClusterState(cluster, new Set(names), record);
-  // A job counts as finished once its retry or dead letter is stored, which may have created a topic.
-  const known = new Set(topics.map(({ name }) => name));
+  const state = await readClusterState(cluster, new Set(names), (sentence) => recordOmission(pass, sentence));
+  const queueTopics = await newQueueTopics(pass, selected, state);
+  const topics = [...selected, ...queueTopics];
+  if (isSelection) await reportUnselected(cluster, names, state, account);
+
+  const cutAfterMs = Math.floor(cluster.ports.clock.now());
+  const jobs = await captureOffsets(cluster, topics);
+  const existing = withoutDeleted(topics, new Set(jobs.map(({ topicId }) => topicId)), account);
+  const timeMs = chooseBackupTime(pass);
+  return { topics: existing, jobs, state, pending, cutAfterMs, timeMs };
+}
+
+/**
+ * Returns the topics that queues have created since `selected` was read. A queue's job counts as finished once its
+ * retry or dead letter is stored, which may have created a topic.
+ */
+async function newQueueTopics(
+  { cluster, options, account }: Pass,
+  selected: readonly Topic[],
+  state: ClusterState,
+): Promise<Topic[]> {
+  const known = new Set(selected.map(({ name }) => name));
   const ofQueues = new Set(state.groupConfigs.flatMap(({ group, configs }) => topicsOfQueue(group, configs)));
   const isNew = ({ name }: Topic) =>
     !known.has(name) &&
     (name.startsWith(RETRY_TOPIC_PREFIX) || name === SCHEDULED_MESSAGES_TOPIC || ofQueues.has(name));
-  if (state.offsets.some(({ isShareGroup }) => isShareGroup)) {
-    topics.push(...(await selectTopics(cluster, options, omit)).filter(isNew));
+
+  const hasShareGroups = state.offsets.some(({ isShareGroup }) => isShareGroup);
+  if (!hasShareGroups) return [];
+
+  const current = await selectTopics(cluster, options, account.omit);
+  return current.filter(isNew);
+}
+
+/** Reports and leaves out the topics that no longer exist. */
+function withoutDeleted(topics: readonly Topic[], topicIds: ReadonlySet<string>, { omit }: Account): Topic[] {
+  for (const { name, topicId } of topics) {
+    if (!topicIds.has(topicId)) omit(`${name} was deleted during the backup`);
   }
-  if (isSelection) await reportUnselected(cluster, names, state, account);
-  const cutAfterMs = Math.floor(cluster.ports.clock.now());
-  const jobs = await captureOffsets(cluster, topics);
-  /** Leaves out the topics that no longer exist. */
-  const keepOnly = (topicIds: ReadonlySet<string>): void => {
-    for (const { name, topicId } of topics) if (!topicIds.has(topicId)) omit(`${name} was deleted during the backup`);
-    topics = topics.filter(({ topicId }) => topicIds.has(topicId));
-  };
-  keepOnly(new Set(jobs.map(({ topicId }) => topicId)));
+  return topics.filter(({ topicId }) => topicIds.has(topicId));
+}
+
+/** Returns the current time, or a later one if that is needed to keep the backups in order. */
+function chooseBackupTime({ cluster, account, previousId }: Pass): number {
   const timeMs = Math.max(
     Math.floor(cluster.ports.clock.now()),
     previousId === null ? 0 : backupTimeMs(previousId) + 1,
   );
 
   if (timeMs > cluster.ports.clock.now() + MAX_CLOCK_SKEW_MS) {
-    warn(
+    account.warn(
       `backup ${previousId} is dated in the future, and so is this one. Check the clock, because --at relies on these dates`,
     );
   }
+  return timeMs;
+}
+
+/** Continues each job from what an earlier pass, an interrupted backup or the previous backup has archived. */
+async function resumeFromArchive(
+  pass: Pass,
+  { jobs, timeMs }: Snapshot,
+  passes: Passes,
+): Promise<{ checkpoint: Checkpoint; truncated: string[] }> {
+  const { cluster, archive, options, isSelection, account, previousId, previous } = pass;
 
   const isFull = options.full === true;
   const found = passes.checkpoint ?? (await archive.readCheckpoint());
   const isResumed = found !== undefined && found.previousId === previousId && (found.isFull || !isFull);
   const checkpoint = isResumed ? found : { previousId, isFull, startedMs: timeMs, logs: {} };
+
   // With a selection, the scheduler's log is copied without the messages of other topics.
   const hasSameTopics = !isSelection || jobs.every((job) => partitionKey(job) in checkpoint.logs);
   const resumesScheduler = passes.checkpoint !== undefined && hasSameTopics;
@@ -217,98 +340,104 @@ async function takePass(
     archive,
     jobs,
     { previous, checkpoint, timeMs, resumesScheduler },
-    warn,
+    account.warn,
   );
+  return { checkpoint, truncated };
+}
+
+function countNewOffsets(jobs: readonly Job[], { newOffsets }: Passes): void {
   for (const { topicId, endOffset, log } of jobs) {
     newOffsets.set(topicId, (newOffsets.get(topicId) ?? 0) + endOffset - log.endOffset);
   }
-  const hasScheduler = (included: readonly Topic[]) => included.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC);
-  const archivedTopics = (included: readonly Topic[]) => {
-    const logs = new Map(jobs.map((job) => [partitionKey(job), { ...job.log, cutOffset: job.cutOffset }]));
-    return included.map((topic) => ({
-      ...topic,
-      partitions: partitionsOf(topic).map((partition) => logs.get(partitionKey(partition))!),
-    }));
-  };
-  const summary = (included: readonly Topic[]) => {
-    if (pending > 0 && !hasScheduler(included)) {
-      omit(`this backup leaves out ${count(pending, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`);
-    }
-    for (const { sentence } of missedOffsets(previous, { topics: archivedTopics(included) })) omit(sentence);
-    account.note(NEVER_BACKED_UP);
-    return {
-      previousId,
-      topics: included
-        .filter(({ role }) => role === 'data')
-        .map((topic) => ({
-          topic: topic.name,
-          partitions: topic.partitions,
-          newOffsets: newOffsets.get(topic.topicId) ?? 0,
-        })),
-      groups: new Set(state.offsets.map(({ group }) => group)).size,
-      acls: state.acls.length,
-      delayedMessages: hasScheduler(included) ? pending : 0,
-      hasSchemas: included.some(({ role }) => role === 'schemas'),
-      ...account.result,
-    };
-  };
-  if (options.dryRun === true) return { id: null, ...summary(topics), copiedBytes: 0, totalBytes: null };
+}
 
-  // Writing the index reserves this location for this cluster's backups.
-  if (ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
-  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, passes);
-  // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during
-  // the backup, the copied records may belong to the new topic.
-  const topicIds = await currentTopicIds(cluster);
-  keepOnly(topicIds);
-  for (const job of previous === undefined ? jobs : []) {
+/** Reports the offsets that were deleted after the first pass chose its ranges, but before they were copied. */
+function reportDeletedOffsets(jobs: readonly Job[], { account, startOffsets }: Passes): void {
+  for (const job of jobs) {
     const { log } = job;
-    const startOffset = getOrInsert(passes.startOffsets, partitionKey(job), () => job.startOffset);
+    const startOffset = getOrInsert(startOffsets, partitionKey(job), () => job.startOffset);
     if (log.startOffset > startOffset) {
-      omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
+      account.omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
     }
   }
-  const included = topics.filter((topic) => !unreadable.has(topic));
-  passes.copiedBytes += copiedBytes;
-  const exposed = await exposedToCompaction(
-    cluster,
-    jobs.filter((job) => topicIds.has(job.topicId) && !unreadable.has(job.definition)),
-  );
-  if (exposed.size > 0 && ++passes.count < MAX_PASSES) {
-    passes.checkpoint = { ...checkpoint, logs: Object.fromEntries(jobs.map((job) => [partitionKey(job), job.log])) };
-    return undefined;
-  }
+}
+
+/** Records the topics that were exposed to compaction, and the partitions that a restore would refuse. */
+function recordUnrestorable(pass: Pass, exposed: ReadonlySet<string>, { refusals }: Passes): void {
   if (exposed.size > 0) {
-    record(
+    recordOmission(
+      pass,
       `keys of ${someOf(exposed)} may be stale or missing in this backup, because compaction kept removing records before ` +
         'they were copied. Set min.compaction.lag.ms to more than a backup takes, and back up again',
     );
   }
-  const [refusal] = passes.refusals.values();
-  if (refusal !== undefined) record(`${someOf(passes.refusals.keys())} cannot be restored: ${refusal}`);
-  const archived = archivedTopics(included);
-  const delayedMessages = hasScheduler(included) ? 0 : pending;
-  const backup = {
+
+  const [refusal] = refusals.values();
+  if (refusal !== undefined) recordOmission(pass, `${someOf(refusals.keys())} cannot be restored: ${refusal}`);
+}
+
+/** Like `Account.omit`, but also stores the sentence in the backup, so that `verify` and a restore repeat it. */
+function recordOmission({ account, omissions }: Pass, sentence: string): void {
+  account.omit(sentence);
+  omissions.push(sentence.slice(0, MAX_OMISSION_CHARS));
+}
+
+function backupMetadata(
+  { clusterId, isSelection, omissions }: Pass,
+  snapshot: Snapshot,
+  truncated: readonly string[],
+): Backup {
+  const { topics, state, pending, cutAfterMs, timeMs } = snapshot;
+  return {
     id: backupId(timeMs),
     clusterId,
-    topics: archived,
-    delayedMessages,
+    topics: archivedTopics(snapshot),
+    delayedMessages: hasScheduler(topics) ? 0 : pending,
     isSelection,
     cutAfterMs,
     omissions: omissions.slice(-MAX_OMISSIONS),
     ...(truncated.length > 0 && { truncated }),
     ...state,
   };
-  await commit(archive, backup);
-  await unlessRefused(cluster, 'the time of this backup was not recorded in the cluster', warn, () =>
-    recordBackup(cluster, timeMs),
-  );
+}
+
+/** Reports what the backup lacks, and returns the part of the result that a dry run also has. */
+function summarize({ account, previousId, previous }: Pass, snapshot: Snapshot, { newOffsets }: Passes) {
+  const { topics, state, pending } = snapshot;
+
+  if (pending > 0 && !hasScheduler(topics)) {
+    account.omit(`this backup leaves out ${count(pending, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`);
+  }
+  for (const { sentence } of missedOffsets(previous, { topics: archivedTopics(snapshot) })) account.omit(sentence);
+  account.note(NEVER_BACKED_UP);
+
   return {
-    id: backup.id,
-    ...summary(included),
-    copiedBytes: passes.copiedBytes,
-    totalBytes: totalBytes(segmentsOf(backup).values()),
+    previousId,
+    topics: topics
+      .filter(({ role }) => role === 'data')
+      .map((topic) => ({
+        topic: topic.name,
+        partitions: topic.partitions,
+        newOffsets: newOffsets.get(topic.topicId) ?? 0,
+      })),
+    groups: new Set(state.offsets.map(({ group }) => group)).size,
+    acls: state.acls.length,
+    delayedMessages: hasScheduler(topics) ? pending : 0,
+    hasSchemas: topics.some(({ role }) => role === 'schemas'),
+    ...account.result,
   };
+}
+
+function archivedTopics({ topics, jobs }: Snapshot): ArchivedTopic[] {
+  const logs = new Map(jobs.map((job) => [partitionKey(job), { ...job.log, cutOffset: job.cutOffset }]));
+  return topics.map((topic) => ({
+    ...topic,
+    partitions: partitionsOf(topic).map((partition) => logs.get(partitionKey(partition))!),
+  }));
+}
+
+function hasScheduler(topics: readonly Topic[]): boolean {
+  return topics.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC);
 }
 
 /** Rejects unless the location is empty or has only backups of this cluster. */

@@ -84,7 +84,76 @@ export interface RestoreResult extends AccountResult {
 const DEFAULT_RETENTION_MS = 7 * 86_400_000;
 const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker configs, passwords or open transactions`;
 
+type RestorePlan = Awaited<ReturnType<typeof planRestore>>;
+type ExistingTopics = Awaited<ReturnType<typeof findUnfinished>>;
+
+/** What the phases of one restore share. */
+interface RestoreContext {
+  readonly cluster: Cluster;
+  readonly targets: readonly Target[];
+  readonly options: RestoreOptions;
+  readonly account: Account;
+}
+
 export async function restore(cluster: Cluster, store: Store, options: RestoreOptions): Promise<RestoreResult> {
+  const source = await openSource(store, options);
+  const account = new Account();
+  source.warnings.forEach(account.omit);
+  const targets = selectTargets(source, options, account);
+  const context: RestoreContext = { cluster, targets, options, account };
+
+  await checkMirrorSupport(cluster);
+  const existing = await findUnfinished(cluster, targets, account);
+  // If an interrupted run had begun to promote the topics, it has already copied everything.
+  const { unfinished, isPromoting, deleted } = existing;
+  if (!isPromoting) await checkLocalQueues(cluster, targets, options);
+  const missing = isPromoting ? [] : await validateMissingTopics(context, existing);
+
+  const plan = await planRestore(cluster, source, targets, options, account);
+  const topics = describeTopics(targets, plan);
+  const names = topics.map(({ topic }) => topic);
+  const lack = isPromoting ? null : await lackOfRoom(cluster, plan.delayed.count, names);
+  if (lack !== null) throw new BackupError(`${lack}, or leave them out with --no-history`);
+
+  const groups = new Set(plan.offsets.map(({ group }) => group));
+  if (!isPromoting) skipGroups(context, plan, groups, await groupsInUse(cluster, plan.offsets));
+  const groupConfigs = await selectGroupConfigs(context, plan, groups);
+
+  // The steps from here on change the cluster, unless this is a dry run.
+  const resumed = await configureUnfinished(cluster, targets, unfinished, options, account);
+  warnOfExpiredRecords(context, plan, resumed);
+  const schemaRecords = await restoreSchemas(cluster, source, plan.schemas, targets, options, account);
+
+  if (options.dryRun !== true) {
+    options.signal.throwIfAborted();
+    if (!isPromoting) {
+      const replaced = await deleteUnusedTopics(context, existing);
+      await restoreTopics(context, plan, [...missing, ...replaced]);
+      await addQuotas(cluster, plan.quotas, account.omit);
+      await addGroupConfigs(cluster, groupConfigs, account.omit);
+      await plan.delayed.copyTo(cluster);
+      await restoreGroupOffsets(context, plan, groups);
+    }
+    await promoteTopics(cluster, isPromoting ? [...unfinished] : names);
+  }
+
+  if (!plan.isWhole) account.note('with --topics, quotas and the configs and ACLs of other resources are not restored');
+  account.note(NEVER_RESTORED);
+  return {
+    backupId: source.backupId,
+    topics: topics.filter(({ topic }) => !deleted.has(topic)),
+    groups: [...groups].sort(),
+    acls: plan.acls.length,
+    aclRules: plan.acls,
+    quotas: plan.quotas,
+    schemaRecords,
+    delayedMessages: plan.delayed.count,
+    ...account.result,
+  };
+}
+
+/** Opens the store as a backup archive or, if it is not one, as a tiered storage bucket. */
+async function openSource(store: Store, options: RestoreOptions): Promise<RestoreSource> {
   const archive = new Archive(store);
   const contents = await archive.contents();
   const isBackup = isArchive(contents) || options.backupId !== undefined;
@@ -92,28 +161,31 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   if (isBackup && partitionCounts.size > 0) {
     throw new BackupError(`--partitions is only for a tiered storage bucket, and ${store.name} has backups`);
   }
-  const source = await (isBackup
-    ? backupSource(archive, contents, options)
-    : tierSource(store, signal, partitionCounts));
-  const account = new Account();
-  const { omit } = account;
-  source.warnings.forEach(omit);
-  const targets = selectTargets(source, options, account);
-  await checkMirrorSupport(cluster);
-  const { unfinished, isPromoting, deleted, unused } = await findUnfinished(cluster, targets, account);
-  if (!isPromoting) await checkLocalQueues(cluster, targets, options);
-  const validated = async (topic: NewMirrorTopic): Promise<NewMirrorTopic> => {
-    const effective = await createMirrorTopic(cluster, topic, { validateOnly: true });
-    return { ...topic, configs: withSourceDefaults(topic.configs, effective) };
-  };
-  const missing: NewMirrorTopic[] = [];
-  for (const { topic } of isPromoting ? [] : targets) {
-    if (!unfinished.has(topic.name) && !unused.has(topic.name)) missing.push(await validated(topic));
-  }
 
-  const plan = await planRestore(cluster, source, targets, options, account);
-  const { cut, offsets, acls, quotas } = plan;
-  const topics = targets.map(({ source: { name: from, partitions }, topic }) => ({
+  return isBackup ? backupSource(archive, contents, options) : tierSource(store, signal, partitionCounts);
+}
+
+/** Returns the target topics that do not exist yet. Rejects if one of them could not be created. */
+async function validateMissingTopics(
+  { cluster, targets }: RestoreContext,
+  { unfinished, unused }: ExistingTopics,
+): Promise<NewMirrorTopic[]> {
+  const missing: NewMirrorTopic[] = [];
+  for (const { topic } of targets) {
+    const exists = unfinished.has(topic.name) || unused.has(topic.name);
+    if (!exists) missing.push(await validateTopic(cluster, topic));
+  }
+  return missing;
+}
+
+/** Checks that the topic can be created, and returns it with the configs to create it with. */
+async function validateTopic(cluster: Cluster, topic: NewMirrorTopic): Promise<NewMirrorTopic> {
+  const effective = await createMirrorTopic(cluster, topic, { validateOnly: true });
+  return { ...topic, configs: withSourceDefaults(topic.configs, effective) };
+}
+
+function describeTopics(targets: readonly Target[], plan: RestorePlan): RestoreResult['topics'] {
+  return targets.map(({ source: { name: from, partitions }, topic }) => ({
     topic: topic.name,
     from,
     partitions: partitions.map((each) => ({
@@ -122,22 +194,39 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       end: plan.endOf(each),
     })),
   }));
-  const names = topics.map(({ topic }) => topic);
-  const lack = isPromoting ? null : await lackOfRoom(cluster, plan.delayed.count, names);
-  if (lack !== null) throw new BackupError(`${lack}, or leave them out with --no-history`);
-  const groups = new Set(offsets.map(({ group }) => group));
-  const skipGroups = (skipped: readonly SkippedGroup[]): void => {
-    if (options.skipActiveGroups !== true) checkGroups(skipped, offsets, targets);
-    for (const { group, reason } of skipped) {
-      groups.delete(group);
-      omit(`the offsets of group ${group} are not restored, because ${reason}; see samsa group reset`);
-    }
-  };
-  if (!isPromoting) skipGroups(await groupsInUse(cluster, offsets));
+}
+
+/** Removes the skipped groups from `groups` and reports them. Throws if one of them must not be skipped. */
+function skipGroups(
+  { targets, options, account }: RestoreContext,
+  { offsets }: RestorePlan,
+  groups: Set<string>,
+  skipped: readonly SkippedGroup[],
+): void {
+  if (options.skipActiveGroups !== true) checkGroups(skipped, offsets, targets);
+
+  for (const { group, reason } of skipped) {
+    groups.delete(group);
+    account.omit(`the offsets of group ${group} are not restored, because ${reason}; see samsa group reset`);
+  }
+}
+
+async function selectGroupConfigs(
+  { cluster, targets, account }: RestoreContext,
+  plan: RestorePlan,
+  groups: ReadonlySet<string>,
+): Promise<GroupConfigs[]> {
   const archivedConfigs = plan.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
   const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
-  const groupConfigs = newConfigs.filter(({ configs }) => Object.keys(configs).length > 0);
-  const resumed = await configureUnfinished(cluster, targets, unfinished, options, account);
+  return newConfigs.filter(({ configs }) => Object.keys(configs).length > 0);
+}
+
+/** @param resumed the configs of the topics that an interrupted run has created */
+function warnOfExpiredRecords(
+  { cluster, targets, account }: RestoreContext,
+  { cut }: RestorePlan,
+  resumed: ReadonlyMap<string, ReadonlyMap<string, string>>,
+): void {
   for (const { source: from, topic } of targets) {
     const scans = from.partitions.map((each) => cut.scans.get(each)!);
     if (hasExpiredRecords(resumed.get(topic.name) ?? topic.configs, scans, cluster.ports.clock.now())) {
@@ -146,40 +235,39 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       );
     }
   }
-  const schemaRecords = await restoreSchemas(cluster, source, plan.schemas, targets, options, account);
-  if (options.dryRun !== true) {
-    signal.throwIfAborted();
-    if (!isPromoting) {
-      for (const { topic } of targets.filter((each) => unused.has(each.topic.name))) {
-        await deleteUnused(cluster, topic.name);
-        const replicationFactor = topic.replicationFactor ?? unused.get(topic.name);
-        missing.push(await validated({ ...topic, replicationFactor }));
-      }
-      // Create the ACLs first, so that the restored records are never readable without them.
-      await addAcls(cluster, acls);
-      for (const topic of missing) await createMirrorTopic(cluster, topic);
-      await copyRecords(cluster, targets, cut, plan.endOf, options);
-      await addQuotas(cluster, quotas, omit);
-      await addGroupConfigs(cluster, groupConfigs, omit);
-      await plan.delayed.copyTo(cluster);
-      const positions = offsets.filter(({ group }) => groups.has(group));
-      skipGroups(await writeGroupOffsets(cluster, positions));
-    }
-    await promoteTopics(cluster, isPromoting ? [...unfinished] : names);
+}
+
+/** Deletes the empty topics that the restore replaces, and returns the topics to create in their place. */
+async function deleteUnusedTopics(
+  { cluster, targets }: RestoreContext,
+  { unused }: ExistingTopics,
+): Promise<NewMirrorTopic[]> {
+  const replaced: NewMirrorTopic[] = [];
+  for (const { topic } of targets.filter((each) => unused.has(each.topic.name))) {
+    await deleteUnused(cluster, topic.name);
+    const replicationFactor = topic.replicationFactor ?? unused.get(topic.name);
+    replaced.push(await validateTopic(cluster, { ...topic, replicationFactor }));
   }
-  if (!plan.isWhole) account.note('with --topics, quotas and the configs and ACLs of other resources are not restored');
-  account.note(NEVER_RESTORED);
-  return {
-    backupId: source.backupId,
-    topics: topics.filter(({ topic }) => !deleted.has(topic)),
-    groups: [...groups].sort(),
-    acls: acls.length,
-    aclRules: acls,
-    quotas,
-    schemaRecords,
-    delayedMessages: plan.delayed.count,
-    ...account.result,
-  };
+  return replaced;
+}
+
+/** Creates the ACLs and the missing topics, and copies the records of all targets. */
+async function restoreTopics(
+  { cluster, targets, options }: RestoreContext,
+  { acls, cut, endOf }: RestorePlan,
+  missing: readonly NewMirrorTopic[],
+): Promise<void> {
+  // Create the ACLs first, so that the restored records are never readable without them.
+  await addAcls(cluster, acls);
+  for (const topic of missing) await createMirrorTopic(cluster, topic);
+  await copyRecords(cluster, targets, cut, endOf, options);
+}
+
+/** Commits the offsets of `groups`, and skips the groups whose offsets could not be committed. */
+async function restoreGroupOffsets(context: RestoreContext, plan: RestorePlan, groups: Set<string>): Promise<void> {
+  const positions = plan.offsets.filter(({ group }) => groups.has(group));
+  const skipped = await writeGroupOffsets(context.cluster, positions);
+  skipGroups(context, plan, groups, skipped);
 }
 
 /**

@@ -35,17 +35,13 @@ interface QueueRoute {
 
 export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
   workerRoutes(app, context);
+  describeQueueRoute(app, context);
+  configureQueueRoute(app, context);
+  listDeadLettersRoute(app, context);
+  resolveDeadLettersRoutes(app, context);
+}
 
-  /**
-   * Reserves at most a quarter of `http.max.in.flight.bytes`, so that a low limit does not cause every request to be
-   * rejected.
-   */
-  const reserveMemory = (request: FastifyRequest): number => {
-    const bytes = Math.min(DEAD_LETTER_BYTES, Math.floor(context.config.httpMaxInFlightBytes / 4));
-    if (!context.admitted(request).grow(bytes)) throw new NoMemory();
-    return bytes;
-  };
-
+function describeQueueRoute(app: FastifyInstance, context: HttpContext): void {
   app.get<QueueRoute>(
     '/queues/:queue',
     documented({
@@ -58,7 +54,9 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     (request): Promise<FromSchema<typeof queueDetails>> =>
       describeQueue(context.clientOf(request).cluster, request.params.queue),
   );
+}
 
+function configureQueueRoute(app: FastifyInstance, context: HttpContext): void {
   app.post<QueueRoute & { Body: FromSchema<typeof queueSettings> }>(
     '/queues/:queue/settings',
     documented({
@@ -76,7 +74,9 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       reply.status(204);
     },
   );
+}
 
+function listDeadLettersRoute(app: FastifyInstance, context: HttpContext): void {
   app.get<QueueRoute & { Querystring: FromSchema<typeof deadLetterQuery> }>(
     '/queues/:queue/dead-letters',
     documented({
@@ -87,15 +87,17 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       response: { 200: { description: 'The original messages, oldest first in each partition', ...deadLetterList } },
     }),
     async (request, reply) => {
-      const reservedBytes = reserveMemory(request);
+      const reservedBytes = reserveMemory(request, context);
       const { format, ...options } = request.query;
       const executor = context.executorOf(request);
       const page = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
+
       const memory = context.admitted(request);
       memory.shrink(reservedBytes);
       const letters = page.letters.map(({ message, ...before }) => ({ ...message, before }));
       letters.length = reserve(letters, memory).length;
       if (letters.length === 0 && page.letters.length > 0) throw new NoMemory();
+
       const next = letters.length < page.letters.length ? letters.at(-1)!.before.id : page.next;
       const body = await listAsJson(
         letters,
@@ -106,7 +108,9 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       return reply.type('application/json; charset=utf-8').send(body);
     },
   );
+}
 
+function resolveDeadLettersRoutes(app: FastifyInstance, context: HttpContext): void {
   for (const action of ['retry', 'discard'] as const) {
     app.post<QueueRoute & { Body: FromSchema<typeof deadLetterSelection> }>(
       `/queues/:queue/dead-letters/${action}`,
@@ -123,11 +127,22 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       async (request, reply): Promise<FromSchema<typeof resolvedCount>> => {
         const { ids, all = false } = request.body;
         if (all === (ids !== undefined)) throw new KafkaError('INVALID_REQUEST', 'send either ids or "all": true');
-        reserveMemory(request);
+
+        reserveMemory(request, context);
         const { cluster } = context.clientOf(request);
         const signal = abortSignalOf(reply.raw, context.stopping);
         return resolveDeadLetters(cluster, request.params.queue, action, ids ?? 'all', signal);
       },
     );
   }
+}
+
+/**
+ * Reserves at most a quarter of `http.max.in.flight.bytes`, so that a low limit does not cause every request to be
+ * rejected.
+ */
+function reserveMemory(request: FastifyRequest, context: HttpContext): number {
+  const bytes = Math.min(DEAD_LETTER_BYTES, Math.floor(context.config.httpMaxInFlightBytes / 4));
+  if (!context.admitted(request).grow(bytes)) throw new NoMemory();
+  return bytes;
 }

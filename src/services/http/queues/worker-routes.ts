@@ -34,45 +34,33 @@ interface QueueRoute {
 type Results = FromSchema<typeof receiptResults>;
 type Result = Results['results'][number];
 
+const receiptResponses = {
+  200: {
+    description: 'One result per receipt. If every receipt fails, an error is returned instead',
+    ...receiptResults,
+  },
+  ...failures,
+};
+
 export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
-  const { clock, config, origins, timeBudget, stopping } = context;
-  const consumers = new SharedConsumers(clock);
-  const receipts = new Receipts(config.nodeId);
+  const consumers = new SharedConsumers(context.clock);
+  const receipts = new Receipts(context.config.nodeId);
   context.onReset(() => consumers.closeAll(true));
   context.onStop(() => consumers.closeAll());
 
-  const ownerOf = (request: FastifyRequest<QueueRoute>): string =>
-    JSON.stringify([principalName(context.loginOf(request).principal), request.params.queue]);
+  receiveRoute(app, context, consumers, receipts);
+  acknowledgeRoute(app, context, receipts);
+  extendRoute(app, context, receipts);
+  webSocketRoute(app, context, consumers);
+}
 
-  /**
-   * Calls `act` on the lock of each distinct receipt in the request. Rejects only if `act` fails for every receipt.
-   */
-  async function forEach(
-    request: FastifyRequest<QueueRoute & { Body: FromSchema<typeof extension> }>,
-    act: (lock: Lock) => Promise<{ readonly lockMs?: number }>,
-  ): Promise<Results> {
-    const owner = ownerOf(request);
-    const given = request.body.receipts;
-    const errors: KafkaError[] = [];
-    const attempt = async (receipt: string): Promise<Result> => {
-      try {
-        return { receipt, ...(await act(receipts.find(receipt, owner))) };
-      } catch (failure) {
-        const error = requestError(failure);
-        errors.push(error);
-        return { receipt, error: error.error, errorCode: error.errorCode, detail: error.message };
-      }
-    };
-    const attempts = new Map<string, Promise<Result>>();
-    // An unexpected exception is thrown by `all`, which may subscribe only in a later slice.
-    const start = (receipt: string): void =>
-      void getOrInsert(attempts, receipt, () => attempt(receipt)).catch(() => {});
-    const all = mapInSlices(given, start, timeBudget).then(() => Promise.all(given.map((each) => attempts.get(each)!)));
-    context.admitted(request).keepFor(all);
-    const results = await all;
-    if (errors.length === attempts.size) throw errors[0];
-    return { results };
-  }
+function receiveRoute(
+  app: FastifyInstance,
+  context: HttpContext,
+  consumers: SharedConsumers,
+  receipts: Receipts,
+): void {
+  const { config, timeBudget, stopping } = context;
 
   app.post<QueueRoute & { Querystring: FromSchema<ReturnType<typeof receiveQuery>> }>(
     '/queues/:queue/receive',
@@ -93,12 +81,14 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       const signal = abortSignalOf(reply.raw, stopping);
       const subscription = await subscriptionOf(client, request.params.queue, topic);
       stopping.throwIfAborted();
+
       // Give up the request's in-flight slot while it waits, so that idle workers cannot block acknowledgements.
       // `http.max.connections` still limits the number of workers. A pipelined request has no socket yet, so it keeps
       // its slot.
       if (waitMs > 0 && reply.raw.socket !== null) context.admitted(request).last();
       const deliveries = await consumers.receive(callerOf(request, context), subscription, { max, waitMs, signal });
-      const owner = ownerOf(request);
+
+      const owner = ownerOf(request, context);
       const { random } = client.cluster.ports;
       const body = await listAsJson(
         deliveries,
@@ -114,15 +104,9 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       return reply.type('application/json; charset=utf-8').send(body);
     },
   );
+}
 
-  const results = {
-    200: {
-      description: 'One result per receipt. If every receipt fails, an error is returned instead',
-      ...receiptResults,
-    },
-    ...failures,
-  };
-
+function acknowledgeRoute(app: FastifyInstance, context: HttpContext, receipts: Receipts): void {
   app.post<QueueRoute & { Body: FromSchema<typeof acknowledgement> }>(
     '/queues/:queue/acknowledge',
     {
@@ -133,17 +117,19 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
           'Responds once the outcome is persisted. 409 means that the lock was lost or the receipt was already used.',
         params: queueParams,
         body: acknowledgement,
-        response: results,
+        response: receiptResponses,
       },
     },
     (request) => {
       const { outcome = 'accept', error } = request.body;
-      return forEach(request, (lock) =>
+      return forEachLock(request, context, receipts, (lock) =>
         lock.settle(outcome, { error, delayMs: request.body.delayMs }).then(() => ({})),
       );
     },
   );
+}
 
+function extendRoute(app: FastifyInstance, context: HttpContext, receipts: Receipts): void {
   app.post<QueueRoute & { Body: FromSchema<typeof extension> }>(
     '/queues/:queue/extend',
     {
@@ -153,11 +139,15 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         description: "Each lock is renewed for the queue's `lockMs`, starting now.",
         params: queueParams,
         body: extension,
-        response: results,
+        response: receiptResponses,
       },
     },
-    (request) => forEach(request, (lock) => lock.renew().then(() => ({ lockMs: lock.leftMs }))),
+    (request) => forEachLock(request, context, receipts, (lock) => lock.renew().then(() => ({ lockMs: lock.leftMs }))),
   );
+}
+
+function webSocketRoute(app: FastifyInstance, context: HttpContext, consumers: SharedConsumers): void {
+  const { config, origins, timeBudget, stopping } = context;
 
   app.get<QueueRoute & { Querystring: FromSchema<typeof workerQuery> }>(
     '/queues/:queue/ws',
@@ -169,6 +159,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     async (socket, request) => {
       const share = context.admitted(request);
       watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
+
       const { topic, format } = request.query;
       const options = {
         socket,
@@ -181,6 +172,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         memory: context.newMemoryOf(request),
         signal: abortSignalOf(socket, stopping),
       };
+
       // Do not read frames until the topics have been looked up.
       socket.pause();
       try {
@@ -196,6 +188,44 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       }
     },
   );
+}
+
+/** Calls `act` on the lock of each distinct receipt in the request. Rejects only if `act` fails for every receipt. */
+async function forEachLock(
+  request: FastifyRequest<QueueRoute & { Body: FromSchema<typeof extension> }>,
+  context: HttpContext,
+  receipts: Receipts,
+  act: (lock: Lock) => Promise<{ readonly lockMs?: number }>,
+): Promise<Results> {
+  const { timeBudget } = context;
+  const owner = ownerOf(request, context);
+  const given = request.body.receipts;
+
+  const errors: KafkaError[] = [];
+  const attempt = async (receipt: string): Promise<Result> => {
+    try {
+      return { receipt, ...(await act(receipts.find(receipt, owner))) };
+    } catch (failure) {
+      const error = requestError(failure);
+      errors.push(error);
+      return { receipt, error: error.error, errorCode: error.errorCode, detail: error.message };
+    }
+  };
+
+  const attempts = new Map<string, Promise<Result>>();
+  // An unexpected exception is thrown by `all`, which may subscribe only in a later slice.
+  const start = (receipt: string): void => void getOrInsert(attempts, receipt, () => attempt(receipt)).catch(() => {});
+  const all = mapInSlices(given, start, timeBudget).then(() => Promise.all(given.map((each) => attempts.get(each)!)));
+  context.admitted(request).keepFor(all);
+
+  const results = await all;
+  if (errors.length === attempts.size) throw errors[0];
+  return { results };
+}
+
+/** A receipt is valid only for the user and the queue that it was issued to. */
+function ownerOf(request: FastifyRequest<QueueRoute>, context: HttpContext): string {
+  return JSON.stringify([principalName(context.loginOf(request).principal), request.params.queue]);
 }
 
 function callerOf(request: FastifyRequest, context: HttpContext): Caller {

@@ -28,6 +28,13 @@ interface GroupRoute {
 }
 
 export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
+  listGroupsRoute(app, context);
+  describeGroupRoute(app, context);
+  resetOffsetsRoute(app, context);
+  deleteGroupRoute(app, context);
+}
+
+function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
   app.get<{ Querystring: FromSchema<typeof groupListQuery> }>(
     '/groups',
     documented({
@@ -48,7 +55,9 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       return { groups: listed.sort((a, b) => (a.group < b.group ? -1 : 1)) };
     },
   );
+}
 
+function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
   app.get<GroupRoute & { Querystring: FromSchema<typeof groupDetailsQuery> }>(
     '/groups/:group',
     documented({
@@ -64,6 +73,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       const { groupId: group, type, state, epoch, assignor, coordinator, members } = found;
       const lags = await lagsOf(cluster, found);
       const times = request.query.timeLag === true ? await timeLags(cluster, lags, TIME_LAG_TIMEOUT_MS) : undefined;
+
       return {
         group,
         type,
@@ -84,7 +94,9 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       };
     },
   );
+}
 
+function resetOffsetsRoute(app: FastifyInstance, context: HttpContext): void {
   app.post<GroupRoute & { Body: FromSchema<typeof offsetReset> }>(
     '/groups/:group/offsets',
     documented({
@@ -100,6 +112,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       if (partition !== undefined && topic === undefined) {
         throw new KafkaError('INVALID_REQUEST', `partition ${partition} needs a topic`);
       }
+
       const { cluster } = context.clientOf(request);
       const group = nameOf(request);
       const scope =
@@ -109,7 +122,9 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       return { offsets, changed: !preview };
     },
   );
+}
 
+function deleteGroupRoute(app: FastifyInstance, context: HttpContext): void {
   app.delete<GroupRoute>(
     '/groups/:group',
     documented({

@@ -59,8 +59,6 @@ const RETRY_STEP_MS = 125;
 const RETRY_STEPS = 32;
 
 export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
-  const { config, clock, stopping } = context;
-
   /**
    * Responds to an EventSource client when the server is overloaded. An EventSource gives up on any status other than
    * 200 but reconnects when a stream ends, so the response is a stream that only sets the retry delay.
@@ -90,72 +88,90 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
       },
       errorHandler: sendRetryEvent,
     },
-    async (request, reply) => {
-      // A connection serves one stream at a time, so the connection limit also bounds the number of streams.
-      await turnOf(reply.raw);
-      // Streams are long-lived and may wait to start, so they count against the connection limit instead of the in-flight
-      // limits.
-      context.admitted(request).last();
-      const { offset, key, format } = request.query;
-      const login = context.loginOf(request);
-      const from = request.headers['last-event-id'] || offset;
-      const executor = context.executorOf(request);
-      const ports = { client: context.clientOf(request), clock };
-      const reader = await TopicReader.open(ports, request.params.name, from, request.query);
-      const source = request.query.decode ? decoding(reader, request, context) : reader;
-      const life = abortSignalOf(reply.raw, stopping);
-      life.throwIfAborted();
-      const memory = context.newMemoryOf(request);
-      life.addEventListener('abort', () => memory.close(), { once: true });
-      const read = async (maxWaitMs: number): Promise<ConsumedMessage[]> => {
-        const { messages } = await memory.read(source, {
-          maxMessages: MAX_MESSAGES_PER_READ,
-          maxBytes: config.httpStreamBufferBytes,
-          maxWaitMs,
-          turn: context.nextTurn(),
-          signal: life,
-        });
-        if (!login.holds()) throw loginEnded();
-        refuseTooMany(reader);
-        return messages;
-      };
-      const events = new Events(reader.offsets);
-      const wantedKey = key === undefined ? undefined : Buffer.from(key);
-      const textOf = (message: ConsumedMessage) =>
-        wantedKey === undefined || message.key?.equals(wantedKey)
-          ? converted(messageText, { message, format }, executor)
-          : null;
-      refuseTooMany(reader);
-      // Do the first read before sending the headers, so that a failure can still be returned as a normal error
-      // response.
-      const first = await read(0);
-
-      reply.hijack();
-      context.open.streams++;
-      reply.raw.writeHead(200, {
-        'content-type': `${EVENT_STREAM}; charset=utf-8`,
-        'cache-control': 'no-cache, no-transform',
-        'x-accel-buffering': 'no',
-        connection: 'close',
-      });
-      const send = async (messages: ConsumedMessage[]): Promise<void> => {
-        const texts = await mapInSlices(messages, textOf, context.timeBudget);
-        for (const piece of events.next(messages, texts, reader.offsets)) await write(reply.raw, piece, life);
-        // An idle stream must not keep its last messages.
-        messages.length = 0;
-        memory.clear();
-      };
-      try {
-        await send(first);
-        for (;;) await send(await read(config.httpStreamHeartbeatMs));
-      } catch (failure) {
-        if (!life.aborted) reply.raw.write(`event: error\ndata: ${JSON.stringify(problemOf(failure))}\n\n`);
-      } finally {
-        reply.raw.end();
-        context.open.streams--;
-      }
-    },
+    (request, reply) => streamTopic(request, reply, context),
   );
+}
+
+/** Sends events until the client disconnects, the broker stops or a read fails. */
+async function streamTopic(
+  request: FastifyRequest<StreamRoute>,
+  reply: FastifyReply,
+  context: HttpContext,
+): Promise<void> {
+  const { config, clock, stopping } = context;
+
+  // A connection serves one stream at a time, so the connection limit also bounds the number of streams.
+  await turnOf(reply.raw);
+  // Streams are long-lived and may wait to start, so they count against the connection limit instead of the in-flight
+  // limits.
+  context.admitted(request).last();
+
+  const { offset, key, format } = request.query;
+  const login = context.loginOf(request);
+  const from = request.headers['last-event-id'] || offset;
+  const executor = context.executorOf(request);
+  const ports = { client: context.clientOf(request), clock };
+  const reader = await TopicReader.open(ports, request.params.name, from, request.query);
+  const source = request.query.decode ? decoding(reader, request, context) : reader;
+
+  const life = abortSignalOf(reply.raw, stopping);
+  life.throwIfAborted();
+  const memory = context.newMemoryOf(request);
+  life.addEventListener('abort', () => memory.close(), { once: true });
+
+  const read = async (maxWaitMs: number): Promise<ConsumedMessage[]> => {
+    const { messages } = await memory.read(source, {
+      maxMessages: MAX_MESSAGES_PER_READ,
+      maxBytes: config.httpStreamBufferBytes,
+      maxWaitMs,
+      turn: context.nextTurn(),
+      signal: life,
+    });
+    if (!login.holds()) throw loginEnded();
+    refuseTooMany(reader);
+    return messages;
+  };
+
+  const events = new Events(reader.offsets);
+  const wantedKey = key === undefined ? undefined : Buffer.from(key);
+  const textOf = (message: ConsumedMessage) =>
+    wantedKey === undefined || message.key?.equals(wantedKey)
+      ? converted(messageText, { message, format }, executor)
+      : null;
+  const send = async (messages: ConsumedMessage[]): Promise<void> => {
+    const texts = await mapInSlices(messages, textOf, context.timeBudget);
+    for (const piece of events.next(messages, texts, reader.offsets)) await write(reply.raw, piece, life);
+    // An idle stream must not keep its last messages.
+    messages.length = 0;
+    memory.clear();
+  };
+
+  refuseTooMany(reader);
+  // Do the first read before sending the headers, so that a failure can still be returned as a normal error
+  // response.
+  const first = await read(0);
+
+  reply.hijack();
+  context.open.streams++;
+  writeStreamHeaders(reply.raw);
+  try {
+    await send(first);
+    for (;;) await send(await read(config.httpStreamHeartbeatMs));
+  } catch (failure) {
+    if (!life.aborted) reply.raw.write(`event: error\ndata: ${JSON.stringify(problemOf(failure))}\n\n`);
+  } finally {
+    reply.raw.end();
+    context.open.streams--;
+  }
+}
+
+function writeStreamHeaders(response: ServerResponse): void {
+  response.writeHead(200, {
+    'content-type': `${EVENT_STREAM}; charset=utf-8`,
+    'cache-control': 'no-cache, no-transform',
+    'x-accel-buffering': 'no',
+    connection: 'close',
+  });
 }
 
 function refuseTooMany({ topic, offsets }: TopicReader): void {

@@ -20,8 +20,9 @@ import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
 import { Idempotence } from '../produce/idempotence.ts';
 import type { UnfinishedProduce } from '../produce/producers.ts';
+import type { BrokerRouteOptions } from '../routes/broker.ts';
 import { Admission, type Admitted } from './admission.ts';
-import { httpApp } from './app.ts';
+import { type AppOptions, httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
 import { ConnectionSlots } from './connection-slots.ts';
 import { Connections, poolClientAt } from './connections.ts';
@@ -127,142 +128,44 @@ export class HttpServer {
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, clock, logger }) : null;
     const authentication = new Authentication({ config, broker, https, failures: metrics.failedLogins, clock, logger });
-    const poolClientOf = (request: FastifyRequest): string =>
-      poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
 
-    const admitted = new WeakMap<FastifyRequest, Admitted>();
     const unfinished = new Set<Promise<void>>();
     const resets: (() => Promise<void>)[] = [];
     const idempotence = new Idempotence<UnfinishedProduce>(
       { maxBytes: config.httpIdempotenceMaxBytes, keepMs: config.httpIdempotenceMs },
       clock,
     );
-    let turn = 0;
-    let registry: Promise<SchemaRegistry> | undefined;
-
-    const context: HttpContext = {
+    const context = createContext({
       config,
-      clock,
-      timeBudget: broker.timeBudget,
-      sandbox: broker.sandbox,
+      broker,
       logger,
-      origins: new Origins(config),
-      systemTopics: new SystemTopics(config.schemaRegistryTopic),
-      stopping: stopping.signal,
-      open: metrics.open,
-      loginOf: (request) => authentication.loginOf(request),
-      poolClientOf,
-      executorOf(request) {
-        const client = poolClientOf(request);
-        const { socket } = request;
-        return {
-          runForClient: (job, input, isLarge = false) =>
-            broker.executor.run(job, input, { client, isLarge, signal: closeSignalOf(socket) }),
-        };
-      },
-      clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
-      newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
-      outliving(request, serve) {
-        const work = connections.outliving(request.socket, authentication.loginOf(request).principal, serve);
-        const done = work.then(ignore, ignore).then(() => void unfinished.delete(done));
-        unfinished.add(done);
-        admitted.get(request)!.keepFor(done);
-        return work;
-      },
-      admit(request, bytes) {
-        const share = admission.admit(poolClientOf(request), bytes);
-        admitted.set(request, share);
-        return share;
-      },
-      admitted: (request) => admitted.get(request)!,
-      newMemoryOf: (request) => new MessageMemory(messages, poolClientOf(request), clock),
-      ...accessChecks(broker, (request) => authentication.loginOf(request)),
-      schemaRegistry() {
-        registry ??= import('../../schema-registry/load.ts').then(({ SchemaRegistry }) => {
-          const opened = new SchemaRegistry(config.schemaRegistryTopic, broker.timeBudget, broker.sandbox);
-          if (isBroker(broker)) broker.watchLimit('schemas', () => opened.store.usage);
-          return opened;
-        });
-        return registry;
-      },
-      onReset: (forget) => void resets.push(forget),
-      onStop: (finish) => stopping.signal.addEventListener('abort', () => void unfinished.add(finish())),
-      nextTurn: () => turn++,
+      clock,
+      stopping,
+      admission,
+      metrics,
+      messages,
+      connections,
+      authentication,
+      unfinished,
+      resets,
       idempotence,
-      operations: new OperationRunner(),
-    };
+    });
     context.onReset(() => context.operations.stop('the broker was reset'));
 
-    const warnings = new RepeatedWarnings(clock);
-    const warn = (message: string, clientHost?: string): void =>
-      warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
-    const onRefused = (reason: Error): void => warn(`an HTTP connection was rejected: ${reason.message}`);
+    const warn = rateLimitedWarn(logger, clock);
+    const slots = createConnectionSlots(broker, context, warn);
 
-    const slots = new ConnectionSlots({
-      maxConnections: config.httpMaxConnections,
-      limits: broker.connectionLimits(broker.settings()),
-      windows: broker.quotaWindows,
-      addressThrottleMs: (ip) => broker.connectionThrottleMs(ip),
-      counts: metrics.open,
-      clock,
+    const listeners: HttpEndpoint[] = [];
+    const brokerOptions = isBroker(broker) ? startBrokerReports(broker, clock, listeners) : undefined;
+    const history = brokerOptions?.history;
+    const unfollow = [reconfigureConnectionLimits(broker, slots)];
+
+    const appOptions = { context, broker, authentication, slots, metrics, tracing, brokerOptions, https };
+    const { apps, otherPorts, schemaRegistryListeners } = await listenOnAll(endpoints, appOptions, {
+      listeners,
+      unfollow,
       warn,
     });
-
-    const apps: FastifyInstance[] = [];
-    const otherPorts: ListeningPort[] = [];
-    const listeners: HttpEndpoint[] = [];
-    const schemaRegistryListeners: HttpEndpoint[] = [];
-
-    const brokerOptions = isBroker(broker)
-      ? {
-          broker,
-          history: new History(broker.watchActivity(), clock),
-          startedMs: clock.now(),
-          httpListeners: listeners,
-        }
-      : undefined;
-    const history = brokerOptions?.history;
-    brokerOptions?.broker.report('history', () => brokerOptions.history.columns());
-    brokerOptions?.broker.report('throttled', () => throttledClients(brokerOptions.broker.quotaUsage()));
-
-    const unfollow = [
-      broker.addReconfigurable({
-        validateReconfiguration: async () => {},
-        reconfigure: (settings) => slots.updateLimits(broker.connectionLimits(settings)),
-      }),
-    ];
-
-    try {
-      for (const endpoint of endpoints) {
-        const isOnlyRegistry = config.schemaRegistryListeners.includes(endpoint);
-        const app = await httpApp({
-          context,
-          broker,
-          authentication,
-          slots,
-          metrics,
-          tracing,
-          brokerOptions,
-          isOnlyRegistry,
-          https: endpoint.scheme === 'https' ? https : null,
-        });
-        apps.push(app);
-
-        slots.guard(app.server, endpoint.scheme === 'https');
-        const [bound, key] = isOnlyRegistry
-          ? [schemaRegistryListeners, 'schema.registry.listeners']
-          : [listeners, 'http.listeners'];
-        bound.push(await listen(app, endpoint, otherPorts, onRefused, key));
-      }
-
-      if (https !== null) unfollow.push(https.follow(apps.map(({ server }) => server)));
-    } catch (failure) {
-      for (const stop of unfollow) stop();
-      slots.stop();
-      history?.close();
-      await Promise.all([...apps, ...otherPorts].map((open) => open.close()));
-      throw failure;
-    }
 
     return new HttpServer({
       listeners,
@@ -332,6 +235,167 @@ export class HttpServer {
     deadline.cancel();
     this.#parts.metrics.close();
   }
+}
+
+interface ContextParts extends Pick<Parts, 'clock' | 'stopping' | 'metrics' | 'connections' | 'idempotence'> {
+  readonly config: ServiceConfig;
+  readonly broker: NodeFacade;
+  readonly logger: Logger;
+  readonly admission: Admission;
+  readonly messages: ReturnType<typeof messagePool>;
+  readonly authentication: Authentication;
+  readonly unfinished: Set<Promise<void>>;
+  readonly resets: (() => Promise<void>)[];
+}
+
+/** Creates the context that the routes of all listeners share. */
+function createContext(parts: ContextParts): HttpContext {
+  const { config, broker, logger, clock, stopping, admission, metrics, messages } = parts;
+  const { connections, authentication, unfinished, resets, idempotence } = parts;
+
+  const poolClientOf = (request: FastifyRequest): string =>
+    poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
+  const admitted = new WeakMap<FastifyRequest, Admitted>();
+  let turn = 0;
+  let registry: Promise<SchemaRegistry> | undefined;
+
+  return {
+    config,
+    clock,
+    timeBudget: broker.timeBudget,
+    sandbox: broker.sandbox,
+    logger,
+    origins: new Origins(config),
+    systemTopics: new SystemTopics(config.schemaRegistryTopic),
+    stopping: stopping.signal,
+    open: metrics.open,
+    loginOf: (request) => authentication.loginOf(request),
+    poolClientOf,
+    executorOf(request) {
+      const client = poolClientOf(request);
+      const { socket } = request;
+      return {
+        runForClient: (job, input, isLarge = false) =>
+          broker.executor.run(job, input, { client, isLarge, signal: closeSignalOf(socket) }),
+      };
+    },
+    clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
+    newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
+    outliving(request, serve) {
+      const work = connections.outliving(request.socket, authentication.loginOf(request).principal, serve);
+      const done = work.then(ignore, ignore).then(() => void unfinished.delete(done));
+      unfinished.add(done);
+      admitted.get(request)!.keepFor(done);
+      return work;
+    },
+    admit(request, bytes) {
+      const share = admission.admit(poolClientOf(request), bytes);
+      admitted.set(request, share);
+      return share;
+    },
+    admitted: (request) => admitted.get(request)!,
+    newMemoryOf: (request) => new MessageMemory(messages, poolClientOf(request), clock),
+    ...accessChecks(broker, (request) => authentication.loginOf(request)),
+    schemaRegistry() {
+      registry ??= import('../../schema-registry/load.ts').then(({ SchemaRegistry }) => {
+        const opened = new SchemaRegistry(config.schemaRegistryTopic, broker.timeBudget, broker.sandbox);
+        if (isBroker(broker)) broker.watchLimit('schemas', () => opened.store.usage);
+        return opened;
+      });
+      return registry;
+    },
+    onReset: (forget) => void resets.push(forget),
+    onStop: (finish) => stopping.signal.addEventListener('abort', () => void unfinished.add(finish())),
+    nextTurn: () => turn++,
+    idempotence,
+    operations: new OperationRunner(),
+  };
+}
+
+type Warn = (message: string, clientHost?: string) => void;
+
+function rateLimitedWarn(logger: Logger, clock: Clock): Warn {
+  const warnings = new RepeatedWarnings(clock);
+  return (message, clientHost) => warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
+}
+
+function createConnectionSlots(broker: NodeFacade, { config, clock, open }: HttpContext, warn: Warn): ConnectionSlots {
+  return new ConnectionSlots({
+    maxConnections: config.httpMaxConnections,
+    limits: broker.connectionLimits(broker.settings()),
+    windows: broker.quotaWindows,
+    addressThrottleMs: (ip) => broker.connectionThrottleMs(ip),
+    counts: open,
+    clock,
+    warn,
+  });
+}
+
+/** Starts recording the broker's activity and registers its reports. Returns the options of the broker routes. */
+function startBrokerReports(
+  broker: BrokerFacade,
+  clock: Clock,
+  httpListeners: readonly HttpEndpoint[],
+): BrokerRouteOptions {
+  const history = new History(broker.watchActivity(), clock);
+  const startedMs = clock.now();
+
+  broker.report('history', () => history.columns());
+  broker.report('throttled', () => throttledClients(broker.quotaUsage()));
+  return { broker, history, startedMs, httpListeners };
+}
+
+/** Applies dynamic config changes to the connection limits. Returns a function that unsubscribes. */
+function reconfigureConnectionLimits(broker: NodeFacade, slots: ConnectionSlots): () => void {
+  return broker.addReconfigurable({
+    validateReconfiguration: async () => {},
+    reconfigure: (settings) => slots.updateLimits(broker.connectionLimits(settings)),
+  });
+}
+
+interface ListenOptions {
+  /** Receives each of `http.listeners` once it is bound. */
+  readonly listeners: HttpEndpoint[];
+  /** The functions that unsubscribe from config changes. HTTPS adds its own. */
+  readonly unfollow: (() => void)[];
+  readonly warn: Warn;
+}
+
+/** Creates and binds one app per endpoint. If that fails, stops what has been started and rejects. */
+async function listenOnAll(
+  endpoints: readonly HttpEndpoint[],
+  appOptions: Omit<AppOptions, 'isOnlyRegistry' | 'slots'> & { readonly slots: ConnectionSlots },
+  { listeners, unfollow, warn }: ListenOptions,
+) {
+  const { context, slots, https, brokerOptions } = appOptions;
+  const onRefused = (reason: Error): void => warn(`an HTTP connection was rejected: ${reason.message}`);
+  const apps: FastifyInstance[] = [];
+  const otherPorts: ListeningPort[] = [];
+  const schemaRegistryListeners: HttpEndpoint[] = [];
+
+  try {
+    for (const endpoint of endpoints) {
+      const isOnlyRegistry = context.config.schemaRegistryListeners.includes(endpoint);
+      const isHttps = endpoint.scheme === 'https';
+      const app = await httpApp({ ...appOptions, isOnlyRegistry, https: isHttps ? https : null });
+      apps.push(app);
+
+      slots.guard(app.server, isHttps);
+      const bound = isOnlyRegistry ? schemaRegistryListeners : listeners;
+      const key = isOnlyRegistry ? 'schema.registry.listeners' : 'http.listeners';
+      bound.push(await listen(app, endpoint, otherPorts, onRefused, key));
+    }
+
+    if (https !== null) unfollow.push(https.follow(apps.map(({ server }) => server)));
+  } catch (failure) {
+    for (const stop of unfollow) stop();
+    slots.stop();
+    brokerOptions?.history.close();
+    await Promise.all([...apps, ...otherPorts].map((open) => open.close()));
+    throw failure;
+  }
+
+  return { apps, otherPorts, schemaRegistryListeners };
 }
 
 /** Ignores the result or error of work started with `outliving`, because the caller already handles it. */

@@ -16,7 +16,7 @@ import { objectOf, offset } from '../../open-api/schemas.ts';
 import { abortSignalOf } from '../../server/lifecycle.ts';
 import { baseUrl } from '../base-url.ts';
 import { RestError } from '../rest-error.ts';
-import type { TopicPartitionOffset } from './consumer-instance.ts';
+import type { ConsumerInstance, TopicPartitionOffset } from './consumer-instance.ts';
 import type { ConsumerInstances, InstanceKey } from './consumer-instances.ts';
 import { contentTypeOf, recordText, toFormat } from './formats.ts';
 import { RestCode } from './rest-error.ts';
@@ -45,15 +45,33 @@ const positionsIn = schemas.reader(objectOf({ offsets: { type: 'array', items: p
 
 const INSTANCE = '/consumers/:group/instances/:instance';
 
-export function consumerRoutes(app: FastifyInstance, context: HttpContext, instances: ConsumerInstances): void {
-  const keyOf = (request: FastifyRequest<{ Params: InstanceParams }>): InstanceKey => {
-    const { group, instance } = request.params;
-    return { login: context.loginOf(request), groupId: group, instanceId: instance };
-  };
-  const of = (request: FastifyRequest<{ Params: InstanceParams }>) => instances.find(keyOf(request));
+/** What the consumer routes share. */
+interface RouteScope {
+  readonly context: HttpContext;
+  readonly instances: ConsumerInstances;
+  /** Returns the instance that the request's path names. Throws if there is none. */
+  readonly instanceOf: (request: FastifyRequest<{ Params: InstanceParams }>) => ConsumerInstance;
   /** An instance runs one request at a time, and a disconnect does not end the wait for the earlier ones. */
-  const queued = <T>(request: FastifyRequest, work: Promise<T>) => holdingShare(request, context, () => work);
+  readonly queued: <T>(request: FastifyRequest, work: Promise<T>) => Promise<T>;
+}
 
+export function consumerRoutes(app: FastifyInstance, context: HttpContext, instances: ConsumerInstances): void {
+  const scope: RouteScope = {
+    context,
+    instances,
+    instanceOf: (request) => instances.find(keyOf(request, context)),
+    queued: (request, work) => holdingShare(request, context, () => work),
+  };
+
+  instanceRoutes(app, scope);
+  subscriptionRoutes(app, scope);
+  assignmentRoutes(app, scope);
+  positionRoutes(app, scope);
+  offsetRoutes(app, scope);
+  recordsRoute(app, scope);
+}
+
+function instanceRoutes(app: FastifyInstance, { context, instances, queued }: RouteScope): void {
   app.post<{ Params: { group: string }; Body: Body }>('/consumers/:group', async (request) => {
     const { group } = request.params;
     const client = context.newClientOf(request);
@@ -69,60 +87,74 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
       throw failure;
     }
   });
+
   app.delete<{ Params: InstanceParams }>(INSTANCE, async (request, reply) => {
-    await queued(request, instances.delete(keyOf(request)));
+    await queued(request, instances.delete(keyOf(request, context)));
     reply.status(204);
   });
+}
 
+function subscriptionRoutes(app: FastifyInstance, { context, instanceOf, queued }: RouteScope): void {
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/subscription`, async (request, reply) => {
     const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
     // Check that the instance exists before compiling the pattern. It is checked again afterwards, because the instance
     // may be deleted in the meantime.
-    of(request);
+    instanceOf(request);
     if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
     const topics = await topicsIn(request.body, match);
-    await queued(request, of(request).subscribe(topics));
-    reply.status(204);
-  });
-  app.get<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request) => ({
-    topics: await of(request).subscription(),
-  }));
-  app.delete<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request, reply) => {
-    await queued(request, of(request).subscribe([]));
+    await queued(request, instanceOf(request).subscribe(topics));
     reply.status(204);
   });
 
-  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/assignments`, async (request, reply) => {
-    await queued(request, of(request).assign(partitionsIn(request.body).partitions));
+  app.get<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request) => ({
+    topics: await instanceOf(request).subscription(),
+  }));
+
+  app.delete<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request, reply) => {
+    await queued(request, instanceOf(request).subscribe([]));
     reply.status(204);
   });
+}
+
+function assignmentRoutes(app: FastifyInstance, { instanceOf, queued }: RouteScope): void {
+  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/assignments`, async (request, reply) => {
+    await queued(request, instanceOf(request).assign(partitionsIn(request.body).partitions));
+    reply.status(204);
+  });
+
   app.get<{ Params: InstanceParams }>(`${INSTANCE}/assignments`, async (request) => ({
-    partitions: of(request)
+    partitions: instanceOf(request)
       .assignment()
       .map(({ topic, partition }) => ({ topic, partition })),
   }));
+}
 
+function positionRoutes(app: FastifyInstance, { instanceOf, queued }: RouteScope): void {
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions`, async (request, reply) => {
-    await queued(request, of(request).seek(offsetsIn(request.body)));
+    await queued(request, instanceOf(request).seek(offsetsIn(request.body)));
     reply.status(204);
   });
+
   for (const end of ['beginning', 'end'] as const) {
     app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions/${end}`, async (request, reply) => {
-      await queued(request, of(request).seekTo(end, partitionsIn(request.body).partitions));
+      await queued(request, instanceOf(request).seekTo(end, partitionsIn(request.body).partitions));
       reply.status(204);
     });
   }
+}
 
+function offsetRoutes(app: FastifyInstance, { instanceOf, queued }: RouteScope): void {
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/offsets`, async (request) => {
     const hasOffsets = request.body?.offsets !== undefined;
     // The request gives the offset of the last processed message, so commit that offset plus one, as the REST Proxy's
     // `KafkaConsumerState.commitOffsets` does.
     const given = hasOffsets ? offsetsIn(request.body).map((each) => ({ ...each, offset: each.offset + 1 })) : null;
-    await queued(request, of(request).commit(given));
+    await queued(request, instanceOf(request).commit(given));
     return {};
   });
+
   app.get<{ Params: InstanceParams }>(`${INSTANCE}/offsets`, async (request) => {
-    const committed = await of(request).committed(partitionsIn(await bodyOfGet(request)).partitions);
+    const committed = await instanceOf(request).committed(partitionsIn(await bodyOfGet(request)).partitions);
     const offsets = committed.map(({ topic, partition, offset, metadata = '' }) => ({
       topic,
       partition,
@@ -131,13 +163,15 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     }));
     return { offsets };
   });
+}
 
+function recordsRoute(app: FastifyInstance, { context, instanceOf, queued }: RouteScope): void {
   app.get<{ Params: InstanceParams; Querystring: { timeout?: string; max_bytes?: string } }>(
     `${INSTANCE}/records`,
     // This GET request advances the consumer's position, so a page from another origin must not be able to trigger it.
     { onRequest: context.origins.rejectWithoutPreflight },
     async (request, reply) => {
-      const instance = of(request);
+      const instance = instanceOf(request);
       const { format, requestTimeoutMs } = instance.settings;
       const { accept } = request.headers;
       if (accept?.includes('vnd.kafka.') && !accept.includes(`.${format}.`) && !accept.includes('kafka.v2')) {
@@ -174,6 +208,11 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         .send(await listAsJson(records, (text) => text, context.timeBudget));
     },
   );
+}
+
+function keyOf(request: FastifyRequest<{ Params: InstanceParams }>, context: HttpContext): InstanceKey {
+  const { group, instance } = request.params;
+  return { login: context.loginOf(request), groupId: group, instanceId: instance };
 }
 
 function settingsIn(body: Body) {

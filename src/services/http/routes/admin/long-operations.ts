@@ -36,12 +36,16 @@ const response = {
 } as const;
 
 export function longOperationRoutes(app: FastifyInstance, context: HttpContext): void {
+  balanceRoute(app, context);
+  removeNodeRoute(app, context);
+  replaceNodeRoute(app, context);
+  reassignPartitionsRoute(app, context);
+  changeTopicsRoute(app, context);
+  currentOperationRoutes(app, context);
+}
+
+function balanceRoute(app: FastifyInstance, context: HttpContext): void {
   const access = adminAccess(context);
-  const start = (request: FastifyRequest, reply: FastifyReply, title: string, work: Work): Operation => {
-    const started = context.operations.start(context, request, title, work);
-    reply.status(202);
-    return started;
-  };
 
   app.post<{ Body: FromSchema<typeof balancing> }>(
     '/cluster/balance',
@@ -56,13 +60,19 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
       const { admin, cluster } = await access(request, preview);
       const settings = { sampleMs, bytesPerSecond: rateOf(throttle) };
       if (!preview) {
-        return start(request, reply, 'Balance', (own, run) => admin.balanceCluster(own, { ...run, ...settings }));
+        const work: Work = (own, run) => admin.balanceCluster(own, { ...run, ...settings });
+        return startOperation(context, request, reply, 'Balance', work);
       }
+
       const signal = abortSignalOf(reply.raw, context.stopping);
       const { layout, moves, findings } = await admin.previewBalance(cluster, { ...settings, signal });
       return { moves, brokers: admin.sharesOf(layout, moves), findings, changed: false };
     },
   );
+}
+
+function removeNodeRoute(app: FastifyInstance, context: HttpContext): void {
+  const access = adminAccess(context);
 
   app.post<NodeRoute<typeof removal>>(
     '/cluster/nodes/:id/removal',
@@ -82,15 +92,19 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
       const { layout, moves, isVoter, isBroker } = await admin.planNodeRemoval(cluster, id);
       if (!preview) {
         const work: Work = (own, run) => admin.removeNode(own, id, { ...run, ...settings });
-        return start(request, reply, `Removal of node ${id}`, work);
+        return startOperation(context, request, reply, `Removal of node ${id}`, work);
       }
-      const steps = [
-        ...(isVoter ? [`node ${id} leaves the quorum`] : []),
-        ...(isVoter || isBroker ? [`node ${id} is unregistered when it has stopped`] : []),
-      ];
+
+      const steps: string[] = [];
+      if (isVoter) steps.push(`node ${id} leaves the quorum`);
+      if (isVoter || isBroker) steps.push(`node ${id} is unregistered when it has stopped`);
       return { moves, brokers: admin.sharesOf(layout, moves), steps, changed: false };
     },
   );
+}
+
+function replaceNodeRoute(app: FastifyInstance, context: HttpContext): void {
+  const access = adminAccess(context);
 
   app.post<NodeRoute<typeof replacement>>(
     '/cluster/nodes/:id/replacement',
@@ -110,16 +124,20 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
       const { isRunning, needsVote, replicas, bytes, findings } = await admin.planReplacement(cluster, id);
       if (!preview) {
         const work: Work = (own, run) => admin.replaceNode(own, id, { ...run, ...settings });
-        return start(request, reply, `Replacement of node ${id}`, work);
+        return startOperation(context, request, reply, `Replacement of node ${id}`, work);
       }
-      const steps = [
-        ...(isRunning ? [] : [`node ${id} must start with an empty disk`]),
-        ...(needsVote ? [`node ${id} becomes a voter again`] : []),
-        ...(replicas > 0 ? [`node ${id} is copying ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`] : []),
-      ];
+
+      const steps: string[] = [];
+      if (!isRunning) steps.push(`node ${id} must start with an empty disk`);
+      if (needsVote) steps.push(`node ${id} becomes a voter again`);
+      if (replicas > 0) steps.push(`node ${id} is copying ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`);
       return { moves: [], steps, findings, changed: false };
     },
   );
+}
+
+function reassignPartitionsRoute(app: FastifyInstance, context: HttpContext): void {
+  const access = adminAccess(context);
 
   app.post<{ Body: FromSchema<typeof chosenMoves> }>(
     '/cluster/moves',
@@ -136,10 +154,15 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
       const bytesPerSecond = rateOf(throttle);
       const planned = await admin.planManualReassignments(cluster, partitions);
       if (preview) return { ...planned, changed: false };
+
       const work: Work = (own, run) => admin.runManualReassignments(own, partitions, { ...run, bytesPerSecond });
-      return start(request, reply, 'Partition reassignment', work);
+      return startOperation(context, request, reply, 'Partition reassignment', work);
     },
   );
+}
+
+function changeTopicsRoute(app: FastifyInstance, context: HttpContext): void {
+  const access = adminAccess(context);
 
   app.patch<{ Body: FromSchema<typeof topicChangeRequest> }>(
     '/topics',
@@ -158,6 +181,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
       if (!isLong && rest.partitions === undefined && Object.keys(given).length === 0) {
         throw new KafkaError('INVALID_REQUEST', 'nothing to change: specify partitions, replicationFactor or configs');
       }
+
       const { admin, cluster } = await access(request, isLong ? preview : null);
       const bytesPerSecond = rateOf(throttle);
       const values = Object.entries(given).map(([name, value]) => [
@@ -165,20 +189,28 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
         value === null ? null : withoutUnit(String(value), unitOf(name)),
       ]);
       const changeRequest = { ...rest, configs: Object.fromEntries(values) };
+
       const planned = await admin.planTopicChanges(cluster, changeRequest);
       admin.refuseSystemTopicChanges(planned, context.systemTopics);
+
       const work: Work = (own, run) => admin.changeTopics(own, changeRequest, planned, { ...run, bytesPerSecond });
-      if (!preview && isLong) return start(request, reply, `Change of ${changeRequest.topics.join(', ')}`, work);
+      if (!preview && isLong) {
+        return startOperation(context, request, reply, `Change of ${changeRequest.topics.join(', ')}`, work);
+      }
       if (!preview) {
         await context.outliving(request, (own) => work(own.cluster, { signal: context.stopping, onEvent() {} }));
       }
       return { topics: planned.topics, moves: planned.moves, changed: !preview };
     },
   );
+}
 
+function currentOperationRoutes(app: FastifyInstance, context: HttpContext): void {
+  const access = adminAccess(context);
   const operationResponses = {
     200: { description: 'Null if no operation has run on this broker', ...lastOperation },
   };
+
   app.get(
     '/cluster/operation',
     documented({
@@ -207,4 +239,17 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
       return { operation: context.operations.last };
     },
   );
+}
+
+/** Starts `work` in the background, and sets the response status to 202. */
+function startOperation(
+  context: HttpContext,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  title: string,
+  work: Work,
+): Operation {
+  const started = context.operations.start(context, request, title, work);
+  reply.status(202);
+  return started;
 }
