@@ -168,7 +168,10 @@ export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, 
     const isFull = workBytes + part.workBytes > MAX_APPEND_BYTES || part.nextOffset - baseOffset > MAX_APPEND_OFFSETS;
     if (isFull && parts.length > 0) {
       yield { records: join(parts, bytes), baseOffset, nextOffset };
-      [parts, bytes, workBytes, baseOffset] = [[], 0, 0, nextOffset];
+      parts = [];
+      bytes = 0;
+      workBytes = 0;
+      baseOffset = nextOffset;
     }
     const records = part.records();
     parts.push(records);

@@ -35,7 +35,8 @@ class Registry {
   compact(keepsTombstones: boolean): void {
     const last = new Map(this.log.map((record) => [record.key, record]));
     const kept = this.log.filter((record) => last.get(record.key) === record && (keepsTombstones || record.value));
-    [this.log, this.state] = [[], new RegistryState()];
+    this.log = [];
+    this.state = new RegistryState();
     this.append(kept);
   }
 

@@ -32,7 +32,8 @@ for (;;) {
   });
   if (isReportDue) {
     process.send!(worst);
-    [worst, isReportDue] = [nothing, false];
+    worst = nothing;
+    isReportDue = false;
   }
   await sleep(pauseMs);
 }

@@ -190,7 +190,8 @@ async function* framesOf(socket: Socket): AsyncGenerator<Buffer, undefined> {
         yield bytes.subarray(4, needed);
         bytes = bytes.subarray(needed);
       }
-      [chunks, length] = [[bytes], bytes.length];
+      chunks = [bytes];
+      length = bytes.length;
     }
   } catch (error) {
     if (!['ECONNRESET', 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'].includes((error as NodeJS.ErrnoException).code ?? '')) {

@@ -32,7 +32,8 @@ async function fill(broker: EmbeddedBroker, shape: Shape, mib: number) {
       left -= 128 + key.length + (value?.length ?? 0) + 32 * tokens;
       if (left < 0 || batchBytes > 500_000) {
         await broker.produce('_schemas', batch);
-        [batch, batchBytes] = [[], 0];
+        batch = [];
+        batchBytes = 0;
       }
       if (left < 0) return;
       batch.push({ key, value });
@@ -76,7 +77,8 @@ let longestMs = 0;
 let onTick = () => {};
 const tick = () => {
   const nowMs = cpuMs();
-  [lastMs, longestMs] = [nowMs, Math.max(longestMs, nowMs - lastMs)];
+  longestMs = Math.max(longestMs, nowMs - lastMs);
+  lastMs = nowMs;
   onTick();
 };
 setInterval(tick, 5);
@@ -84,7 +86,8 @@ const results: Measurements['results'] = [];
 const send = async (method: string, path: string, body?: object, limitMs = Number(abandonMs)) => {
   const text = body && JSON.stringify(body);
   const startMs = cpuMs();
-  [lastMs, longestMs] = [startMs, 0];
+  lastMs = startMs;
+  longestMs = 0;
   const status = await new Promise<string | number | undefined>((resolve) => {
     const sent = request(
       broker.httpUrl + path,

@@ -118,7 +118,8 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
     if (bytes === 0 || (bytes < segmentBytes && offset < range.endOffset)) continue;
 
     const content = { startOffset: log.endOffset, nextOffset: offset, bytes: Buffer.concat(parts, bytes) };
-    [parts, bytes] = [[], 0];
+    parts = [];
+    bytes = 0;
     const refusal = refusalOf(content.bytes);
     if (refusal !== undefined) ports.onRefusal(refusal);
 

@@ -162,7 +162,10 @@ export async function offsetHistory(
     };
 
     const finish = (): void => {
-      if (!isPast && nextOffset < partition.cutOffset) [isComplete, lastGap] = [false, partition.cutOffset];
+      if (!isPast && nextOffset < partition.cutOffset) {
+        isComplete = false;
+        lastGap = partition.cutOffset;
+      }
       for (const [name, position] of positions) if (position < lastGap) uncertain.add(name);
     };
     return { add, finish };

@@ -209,6 +209,7 @@ async function commitInParts(
     bytes += OFFSET_OVERHEAD_BYTES + Buffer.byteLength(group + topic + metadata);
     if (bytes < COMMIT_BYTES && at < offsets.length - 1) continue;
     await commitOffsets(cluster, group, offsets.slice(start, at + 1), { topicIds });
-    [start, bytes] = [at + 1, 0];
+    start = at + 1;
+    bytes = 0;
   }
 }

@@ -166,7 +166,9 @@ class PendingMessages {
   set(id: IntegerKey, offset: number): void {
     const slot = getOrInsert(this.#slots, id, () => {
       const free = this.#freeSlots.pop() ?? this.#offsets.length;
-      [this.#producerIds[free], this.#baseSequences[free], this.#copies[free]] = [-1, -1, undefined];
+      this.#producerIds[free] = -1;
+      this.#baseSequences[free] = -1;
+      this.#copies[free] = undefined;
       return free;
     });
     this.#offsets[slot] = offset;
@@ -180,7 +182,9 @@ class PendingMessages {
   markInDoubt(id: IntegerKey, { producerId, baseSequence }: Delivery, copy: CopyOfTarget): void {
     const slot = this.#slots.get(id);
     if (slot === undefined) return;
-    [this.#producerIds[slot], this.#baseSequences[slot], this.#copies[slot]] = [producerId, baseSequence, copy];
+    this.#producerIds[slot] = producerId;
+    this.#baseSequences[slot] = baseSequence;
+    this.#copies[slot] = copy;
   }
 
   isUndelivered(id: IntegerKey): boolean {
@@ -272,7 +276,8 @@ export async function copyPending(
         // A large message is sent alone, because the destination applies its size limit to the whole request.
         if (request.bytes > 0 && request.bytes + bytes > REQUEST_BYTES) {
           await send(place, request.records);
-          [request.records, request.bytes] = [[], 0];
+          request.records = [];
+          request.bytes = 0;
         }
         request.records.push({ timestamp: 0, key, value });
         request.bytes += bytes;

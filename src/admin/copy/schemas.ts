@@ -104,7 +104,8 @@ function* inBatches(records: readonly SchemaRecord[]): Generator<SchemaRecord[]>
   for (const record of records) {
     if (batch.length > 0 && bytes + sizeOf(record) > BATCH_BYTES) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(record);
     bytes += sizeOf(record);

@@ -60,7 +60,8 @@ export class Ledger {
     );
     this.#stored = values.map(() => undefined);
     await this.#cluster.retrying(() => alterConfigs(this.#cluster, CLUSTER_DEFAULTS, changes));
-    [this.#stored, this.#hashes] = [values, new Set(hashes)];
+    this.#stored = values;
+    this.#hashes = new Set(hashes);
   }
 }
 

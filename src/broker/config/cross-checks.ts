@@ -88,7 +88,8 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
     );
   }
 
-  const [minimum, maximum] = ['log.cleaner.min.compaction.lag.ms', 'log.cleaner.max.compaction.lag.ms'] as const;
+  const minimum = 'log.cleaner.min.compaction.lag.ms';
+  const maximum = 'log.cleaner.max.compaction.lag.ms';
   if (Number(settings.value(minimum)) > Number(settings.value(maximum))) {
     throw new ConfigError(
       `${minimum}=${settings.text(minimum)} must not be above ${maximum} (${settings.text(maximum)}).`,

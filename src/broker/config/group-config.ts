@@ -113,7 +113,8 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
   }
 
   for (const kind of ['consumer', 'share', 'streams']) {
-    const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`] as const;
+    const session = `${kind}.session.timeout.ms` as const;
+    const heartbeat = `${kind}.heartbeat.interval.ms` as const;
     if (!configs.has(session) && !configs.has(heartbeat)) continue;
     const effective = (name: string): number => Number(configs.get(name) ?? groupDefault(settings, name));
     if (effective(session) <= effective(heartbeat)) throw invalid(`${session} must be greater than ${heartbeat}`);

@@ -150,7 +150,9 @@ function tieredTopicError(broker: BrokerConfig, topic: string, text: TopicText, 
 
 function retentionLimitsError(text: TopicText): string | undefined {
   for (const unit of UNITS) {
-    const [total, local, lag] = [`retention.${unit}`, `local.retention.${unit}`, `remote.copy.lag.${unit}`] as const;
+    const total = `retention.${unit}` as const;
+    const local = `local.retention.${unit}` as const;
+    const lag = `remote.copy.lag.${unit}` as const;
     const invalid = (name: typeof local | typeof lag, why: string): string =>
       `Invalid value ${text(name)} for configuration ${name}: ${why}`;
     const localLimit = localRetention(text, unit);

@@ -197,7 +197,10 @@ async function writePart(
   let compression: CompressionType = 'none';
   const flush = async (nextOffset: number): Promise<void> => {
     if (letters.length > 0) await sendOrSplit(dead, topic, letters, compression, ports);
-    [letters, bytes, compression, progress.offset] = [[], 0, 'none', nextOffset];
+    letters = [];
+    bytes = 0;
+    compression = 'none';
+    progress.offset = nextOffset;
   };
 
   const firstOffset = Math.max(progress.offset, dead.runs[0]!.firstOffset);

@@ -63,7 +63,10 @@ export function watchStart(run: Run): () => void {
     if (nowMs - checkedMs < run.timing.settleMs) return;
     checkedMs = nowMs;
     const latest = signOfTrouble();
-    if (latest !== sign) [sign, sinceMs] = [latest, nowMs];
+    if (latest !== sign) {
+      sign = latest;
+      sinceMs = nowMs;
+    }
     // Wait at least as long as startup has taken so far, so that a slow application gets more time.
     if (sign !== '' && nowMs - sinceMs > Math.max(run.timing.idleMs, sinceMs - run.app.startedMs)) {
       throw notWorking(run, 'stalled');

@@ -70,10 +70,14 @@ export function planFetches<S extends Source>(
 
     let count = 1;
     let waitMs = 0;
-    if (sources.length === 1) [count, waitMs] = [notDue.length, LONG_WAIT_MS];
-    else if (source.hasMessages) count = Math.ceil(notDue.length / fullLeft--);
-    else if (!isAnyFull) waitMs = all.length >= sources.length ? SHARED_WAIT_MS : TURN_WAIT_MS;
-    else if (nowMs < source.askedMs + PROBE_MS) {
+    if (sources.length === 1) {
+      count = notDue.length;
+      waitMs = LONG_WAIT_MS;
+    } else if (source.hasMessages) {
+      count = Math.ceil(notDue.length / fullLeft--);
+    } else if (!isAnyFull) {
+      waitMs = all.length >= sources.length ? SHARED_WAIT_MS : TURN_WAIT_MS;
+    } else if (nowMs < source.askedMs + PROBE_MS) {
       count = 0;
       if (notDue.length > 0) againMs = Math.min(againMs, source.askedMs + PROBE_MS);
     }

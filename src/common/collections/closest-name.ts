@@ -4,7 +4,10 @@ export function closestName(given: string, names: Iterable<string>): string | un
   let bestDistance = Math.max(2, Math.floor(given.length / 6)) + 1;
   for (const name of names) {
     const distance = Math.abs(name.length - given.length) < bestDistance ? editDistance(given, name) : bestDistance;
-    if (distance < bestDistance) [best, bestDistance] = [name, distance];
+    if (distance < bestDistance) {
+      best = name;
+      bestDistance = distance;
+    }
   }
   return best;
 }

@@ -61,7 +61,8 @@ function* chunksOf(texts: Iterable<string>): Generator<string[]> {
   for (const text of texts) {
     if (chunk.length === MAX_TEXTS || characters >= MAX_CHARACTERS) {
       yield chunk;
-      [chunk, characters] = [[], 0];
+      chunk = [];
+      characters = 0;
     }
     chunk.push(text);
     characters += text.length;

@@ -240,7 +240,8 @@ function* batchesOf(messages: readonly Message[], part: MessagePart) {
     if (given === null) continue;
     if (bytes >= ENCODE_BATCH_BYTES || batch.length >= ENCODE_BATCH_VALUES) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     const json = new Uint8Array(toBytes(part, given)!);
     batch.push({ at, json });

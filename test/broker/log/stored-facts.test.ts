@@ -88,7 +88,8 @@ describe('a lost segment', () => {
   });
 
   it('between others becomes a hole, at which consumers fail until the operator accepts the loss', async () => {
-    const [lost, left] = [2, [0, 1, 4, 5]] as const;
+    const lost = 2;
+    const left = [0, 1, 4, 5];
     const { fs, clock, logs, open } = await threeSegments();
     await logs.close();
     await fs.remove(segment(lost));

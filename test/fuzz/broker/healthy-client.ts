@@ -47,6 +47,7 @@ export async function runHealthyClient(port: number): Promise<void> {
   clearInterval(timer);
   await Promise.all(running);
   times.sort((a, b) => a - b);
-  const [p99Ms = 0, maxMs = 0] = [times[Math.floor(times.length * 0.99)], times.at(-1)];
+  const p99Ms = times[Math.floor(times.length * 0.99)] ?? 0;
+  const maxMs = times.at(-1) ?? 0;
   parentPort!.postMessage({ count: started, failures: started - times.length, p99Ms, maxMs } satisfies Health);
 }

@@ -91,7 +91,8 @@ class Replica extends World {
     });
     const { disk } = this.#machine;
     disk.onOperation = (operation, path) => this.#mayStrike(operation, path);
-    const [rename, writeFile] = [disk.rename.bind(disk), disk.writeFile.bind(disk)] as const;
+    const rename = disk.rename.bind(disk);
+    const writeFile = disk.writeFile.bind(disk);
     disk.rename = async (from, to) => {
       if (this.#isStalling && to.endsWith('.log.deleted')) await this.#sleep(STALL_MS);
       // Abort a compaction between two of its swaps.

@@ -68,7 +68,8 @@ export function readMetadata(
       const batch = readBatch(view);
       history.add(batch.controls, batch.baseOffset);
       loader.replay(batch);
-      [nextOffset, timestamp] = [batch.lastOffset + 1, batch.timestamp];
+      nextOffset = batch.lastOffset + 1;
+      timestamp = batch.timestamp;
     }
   }
 

@@ -145,7 +145,10 @@ export class NewestReader implements MessageReader {
     let newestMs = Number.NEGATIVE_INFINITY;
     for (const tail of this.#tails.values()) {
       const timestamp = tail.messages.at(-1)?.timestamp ?? Number.NEGATIVE_INFINITY;
-      if (timestamp > newestMs) [newest, newestMs] = [tail, timestamp];
+      if (timestamp > newestMs) {
+        newest = tail;
+        newestMs = timestamp;
+      }
     }
     return newest;
   }

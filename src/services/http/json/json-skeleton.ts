@@ -107,7 +107,8 @@ function* skeletonOf(
       const isLossy = opens || (token !== Token.STRING && /[-\d]/.test(json.charAt(scanner.start)));
       if (isLossy && depth > 0 && depth <= MAX_PATH_LENGTH && isKept(path)) {
         skeleton += `${json.slice(copied, scanner.start)}${kept.length}`;
-        [keptDepth, copied] = [depth, scanner.start];
+        keptDepth = depth;
+        copied = scanner.start;
       }
     }
     if (opens) {
@@ -129,7 +130,8 @@ function* skeletonOf(
       }
       if (depth === keptDepth) {
         kept.push({ path: [...path], text: json.slice(copied, scanner.end) });
-        [keptDepth, copied] = [-1, scanner.end];
+        keptDepth = -1;
+        copied = scanner.end;
       }
       token = scanner.next();
       if (depth === 0 || token === Token.COMMA) break;

@@ -54,7 +54,10 @@ export class SearchedMessage {
    */
   *field(path: string): Generator<Scalar, void> {
     const [key, value, ...headers] = this.#content;
-    if (!this.#isParsed) [this.#json, this.#isParsed] = [jsonOf(value), true];
+    if (!this.#isParsed) {
+      this.#json = jsonOf(value);
+      this.#isParsed = true;
+    }
     yield* scalarsAt(this.#json, path);
     if (path === 'key') yield key;
     else if (path === 'value') yield value;

@@ -30,7 +30,10 @@ export function preferredAssignor(state: GroupState, members: Iterable<ConsumerM
     if (name === null || !ASSIGNORS.has(name)) continue;
     const count = (votes.get(name) ?? 0) + 1;
     votes.set(name, count);
-    if (count > maxVotes) [preferred, maxVotes] = [name, count];
+    if (count > maxVotes) {
+      preferred = name;
+      maxVotes = count;
+    }
   }
   return preferred;
 }

@@ -114,7 +114,8 @@ class ProtobufSchema implements ParsedSchema {
     for (let level = 0; level < count; level++) {
       const message = messages?.[next()];
       if (message === undefined) return whole;
-      [name, messages] = [`${name}.${message.name}`, message.nestedType];
+      name = `${name}.${message.name}`;
+      messages = message.nestedType;
     }
     return count > 0 ? { name, data: bytes.subarray(reader.pos) } : whole;
   }
