@@ -13,11 +13,14 @@ import type { LegacyMessage } from '../records/legacy.ts';
 export interface MirrorTopicState {
   readonly mirror: string;
   readonly source: string;
+  /** Whether promotion to a writable topic has begun. */
   readonly isStopping: boolean;
   readonly error: string | null;
-  /** See `MIRROR_TOPIC_KEYS`. */
+  /** The source's log start offsets when the topic was created. See `MIRROR_TOPIC_KEYS` for the formats. */
   readonly startOffsets?: string | undefined;
+  /** The offset ranges that the source deleted before they were copied. */
   readonly gaps?: string | undefined;
+  /** Set if the source's compaction may have removed tombstones or transaction markers before they were copied. */
   readonly overtaken?: string | undefined;
 }
 
@@ -40,6 +43,7 @@ export function isBeingRestored(state: MirrorTopicState | null): boolean {
  * batches in an `append`, they already have this cluster's producer IDs.
  */
 export type MirrorOperation = 'append' | 'abort' | 'stop';
+/** The operation that a Produce request selects; see `MIRROR_TRANSACTIONAL_IDS`. */
 export type MirrorRequest = 'append' | 'stop' | 'schedule';
 
 /**
@@ -79,7 +83,7 @@ const MAX_MIRRORED_OFFSET = 2 ** 44;
 /** A compressed message from before Kafka 0.11 is converted on the event loop. librdkafka put up to 10,000 in one. */
 const MAX_LEGACY_BYTES = 2 * 1024 ** 2;
 const MAX_LEGACY_MESSAGES = 10_000;
-/** Converting one of them takes as long as appending this many bytes. */
+/** Converting one inner message of a compressed legacy message takes as long as appending this many bytes. */
 const LEGACY_MESSAGE_WORK = 400;
 /** A transaction marker has 78 bytes. */
 const MAX_CONTROL_BYTES = 1024;
@@ -106,7 +110,7 @@ export function checkSourceBatch(batch: BatchView): number {
   return checked(batch).workBytes;
 }
 
-/** Also returns the inner messages of a compressed legacy message. */
+/** Implements `checkSourceBatch`, and also returns the inner messages of a compressed legacy message. */
 function checked(batch: BatchView): { readonly workBytes: number; readonly messages?: readonly LegacyMessage[] } {
   const { lastOffset, sizeInBytes, compression } = batch;
   checkOffset(lastOffset);
@@ -114,6 +118,7 @@ function checked(batch: BatchView): { readonly workBytes: number; readonly messa
     throw new UnsafeSourceError(`the marker at offset ${lastOffset}: it is compressed or has ${sizeInBytes} bytes`);
   }
   if (batch.magic >= 2 || compression === 'none') return { workBytes: sizeInBytes };
+
   try {
     if (sizeInBytes > MAX_LEGACY_BYTES) throw new KafkaError('INVALID_RECORD', `it has ${sizeInBytes} bytes`);
     const messages = batch.legacyMessages(MAX_LEGACY_BYTES, MAX_LEGACY_MESSAGES);
@@ -121,6 +126,7 @@ function checked(batch: BatchView): { readonly workBytes: number; readonly messa
     if (!isOrdered || batch.lastOffsetDelta >= MAX_APPEND_OFFSETS || !messages.every(({ isValid }) => isValid)) {
       throw new KafkaError('INVALID_RECORD', 'it contains invalid offsets or checksums');
     }
+
     const workBytes = messages.reduce(
       (sum, { key, value }) => sum + LEGACY_MESSAGE_WORK + (key?.length ?? 0) + (value?.length ?? 0),
       sizeInBytes,
@@ -173,6 +179,7 @@ export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, 
       workBytes = 0;
       baseOffset = nextOffset;
     }
+
     const records = part.records();
     parts.push(records);
     bytes += records.length;
@@ -185,7 +192,7 @@ export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, 
 interface Part extends Omit<MirrorAppend, 'records'> {
   /** Called only after the previous append, because it may have to convert the batch. */
   readonly records: () => Buffer;
-  /** See `checkSourceBatch`. */
+  /** The cost of appending the batch: its size, plus the cost of conversion if it is a compressed legacy message. */
   readonly workBytes: number;
 }
 

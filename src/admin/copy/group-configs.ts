@@ -1,4 +1,9 @@
-/** Reads group configs, which hold a queue's settings, and finds the topics that a queue needs besides its own. */
+/**
+ * Reads and filters the group configs that a mirror or restore copies. A queue is a share group whose settings are
+ * group configs. Besides the topics that it consumes, it may use a retry topic, a dead-letter topic, and a resolution
+ * topic, which tracks the dead letters that have been retried or discarded (ADR 0099). "Local" means belonging to the
+ * destination cluster rather than to the copy. The `omit` callbacks report what is not copied.
+ */
 
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
@@ -46,21 +51,27 @@ export async function topicsOfLocalQueues(
   hiddenTopics: readonly string[] = [],
 ): Promise<Set<string>> {
   if (newTopics.length === 0) return new Set();
+
+  // Any local topic may be a dead-letter topic, so the name of its resolution topic is always reserved.
   const reserved = new Set([...localTopics, ...hiddenTopics].map((topic) => resolvedTopicOf({ topic }).toLowerCase()));
   const spellingsOf = (name: string) => [name.toLowerCase(), unified(name)];
   const added = new Set(newTopics.flatMap(spellingsOf));
   const local = new Set(localTopics);
+
   for (const { groupId: queue } of (await listGroups(cluster)).filter(({ type }) => type === 'share')) {
     const configs = await cluster.retrying(() => configsOfGroup(cluster, queue));
-    // Samsa derives these names from a group or topic name, so they can collide only by case.
+    // The user chooses the dead-letter topic name, so it can also collide by `.` and `_`. Samsa derives the retry and
+    // resolution topic names from a group or topic name, so they can collide only by case.
     const chosen = deadLetterTopicIn(configs);
     const topics = topicsOfQueue(queue, configs).map((name) => (name === chosen ? unified(name) : name.toLowerCase()));
     if (!topics.some((topic) => added.has(topic))) continue;
+
     const consumed = await cluster.retrying(() => consumedTopics(cluster, queue));
     if (hiddenTopics.length > 0 || consumed.some((topic) => local.has(topic))) {
       for (const topic of topics) reserved.add(topic);
     }
   }
+
   return new Set(newTopics.filter((name) => spellingsOf(name).some((each) => reserved.has(each))));
 }
 
@@ -98,6 +109,7 @@ export async function withoutLocalDeadLetters(
       continue;
     }
 
+    // Keep the destination group's current setting, if any, in place of the source's.
     const current = (await cluster.retrying(() => configsOfGroup(cluster, group)))[key];
     result.push({ group, configs: current === undefined ? others : { ...others, [key]: current } });
     if (current?.trim() === topic) continue;

@@ -9,12 +9,15 @@ export const alterConfigs = handler({
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'byHandler',
+  // A large request may be split along `resources`.
   pieces: [{ entries: ['resources'], responses: ['responses'] }],
 
   async handle({ resources, validateOnly }, context, broker) {
     const responses = await alterResources(resources, context, broker, {
       mayBeNull: () => false,
+      // Validate broker configs locally first (validateOnly), because the controller lacks this broker's other configs.
       check: (resource) => decide(broker.image(), broker.configRules, [resource], true),
+      // `rest` holds the resources that have not already been rejected or handled locally.
       submit: (rest) =>
         broker.listenerType === 'controller'
           ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))

@@ -12,6 +12,8 @@ export const shareGroupHeartbeat = handler({
   async handle(request, context, broker) {
     checkShareProtocol(broker);
     checkShareMemberId(request.memberId);
+
+    // Only a long subscription is checked asynchronously. Other heartbeats skip the await, so that they stay in order.
     const checking = checkSubscriptionAccess(broker, context, request.subscribedTopicNames);
     if (checking !== undefined) await checking;
     return broker.groups.share.heartbeat(request, { clientId: context.clientId, clientHost: context.clientHost });

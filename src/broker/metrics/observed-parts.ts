@@ -51,18 +51,24 @@ export interface ObservedNode {
 /** The metric sources of a broker. */
 export interface ObservedParts extends ObservedNode {
   readonly clock: Clock;
+  /** Reports a forward jump of the system clock that data expiry is ignoring (ADR 0085). */
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
+  /** Likely mistakes detected in client applications. */
   readonly diagnostics: { latestFindings(): readonly ApplicationFinding[] };
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
+  /** The background scan of segments for disk corruption (ADR 0087). */
   readonly scrub: Pick<Scrub, 'scrubbedBytes'>;
   readonly repair: SegmentRepair;
   readonly groups: GroupCoordinator;
   readonly transactions: Pick<TransactionCoordinator, 'summary'>;
   readonly shareStates: Pick<ShareCoordinator, 'summary'>;
   readonly messageScheduler: Pick<MessageScheduler, 'summary' | 'stats'>;
+  /** The durations of the share coordinator's writes. */
   readonly shareWriteTimes: TimeHistogram;
+  /** Transaction verification statistics, for Kafka's `AddPartitionsToTxnManager` metrics. */
   readonly verifications: VerificationStats;
+  /** Delayed requests (Kafka's purgatory). */
   readonly parked: Pick<ParkedRequests, 'sizes'>;
   readonly shares: SharePartitions;
   /** The tiered storage component, or null if the broker has no remote storage. */

@@ -5,7 +5,7 @@ import type { MetadataImage } from '../metadata/image/image.ts';
 import { Mirror } from './mirror.ts';
 import type { MirrorPorts } from './ports.ts';
 
-/** How many accounts of finished promotions a broker keeps. */
+/** How many promotion accounts a broker keeps. An account summarizes what a promoted mirror did and did not copy. */
 const MAX_ACCOUNTS = 20;
 
 /** Runs this broker's part of every mirror that is defined in the cluster metadata (ADR 0094). */
@@ -18,6 +18,7 @@ export class Mirrors {
   constructor(ports: MirrorPorts, stopping: AbortSignal) {
     this.#ports = ports;
     stopping.addEventListener('abort', () => this.#retain(() => false), { once: true });
+
     let isFirst = true;
     void ports.metadata.addListener((image, { topics, configs }) => {
       if (stopping.aborted) return;
@@ -60,10 +61,12 @@ export class Mirrors {
       const fields = defined.get(name);
       return fields?.get('definition') === settings.definition && fields.get('stopping') === settings.stopping;
     });
+
     for (const [name, fields] of defined) {
       const definition = fields.get('definition');
       if (definition === undefined || this.#mirrors.has(name)) continue;
       const stopping = fields.get('stopping');
+      // A new mirror that reuses a promoted mirror's name must not inherit its report.
       if (stopping === undefined) this.#promoted = this.#promoted.filter((report) => report.name !== name);
       const onPromoted = (account: PromotionAccount): void => this.#keepAccount(name, account);
       this.#mirrors.set(name, new Mirror(this.#ports, name, { definition, stopping, onPromoted }));

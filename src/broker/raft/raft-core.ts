@@ -89,6 +89,7 @@ export class RaftCore {
   highWatermark: number | undefined;
   /** Whether the node is preparing to shut down; see `KRaftNode.leave`. */
   isLeaving = false;
+  /** Set by `KRaftNode.resign`. A voter that is shutting down does not start an election when it loses its leader. */
   isShuttingDown = false;
   /**
    * The endpoints that this node advertises to other voters. If the list is empty, the endpoints already recorded for
@@ -97,6 +98,7 @@ export class RaftCore {
   endpoints: readonly VoterEndpoint[] = [];
   /** The batches that this replica has appended as leader. */
   readonly pending: PendingAppends;
+  /** The next offset to deliver to the listener. Undefined until `deliver` first runs. */
   #nextDelivery: number | undefined;
   /** The last time that this replica fetched from a leader or was the leader itself, on the monotonic clock. */
   #leaderContactMs = Number.NEGATIVE_INFINITY;
@@ -127,6 +129,7 @@ export class RaftCore {
       const isBehind = log.logEndOffset < snapshot.endOffset || (log.latestEpoch() ?? snapshot.epoch) < snapshot.epoch;
       if (isBehind) await log.truncateFullyAndStartAt(snapshot.endOffset);
     }
+
     const from = Math.max(snapshot?.endOffset ?? 0, log.logStartOffset);
     if (log.logStartOffset > (snapshot?.endOffset ?? 0)) {
       throw new Error(
@@ -211,6 +214,7 @@ export class RaftCore {
     return { error, leaderId, leaderEpoch: this.epoch, leaderEndpoints };
   }
 
+  /** Cleans up the previous state after each quorum state transition. */
   #left(before: EpochState): void {
     if (before.name === 'follower' && before.snapshot !== null) {
       const { snapshot } = before;
@@ -238,6 +242,7 @@ export class RaftCore {
     if (state.name !== 'leader' || state.hasBegun) return;
     const { voters, kraftVersion } = this.history;
     const hadVoters = this.history.votersOffset !== undefined;
+
     // A replica that is catching up can win only by a unanimous vote. Since it has won, no voter has a more complete
     // log, and it can be considered caught up.
     if (this.options.catchUp?.isPending) await this.options.catchUp.complete();
@@ -246,6 +251,7 @@ export class RaftCore {
       state.progress.commitAll(this.nextOffset);
       await this.commitAlone();
     }
+
     state.hasBegun = true;
     const named = (voterId: number) => ({ voterId });
     const value = {
@@ -254,6 +260,8 @@ export class RaftCore {
       grantingVoters: state.progress.granting.map(named),
     };
     const controls: KRaftControl[] = [{ type: 'leaderChange', value }];
+
+    // `withEndpoints` returns the same array if the endpoints are unchanged.
     const present = withEndpoints(voters, this.local.id, this.endpoints);
     if (kraftVersion > 0 && (!hadVoters || present !== voters)) {
       controls.push({ type: 'kraftVersion', value: { version: 0, kRaftVersion: kraftVersion } });
@@ -378,6 +386,7 @@ export class RaftCore {
     this.#nextDelivery ??= this.log.logStartOffset;
     const until = this.highWatermark ?? 0;
     while (this.#nextDelivery < until) {
+      // Batches that this replica appended as the current leader are delivered from memory, all others from the log.
       const own = this.pending.first;
       if (own !== undefined && own.baseOffset <= this.#nextDelivery) {
         if (own.lastOffset >= until) break;
@@ -398,6 +407,7 @@ export class RaftCore {
     }
 
     const { state } = this;
+    // Notify the listener of leadership only after it has received all records of earlier epochs.
     if (state.name === 'leader' && state.hasBegun && !state.isAnnounced) {
       if (this.#nextDelivery < state.progress.epochStartOffset || this.highWatermark === undefined) return;
       state.isAnnounced = true;
@@ -464,6 +474,7 @@ export class RaftCore {
     await this.deliver();
   }
 
+  /** Updates the in-memory state after the log has been truncated to `end`. */
   #endsAt(end: number): void {
     this.history.truncateTo(end);
     this.nextOffset = end;
@@ -489,6 +500,7 @@ export class RaftCore {
     return this.options.snapshots.ids.find(({ endOffset }) => endOffset >= this.log.logStartOffset);
   }
 
+  /** Records a Fetch or FetchSnapshot response from the leader, and restarts the fetch timeout. */
   keepFollowing(state: Follower): void {
     state.hasFetched = true;
     this.#leaderContactMs = this.options.clock.monotonic();

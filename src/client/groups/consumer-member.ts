@@ -69,6 +69,7 @@ export class ConsumerMember implements MemberProtocol {
     this.#memberId = randomUuid(cluster.ports.random);
   }
 
+  /** Whether the coordinator has registered the member. The member ID itself is generated locally and always set. */
   get hasId(): boolean {
     return this.#epoch !== JOIN_GROUP_MEMBER_EPOCH;
   }
@@ -95,15 +96,19 @@ export class ConsumerMember implements MemberProtocol {
     return new Map([...this.#owned].filter(([key]) => this.#assigned.has(key)));
   }
 
+  /** If partitions were revoked, acknowledges that with an immediate heartbeat, without waiting for the response. */
   async join(): Promise<TopicPartition[]> {
     const kept = this.#kept ?? NONE;
     const hasRevoked = kept.size < this.#owned.size;
     this.#owned = kept;
+
     // A member that was fenced after `beginJoin` must revoke its remaining partitions before it can rejoin.
     if (!this.hasId && kept.size === 0) {
       await this.#heartbeats.retrying(async () => (this.#isStopped ? undefined : this.#beat()));
       this.#schedule(this.#intervalMs);
     } else if (hasRevoked && !this.#isStopped) void this.#keepAlive();
+
+    // `kept` comes last so that its entries keep their identity, which `commit` uses to detect revocations.
     this.#owned = new Map([...this.#assigned, ...kept]);
     this.#kept = undefined;
     return listOf(this.#owned);
@@ -124,8 +129,10 @@ export class ConsumerMember implements MemberProtocol {
         // to obtain that epoch.
         const isStale = failure.error === 'STALE_MEMBER_EPOCH';
         if (isStale && this.#epoch === committer.generationId) await this.#keepAlive();
+
         const isSameEpoch = this.#epoch === committer.generationId;
         if (!isStale && isSameEpoch) this.#lose();
+
         // Do not retry if one of the partitions has been revoked. The broker would accept the retry because of its new
         // member epoch, and it would overwrite the offset that the partition's new owner has committed.
         const hasRevoked = held.some(([key, each]) => this.#owned.get(key) !== each);

@@ -70,11 +70,14 @@ function extract(batch: BatchView, body: Buffer, input: ExcerptLimits): Buffer {
   const cursor = new RecordCursor(batch, body);
   const fromDelta = input.fromOffset - batch.baseOffset;
   let { lastOffsetDelta } = batch;
+  // The byte position in `body` of the excerpt's first record.
   let start = 0;
   let count = 0;
   let objects = 0;
+  // Whether the excerpt reaches the end of the batch. It may still skip records at the start.
   let isWhole = true;
   const { maxObjects = MAX_OBJECTS } = input;
+
   while (cursor.next()) {
     const excess = excessOf(cursor, input.maxRecordBytes);
     const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= maxObjects;
@@ -82,6 +85,8 @@ function extract(batch: BatchView, body: Buffer, input: ExcerptLimits): Buffer {
     if (cursor.offsetDelta < fromDelta) {
       start = cursor.end;
     } else if (count > 0 ? excess !== undefined || isFull : excess !== undefined && isAfterGap) {
+      // End the excerpt before this record. If it has no records yet, it covers only the offset gap before a record
+      // that exceeds a limit, so that the next read fails at exactly that record.
       // Always advance, even in a mirrored batch whose offsets do not increase.
       lastOffsetDelta = Math.max(cursor.offsetDelta - 1, fromDelta, 0);
       isWhole = false;
@@ -115,6 +120,7 @@ export function uncompressedBatch(batch: BatchView, maxBytes?: number): BatchVie
   const baseOffset = messages[0]!.offset;
   const lastOffsetDelta = batch.lastOffset - baseOffset;
   const converted = messages.map((message) => ({ ...message, offsetDelta: message.offset - baseOffset }));
+  // Message format v2 stores offset deltas as signed 32-bit integers.
   if ([lastOffsetDelta, ...converted.map(({ offsetDelta }) => offsetDelta)].some((delta) => delta !== (delta | 0))) {
     throw new KafkaError('INVALID_RECORD', `the message at offset ${batch.lastOffset} contains invalid offsets`);
   }

@@ -28,17 +28,22 @@ export function assignReplicasToDirs(
     throw new KafkaError('UNSUPPORTED_VERSION', 'Directory assignment is not supported yet.');
   }
   const broker = checkBrokerEpoch(state, brokerId, brokerEpoch);
+
   const records: MetadataRecord[] = [];
   const response = assignments.map((assignment): AssignedReplica => {
     const found = findReplica(state, brokerId, assignment);
     if (found instanceof KafkaError) return { ...assignment, error: found };
+
     const [topic, partition] = found;
     const { directoryId } = assignment;
     const at = partition.replicas.indexOf(brokerId);
     if (partition.directories[at] === directoryId) return { ...assignment, error: null };
+
     const moved = { ...partition, directories: partition.directories.with(at, directoryId) };
     const change = { partitionId: partition.partition, topicId: topic.id, directories: moved.directories };
     records.push(writer.write('PartitionChangeRecord', change));
+
+    // With no broker to remove, this can still elect a leader for a partition that has none.
     const brokers = isOnlineDirectory(broker, directoryId) ? {} : { remove: brokerId };
     records.push(...leaderAndIsrChanges(state, config, [[topic, moved]], brokers));
     return { ...assignment, error: null };

@@ -28,6 +28,7 @@ function transitionFault(before: Configs | null, after: Configs): string | undef
     const stray = [...after.keys()].find(isMirrorKey);
     return stray && `cannot have ${stray} without ${MIRROR_TOPIC_KEYS.name}`;
   }
+
   if (before === null) return undefined;
   if (from === null) return 'already exists; only a new topic can be a mirror topic';
   if (from.mirror !== to.mirror || from.source !== to.source) return 'cannot change its mirror or its source';
@@ -46,10 +47,13 @@ export function fenceMirrorCoordinator(
   controllerId = image.controllerId,
 ): void {
   if (!sender?.coordinatedMirror) return;
+
   const { nodeId, purpose, coordinatedMirror: mirror } = sender;
   const configs = image.configs(ConfigResourceType.BROKER, '');
   const definition = configs.get(mirrorKey(mirror, 'definition'));
   const token = definition && coordinatorToken(mirror, definition, configs.get(mirrorKey(mirror, 'stopping')));
+  // The admin broker coordinates every mirror. Its client ID carries a fencing token (`purpose`), which changes each
+  // time the mirror is started and when its promotion begins.
   if (nodeId === adminBrokerOf({ brokers: image.brokers, controllerId }) && purpose === token) return;
   throw new KafkaError('NOT_COORDINATOR', `broker ${nodeId} is not the current coordinator of mirror ${mirror}`);
 }

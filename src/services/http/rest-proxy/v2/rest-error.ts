@@ -16,6 +16,7 @@ export const RestCode = {
 } as const;
 
 const CODES: RestCodes = {
+  // Used for a number that the Kafka protocol cannot encode.
   impossibleNumber: RestCode.UNPROCESSABLE,
   errors: {
     UNKNOWN_TOPIC_OR_PARTITION: RestCode.TOPIC_NOT_FOUND,
