@@ -59,7 +59,7 @@ class Nodes {
       const look = (line: string) => line.includes(text) && resolve(line);
       this.lines.forEach(look);
       this.#onLine.add(look);
-      this.ended.then(() =>
+      void this.ended.then(() =>
         reject(new Error(`the process exited without printing '${text}':\n${this.lines.join('\n')}`)),
       );
     });

@@ -64,7 +64,7 @@ describe('reset', () => {
       const asked: Promise<unknown>[] = [];
       const reset = broker.reset();
       let isDone = false;
-      reset.finally(() => {
+      void reset.finally(() => {
         isDone = true;
       });
       while (!isDone) {

@@ -107,7 +107,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   }
   const stop = new AbortController();
   stops.set(id, stop);
-  (command.do === 'consume' ? consume : produce)(command, stop.signal)
+  void (command.do === 'consume' ? consume : produce)(command, stop.signal)
     .catch((failure) => report(id, `error ${failure.message}`))
     .then(() => report(id, 'done'));
 }

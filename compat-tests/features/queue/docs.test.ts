@@ -46,7 +46,7 @@ async function run(language: string, text: string, expected: string) {
   let output = '';
   let end: unknown[] | undefined;
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-  once(child, 'close').then((how) => (end = how));
+  void once(child, 'close').then((how) => (end = how));
   const isPrinted = () => output.replace(/ +$/gm, '').includes(expected);
   try {
     await until('the program', () => end !== undefined || (language === 'js' && expected !== '' && isPrinted()));

@@ -193,11 +193,13 @@ export class Diagnostics implements RequestObserver {
   #schedule(): void {
     const { clock } = this.#ports;
     if (this.#isClosed) return;
-    this.#timer = clock.after(EXAMINE_MS, async () => {
+
+    const examine = async (): Promise<void> => {
       await this.#refresh();
       this.#timer = undefined;
       if (clock.monotonic() - this.#activeMs < ACTIVE_MS) this.#schedule();
-    });
+    };
+    this.#timer = clock.after(EXAMINE_MS, () => void examine());
   }
 
   #refresh(): Promise<unknown> {

@@ -140,7 +140,7 @@ export class ResponseWriter {
       leftBytes -= sent;
       this.#advance(sent);
       if (sent < wanted) {
-        this.#sendPiece(region, Math.min(region.length - this.#sentBytes, sent > 0 ? NEXT_BYTES : PIECE_BYTES));
+        void this.#sendPiece(region, Math.min(region.length - this.#sentBytes, sent > 0 ? NEXT_BYTES : PIECE_BYTES));
         return;
       }
     }

@@ -98,7 +98,7 @@ export class LogDirs {
   registered(): void {
     this.#isRegistered = true;
     this.#reportFailures();
-    this.#reportAssignments();
+    void this.#reportAssignments();
   }
 
   failed(cause?: unknown): void {
@@ -112,7 +112,7 @@ export class LogDirs {
   /** Called when a replica is not in the directory recorded in the metadata. */
   misplaced(replica: ReplicaAssignment): void {
     this.#misplaced.set(`${replica.topicId}-${replica.partition}`, replica);
-    this.#reportAssignments();
+    void this.#reportAssignments();
   }
 
   /** Records a replica's directory in the metadata. Rejects on failure, unless the topic has since been deleted. */

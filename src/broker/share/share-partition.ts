@@ -491,7 +491,7 @@ export class SharePartition {
    * records.
    */
   #writeLater(runs: readonly Run[]): void {
-    this.#write(runs)
+    void this.#write(runs)
       .catch(({ message }: KafkaError) => {
         if (this.#failure === undefined) this.#ports.warn('write', message);
       })

@@ -95,8 +95,9 @@ export class Producer {
         if (retriableError?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic)) {
           await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
         }
-        if (retriableError !== null)
+        if (retriableError !== null) {
           throw retriableError.cause instanceof ConnectionError ? retriableError.cause : retriableError;
+        }
       });
     } catch (failure) {
       if (!(failure instanceof KafkaError) && outcomes.every(({ error }) => error !== null)) throw failure;

@@ -11,6 +11,6 @@ export function unlessAborted<T>(response: Promise<T>, signal: AbortSignal, canc
     const settled = (): void => signal.removeEventListener('abort', abort);
     if (signal.aborted) abort();
     signal.addEventListener('abort', abort, { once: true });
-    response.then(resolve, reject).then(settled);
+    void response.then(resolve, reject).then(settled);
   });
 }

@@ -102,15 +102,15 @@ describe('a telemetry client', () => {
       );
     expect(await refused(() => metrics.subscribe(clientInstanceId, client))).toBe('THROTTLING_QUOTA_EXCEEDED');
     expect([await push(), await push()]).toEqual([null, 'THROTTLING_QUOTA_EXCEEDED']);
-    clock.advance(1000);
+    await clock.advance(1000);
     expect([await push(), await push(true), await push(true)]).toEqual([null, null, 'INVALID_REQUEST']);
   });
 
   it('gets an error if its push has an outdated subscription ID, uses an unknown compression codec, or is too large', async () => {
     const { metrics, clock, alter } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
-    const push = (change: object) => {
-      clock.advance(1000);
+    const push = async (change: object) => {
+      await clock.advance(1000);
       const whole = { clientInstanceId, subscriptionId, terminating: false, compressionType: 0 };
       return refused(() => metrics.push({ ...whole, metrics: Buffer.from('m'), ...change }, client));
     };
@@ -169,10 +169,10 @@ describe('a telemetry client', () => {
     expect(kept()).toEqual([first, second]);
     gone[0]!();
     expect(kept()).toEqual([second]);
-    clock.advance(59_999);
+    await clock.advance(59_999);
     const third = await pushed(connected);
     expect(kept()).toEqual([second, third]);
-    clock.advance(1);
+    await clock.advance(1);
     const fourth = await pushed(connected);
     expect(kept()).toEqual([third, fourth]);
   });

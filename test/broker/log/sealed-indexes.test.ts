@@ -104,7 +104,7 @@ describe.each([
     if (usesMaps && process.platform === 'linux') expect(mapped(directory)).toEqual(expect.arrayContaining(names));
     log.incrementLogStartOffset(1300);
     expect(await log.deleteOldSegments()).toBe(2);
-    clock.advance(config.fileDeleteDelayMs + 1);
+    await clock.advance(config.fileDeleteDelayMs + 1);
     await log.flush();
     await log.close();
     expect(mapped(directory)).toEqual([]);

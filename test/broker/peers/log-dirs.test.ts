@@ -59,16 +59,16 @@ describe('a failed log directory', () => {
     expect(told).toEqual([['/b']]);
     response().resolve();
     await settled();
-    clock.advance(TIMEOUT_MS * 2);
+    await clock.advance(TIMEOUT_MS * 2);
     expect(fatal).toEqual([]);
   });
 
   it('causes the broker to shut down if the controller does not acknowledge the failure within log.dir.failure.timeout.ms', async () => {
     const { clock, fatal, logDirs } = bench();
     logDirs.registered();
-    clock.advance(TIMEOUT_MS - 1);
+    await clock.advance(TIMEOUT_MS - 1);
     expect(fatal).toEqual([]);
-    clock.advance(1);
+    await clock.advance(1);
     expect(fatal).toMatchObject([{ code: 'LOG_DIRS_FAILED', message: expect.stringContaining('directories /b to') }]);
   });
 

@@ -22,7 +22,7 @@ describe('a move to another log directory', () => {
     expect(lives.assigned).toBe(IDS.get('/b'));
     // Reads from the old log object still work after the move.
     expect((await valuesOf(log)).length).toBeGreaterThan(40);
-    lives.clock.advance(config.fileDeleteDelayMs + 1);
+    await lives.clock.advance(config.fileDeleteDelayMs + 1);
     while ((await lives.names('/a')).length > 0) await turn();
     expect(await lives.names('/b')).toEqual(['orders-0']);
     await lives.logs.close();
@@ -270,7 +270,7 @@ describe('a move to another log directory', () => {
     await appended;
     expect(lives.log).toBe(log);
     lives.bytesPerSecond = Number.POSITIVE_INFINITY;
-    for (; futures.get(ORDERS) !== undefined; await turn()) lives.clock.advance(1000);
+    for (; futures.get(ORDERS) !== undefined; await turn()) await lives.clock.advance(1000);
     await lives.moves.stop();
     expect(await valuesOf(lives.log)).toEqual(['v0', 'v1', 'new']);
     await lives.logs.close();

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { RepeatedWarnings } from '../../../src/common/platform/logging/repeated-warnings.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-it('logs a repeated warning at most once per minute for each subject, and reports how many warnings were suppressed', () => {
+it('logs a repeated warning at most once per minute for each subject, and reports how many warnings were suppressed', async () => {
   const clock = new SimulatedClock();
   const warnings = new RepeatedWarnings(clock);
   const written: [subject: string, leftOut: number][] = [];
@@ -13,9 +13,9 @@ it('logs a repeated warning at most once per minute for each subject, and report
     ['a', 0],
     ['b', 0],
   ]);
-  clock.advance(59_999);
+  await clock.advance(59_999);
   warn('a');
-  clock.advance(1);
+  await clock.advance(1);
   warn('a');
   expect(written.slice(2)).toEqual([['a', 3]]);
 });

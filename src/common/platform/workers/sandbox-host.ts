@@ -59,7 +59,7 @@ export function serveTasks(modules: Readonly<Record<string, () => Promise<object
     port.postMessage(outcome);
   }
 
-  port.on('message', async ({ job, input }: JobMessage) => {
+  async function serve({ job, input }: JobMessage): Promise<void> {
     const task = tasks.get(job);
     try {
       const output = task === undefined ? await load(input as LoadInput) : task.run(input, cache);
@@ -67,7 +67,9 @@ export function serveTasks(modules: Readonly<Record<string, () => Promise<object
     } catch (thrown) {
       respond({ error: failureOf(thrown, task) });
     }
-  });
+  }
+
+  port.on('message', (message: JobMessage) => void serve(message));
 }
 
 function failureOf(thrown: unknown, task: AnyTask | undefined): TaskFailure {

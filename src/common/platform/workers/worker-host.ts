@@ -19,7 +19,8 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec, dropCache
   const port = parentPort;
   const byName = new Map(jobs.map((job) => [job.name, job]));
   const garbage = new GarbageLimit(dropCaches);
-  port.on('message', async ({ job, input, transfer }: JobMessage) => {
+
+  async function serve({ job, input, transfer }: JobMessage): Promise<void> {
     let outcome: OutcomeMessage;
     try {
       const found = byName.get(job);
@@ -32,7 +33,9 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec, dropCache
     await garbage.check();
     port.postMessage(outcome, 'output' in outcome ? memoryOf(outcome.output) : []);
     for (const buffer of transfer) freeMemory({ buffer });
-  });
+  }
+
+  port.on('message', (message: JobMessage) => void serve(message));
 }
 
 async function runJob(job: AnyJob, input: unknown, garbage: GarbageLimit): Promise<unknown> {

@@ -86,6 +86,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
           ...failures,
         },
       },
+      // oxlint-disable-next-line typescript/no-misused-promises -- Fastify handles the reply, which is a thenable.
       errorHandler: sendRetryEvent,
     },
     (request, reply) => streamTopic(request, reply, context),

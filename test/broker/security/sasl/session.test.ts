@@ -69,15 +69,15 @@ describe('a SASL session', () => {
     }
   });
 
-  test('reports the mechanism\'s error message if there is one, and a generic "invalid credentials" message otherwise', () => {
+  test('reports the mechanism\'s error message if there is one, and a generic "invalid credentials" message otherwise', async () => {
     expect(begin().login('told')).toMatchObject({ errorCode: 58, errorMessage: 'no' });
     expect(begin().login('guess')).toMatchObject({
       errorCode: 58,
       errorMessage: 'Authentication failed during authentication due to invalid credentials with SASL mechanism A',
     });
     const { session, clock, login, authenticate } = begin(1000);
-    login();
-    clock.advance(1000);
+    await login();
+    await clock.advance(1000);
     session.beginReauthentication();
     session.handshake('A', 1);
     expect(authenticate('guess')).toMatchObject({
@@ -85,15 +85,15 @@ describe('a SASL session', () => {
     });
   });
 
-  test("expires at connections.max.reauth.ms or at the token's expiry, whichever comes first", () => {
+  test("expires at connections.max.reauth.ms or at the token's expiry, whichever comes first", async () => {
     expect(begin(5000).login()).toMatchObject({ sessionLifetimeMs: 5000 });
     expect(begin(5000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 2000 });
     expect(begin(1000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 1000 });
     const { session, clock, login } = begin();
     expect(login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 2000 });
-    clock.advance(2000);
+    await clock.advance(2000);
     expect(session.isExpired).toBe(false);
-    clock.advance(1);
+    await clock.advance(1);
     expect(session.isExpired).toBe(true);
     // If the token has already expired, the session expires immediately.
     const late = begin();
@@ -101,34 +101,37 @@ describe('a SASL session', () => {
     expect(late.session.isExpired).toBe(true);
   });
 
-  test('allows re-authentication at most once per second, and only if the session can expire', () => {
+  test('allows re-authentication at most once per second, and only if the session can expire', async () => {
     const { session, clock, login, authenticate } = begin(5000);
-    login();
+    await login();
     expect(session.beginReauthentication()).toBe(true);
     session.handshake('A', 1);
-    authenticate('user alice');
-    clock.advance(999);
+    await authenticate('user alice');
+    await clock.advance(999);
     expect(session.beginReauthentication()).toBe(false);
-    clock.advance(1);
+    await clock.advance(1);
     expect(session.beginReauthentication()).toBe(true);
     const forEver = begin();
-    forEver.login();
+    await forEver.login();
     expect(forEver.session.beginReauthentication()).toBe(false);
   });
 
   test.each([
     [0, false],
     [1, true],
-  ])('with SaslAuthenticate v%i reports supportsReauthentication=%s (KIP-368)', (version, supportsReauthentication) => {
-    const { session, known, authenticate } = begin(5000);
-    session.handshake('A', 1);
-    authenticate('user alice', version);
-    expect(known).toMatchObject([{ supportsReauthentication }]);
-  });
+  ])(
+    'with SaslAuthenticate v%i reports supportsReauthentication=%s (KIP-368)',
+    async (version, supportsReauthentication) => {
+      const { session, known, authenticate } = begin(5000);
+      session.handshake('A', 1);
+      await authenticate('user alice', version);
+      expect(known).toMatchObject([{ supportsReauthentication }]);
+    },
+  );
 
-  test('fails if it re-authenticates with a different mechanism', () => {
+  test('fails if it re-authenticates with a different mechanism', async () => {
     const { session, login } = begin(5000);
-    login();
+    await login();
     session.beginReauthentication();
     expect(session.handshake('B', 1)).toMatchObject({ errorCode: ErrorCode.NONE });
     expect(session.judge('SaslAuthenticate')).toBe('fail');
@@ -144,9 +147,9 @@ describe('a SASL session', () => {
     expect([authenticate('user alice'), known]).toEqual([null, []]);
   });
 
-  test('can re-authenticate with a token for the same user', () => {
+  test('can re-authenticate with a token for the same user', async () => {
     const { session, known, login, authenticate } = begin(5000);
-    login();
+    await login();
     session.beginReauthentication();
     session.handshake('A', 1);
     expect(authenticate('token alice')).toMatchObject({ errorCode: ErrorCode.NONE });
@@ -172,20 +175,20 @@ describe('the SASL state table', () => {
     for (const state of states) if (state !== 'COMPLETE') expect(saslVerdicts[state].other).not.toBe('serve');
   });
 
-  test('never authenticates a client without a valid token or after a failure, regardless of the sequence of messages', () => {
+  test('never authenticates a client without a valid token or after a failure, regardless of the sequence of messages', async () => {
     const action = fc.oneof(
       fc.record({ incoming: fc.constantFrom<Incoming>('ApiVersions', 'SaslAuthenticate', 'other') }),
       fc.record({ mechanism: fc.constantFrom('A', 'B', 'C'), version: fc.nat(1) }),
       fc.record({ token: fc.constantFrom('more', 'user alice', 'user bob', 'guess', 'told') }),
       fc.record({ waitMs: fc.constantFrom(1, 999, 1000, 6000) }),
     );
-    fc.assert(
-      fc.property(fc.array(action, { maxLength: 12 }), (actions) => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(action, { maxLength: 12 }), async (actions) => {
         const { session, clock, known, authenticate } = begin(5000);
         let isFailed = false;
         const right: string[] = [];
         for (const each of actions) {
-          if ('waitMs' in each) clock.advance(each.waitMs);
+          if ('waitMs' in each) await clock.advance(each.waitMs);
           else if ('incoming' in each) {
             if (session.judge(each.incoming) === 'serve' && each.incoming === 'ApiVersions') session.apiVersionsSent();
           } else if ('mechanism' in each) {
