@@ -24,7 +24,8 @@ const tags = [
   { name: 'long', description: '`npm run test:long` runs it, and `npm test` does not' },
   { name: 'both', description: '`npm test` tries some of its cases, and `npm run test:long` the others' },
 ];
-const tagsFilter = [isLong ? 'long or both' : 'not long'];
+/** Vitest's types declare this only as a command line option. */
+const commandLineOptions = { tagsFilter: [isLong ? 'long or both' : 'not long'] };
 
 /** One cache per lock file: if vitest itself clears the cache after a dependency change, that run fails. */
 const lockHash = createHash('sha256')
@@ -37,8 +38,7 @@ const files = process.env.SAMSA_TEST_FILES;
 
 export default defineConfig({
   test: {
-    // Vitest's types declare this only as a command line option.
-    ...{ tagsFilter },
+    ...commandLineOptions,
     tags,
     sequence: { sequencer: LongestFirst },
     include: files === 'slow' ? SLOW_FILES : ['test/**/*.test.ts'],
@@ -66,6 +66,7 @@ export default defineConfig({
     experimental: { fsModuleCache: true, fsModuleCachePath: moduleCache },
     // More workers than cores, since many tests wait on timers.
     maxWorkers: Math.ceil(availableParallelism() * 1.5),
+    coverage: { include: ['src/**/*.ts', 'protocol/**/*.ts'], reporter: ['text-summary', 'html', 'json'] },
     testTimeout: TEST_TIMEOUT_MS,
     hookTimeout: TEST_TIMEOUT_MS,
     expect: { poll: { timeout: POLL_TIMEOUT_MS } },

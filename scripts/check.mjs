@@ -4,22 +4,19 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { refreshIndexes } from './build/indexes.mjs';
-import { ensureInstalled, root } from './common/bootstrap.mjs';
+import { root } from './common/bootstrap.mjs';
+import './install.mjs';
 
 /** @type {Record<string, [bin: string, ...args: string[]]>} */
 const checks = {
   'format and lint': ['@biomejs/biome/bin/biome', 'check', '--error-on-warnings'],
+  'promises and layout': ['oxlint/bin/oxlint', '--type-aware'],
   types: ['typescript/bin/tsc'],
   'types of the console': ['typescript/bin/tsc', '-p', 'console'],
   'layers and cycles': ['vitest/vitest.mjs', 'run', '--reporter=dot', 'test/repository/layering.test.ts'],
   'dead code': ['knip/bin/knip.js'],
 };
 
-ensureInstalled();
-await import('./common/typescript.mjs');
-const { npmInstall } = await import('../compat-tests/harness/install.ts');
-// The suites and benchmarks are checked against the types of their own libraries.
-for (const path of ['.', '../bench/bullmq']) npmInstall(path);
 const refreshed = refreshIndexes();
 if (refreshed.length > 0) console.log(`\n${refreshed.join(', ')}: updated, to be committed`);
 const failed = Object.entries(checks).filter(([name, [bin, ...args]]) => {

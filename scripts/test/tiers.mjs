@@ -34,6 +34,7 @@ export const tiers = {
       alone('gate:slow', 'scripts/test.mjs --slow'),
       alone('gate:compat', COMPAT),
       alone('long', 'scripts/test.mjs --long'),
+      alone('shipped-node', 'scripts/shipped-node.mjs'),
       alone('newest-node', 'scripts/newest-node.mjs'),
       alone('fuzz', `FUZZ_SEED=${FIRST_SEED} FUZZ_SECONDS=3 scripts/fuzz.mjs`),
       ...Object.entries(simulations).map(([name, { short }]) =>
