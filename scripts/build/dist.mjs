@@ -135,8 +135,8 @@ const inAscii = (text) =>
   text.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /**
- * Removes the doc comments that esbuild keeps on class members. The ES modules have them too, and a second copy would
- * add 140 KB to the package.
+ * Removes the doc comments that esbuild keeps on class members. Editors read them from the type declarations, and each
+ * copy would add 140 KB to the package.
  * @param {string} text
  */
 const withoutDocComments = (text) => text.replace(/^ +\/\*\*(?:(?!\*\/).)*\*\/\n/gms, '');
@@ -182,7 +182,7 @@ export async function build({ assetsOnly }) {
   const { outputs, packages } = await withLibraries(esbuild, built);
   for (const { path, text } of outputs) {
     mkdirSync(dirname(path), { recursive: true });
-    const code = path.endsWith('.cjs') ? withoutDocComments(text) : withLazyBuiltins(text);
+    const code = withoutDocComments(path.endsWith('.cjs') ? text : withLazyBuiltins(text));
     writeFileSync(path, inAscii(code), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
   }
   copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));
