@@ -71,8 +71,8 @@ def take(reader, count):
 
 def subscribe(member, topic):
     # A leader that joins before it knows the partitions joins again, and may lose what it is then assigned: FINDINGS.md.
-    member.partitions_for_topic(topic)
     member.subscribe([topic])
+    member.topics()
 
 
 def read(address, topic, count, partition=0):
