@@ -107,11 +107,14 @@ export function checkOffset(offset: number): void {
  * @throws INVALID_RECORD
  */
 export function checkSourceBatch(batch: BatchView): number {
-  return checked(batch).workBytes;
+  return inspectSourceBatch(batch).workBytes;
 }
 
 /** Implements `checkSourceBatch`, and also returns the inner messages of a compressed legacy message. */
-function checked(batch: BatchView): { readonly workBytes: number; readonly messages?: readonly LegacyMessage[] } {
+function inspectSourceBatch(batch: BatchView): {
+  readonly workBytes: number;
+  readonly messages?: readonly LegacyMessage[];
+} {
   const { lastOffset, sizeInBytes, compression } = batch;
   checkOffset(lastOffset);
   if (batch.isControl && (compression !== 'none' || sizeInBytes > MAX_CONTROL_BYTES)) {
@@ -199,7 +202,7 @@ interface Part extends Omit<MirrorAppend, 'records'> {
 function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: number): Generator<Part> {
   let offset = endOffset;
   for (const batch of batches) {
-    const { workBytes, messages } = checked(batch);
+    const { workBytes, messages } = inspectSourceBatch(batch);
     const { baseOffset, nextOffset } = batch;
     if (baseOffset > offset) yield* emptyBatches(offset, baseOffset);
     yield { records: () => storedBytes(batch, messages), baseOffset, nextOffset, workBytes };

@@ -85,7 +85,8 @@ class Service {
       const usual = this.effectsOf(number);
       const replaced = number === victim ? replacements : {};
       const effects = EFFECTS.flatMap((effect) => replaced[effect] ?? usual[effect]);
-      written.push(...{ acknowledged: effects, retried: [...effects, ...effects], failed: [] }[outcome]);
+      if (outcome !== 'failed') written.push(...effects);
+      if (outcome === 'retried') written.push(...effects);
       if (isDriven) {
         requests.set(number, { isAcknowledged: outcome !== 'failed', attempts: outcome === 'retried' ? 2 : 1 });
       }

@@ -114,15 +114,16 @@ export async function offsetHistory(
     const deleted = new Set<string>();
     const earlierEnd = partition.endsEarly ? partition.endOffset : (partition.earlierEnd ?? 0);
     let nextOffset = 0;
+    /** Where the last compaction gap before the restore point ends. It may have held a newer commit of any key. */
     let lastGap = -1;
+    /** Whether the replay has passed the restore point. */
     let isPast = false;
+    /** Whether compaction has removed records that the earlier backup does not have either. */
     let hasNewGap = false;
 
     const apply = ({ key, value, timestamp, offset: position }: Record): void => {
-      if (!isOfType(key, offsetCommitKey)) return;
-      const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
-      // Skip very long names, which Samsa does not accept and which cause hash collisions (ADR 0075).
-      if (place.group.length + place.topic.length > MAX_KEY_LENGTH) return;
+      const place = decodeOffsetCommitKey(key);
+      if (place === undefined) return;
       if (position < earlierEnd && recreated.has(place.topic)) return;
 
       const found = value === null ? null : decode(offsetCommitValue, value);
@@ -172,6 +173,14 @@ export async function offsetHistory(
   });
 
   return { offsets, isComplete, uncertain };
+}
+
+/** Returns the group and partition of an offset commit, or `undefined` for a record that a restore ignores. */
+function decodeOffsetCommitKey(key: Record['key']): Pick<GroupOffset, 'group' | 'topic' | 'partition'> | undefined {
+  if (!isOfType(key, offsetCommitKey)) return undefined;
+  const decoded = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
+  // Skip very long names, which Samsa does not accept and which cause hash collisions (ADR 0075).
+  return decoded.group.length + decoded.topic.length > MAX_KEY_LENGTH ? undefined : decoded;
 }
 
 interface Replayer {

@@ -2,7 +2,7 @@
  * Reads and filters the group configs that a mirror or restore copies. A queue is a share group whose settings are
  * group configs. Besides the topics that it consumes, it may use a retry topic, a dead-letter topic, and a resolution
  * topic, which tracks the dead letters that have been retried or discarded (ADR 0099). "Local" means belonging to the
- * destination cluster rather than to the copy. The `omit` callbacks report what is not copied.
+ * destination cluster rather than to the copy.
  */
 
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
@@ -31,17 +31,25 @@ export async function configsOfGroup(cluster: Cluster, name: string): Promise<Re
 }
 
 /** Leaves out the configs that Samsa does not have, because it would refuse the group's others along with them. */
-export function withKnownConfigs({ group, configs }: GroupConfigs, omit: (sentence: string) => void): GroupConfigs {
+export function withKnownConfigs(
+  { group, configs }: GroupConfigs,
+  reportOmission: (sentence: string) => void,
+): GroupConfigs {
   const isKnown = (name: string) => Object.hasOwn(groupResourceKeys, name) || Object.hasOwn(laterGroupKeys, name);
   const unknown = Object.keys(configs).filter((name) => !isKnown(name));
-  if (unknown.length > 0) omit(`group ${group} has configs that Samsa does not have: ${someOf(unknown)}`);
+  if (unknown.length > 0) reportOmission(`group ${group} has configs that Samsa does not have: ${someOf(unknown)}`);
   return { group, configs: Object.fromEntries(Object.entries(configs).filter(([name]) => isKnown(name))) };
 }
 
 /**
- * Returns the new topics that would become the retry or dead-letter topic of a queue that consumes the cluster's own
- * topics, or that would resolve the dead letters in one of its topics. A name that collides with such a topic counts too,
- * because it would prevent the topic's creation.
+ * Returns the new topics whose names are reserved for the cluster's own queues. If the source's `mail-dlq` were copied
+ * while a local queue has `mail-dlq` as its dead-letter topic, for example, that queue would share it with the source.
+ *
+ * These names are reserved:
+ * - the retry, dead-letter and resolution topics of each queue that consumes a local topic;
+ * - the resolution topic of every local topic, because any topic may hold dead letters;
+ * - any name that collides with one of the above, because it would prevent that topic's creation.
+ *
  * @param hiddenTopics the local topics that the user may not describe. Any queue may consume them unseen.
  */
 export async function topicsOfLocalQueues(
@@ -52,32 +60,53 @@ export async function topicsOfLocalQueues(
 ): Promise<Set<string>> {
   if (newTopics.length === 0) return new Set();
 
-  // Any local topic may be a dead-letter topic, so the name of its resolution topic is always reserved.
-  const reserved = new Set([...localTopics, ...hiddenTopics].map((topic) => resolvedTopicOf({ topic }).toLowerCase()));
-  const spellingsOf = (name: string) => [name.toLowerCase(), unified(name)];
-  const added = new Set(newTopics.flatMap(spellingsOf));
-  const local = new Set(localTopics);
+  const resolutionTopics = [...localTopics, ...hiddenTopics].map((topic) => resolvedTopicOf({ topic }));
+  const reservedKeys = new Set(resolutionTopics.map(ignoringCase));
 
-  for (const { groupId: queue } of (await listGroups(cluster)).filter(({ type }) => type === 'share')) {
+  const newKeys = new Set(newTopics.flatMap(collisionKeysOfTopic));
+  const local = new Set(localTopics);
+  const queues = (await listGroups(cluster)).filter(({ type }) => type === 'share');
+  for (const { groupId: queue } of queues) {
     const configs = await cluster.retrying(() => configsOfGroup(cluster, queue));
-    // The user chooses the dead-letter topic name, so it can also collide by `.` and `_`. Samsa derives the retry and
-    // resolution topic names from a group or topic name, so they can collide only by case.
-    const chosen = deadLetterTopicIn(configs);
-    const topics = topicsOfQueue(queue, configs).map((name) => (name === chosen ? unified(name) : name.toLowerCase()));
-    if (!topics.some((topic) => added.has(topic))) continue;
+    const keys = collisionKeysOfQueue(queue, configs);
+    // Without a collision, there is no need to request what the queue consumes.
+    if (!keys.some((key) => newKeys.has(key))) continue;
 
     const consumed = await cluster.retrying(() => consumedTopics(cluster, queue));
-    if (hiddenTopics.length > 0 || consumed.some((topic) => local.has(topic))) {
-      for (const topic of topics) reserved.add(topic);
-    }
+    const mayConsumeLocalTopic = hiddenTopics.length > 0 || consumed.some((topic) => local.has(topic));
+    if (!mayConsumeLocalTopic) continue;
+
+    for (const key of keys) reservedKeys.add(key);
   }
 
-  return new Set(newTopics.filter((name) => spellingsOf(name).some((each) => reserved.has(each))));
+  const isReserved = (topic: string) => collisionKeysOfTopic(topic).some((key) => reservedKeys.has(key));
+  return new Set(newTopics.filter(isReserved));
 }
 
-/** Topic names collide if they differ only in `.` and `_`, or only in case on a case-insensitive disk. */
-function unified(topic: string): string {
-  return topic.toLowerCase().replaceAll('.', '_');
+/** A collision key is a normalized topic name. A new topic collides with a reserved one that has either of its keys. */
+function collisionKeysOfTopic(topic: string): string[] {
+  return [ignoringCase(topic), ignoringCaseAndSeparators(topic)];
+}
+
+/**
+ * One collision key for each topic of a queue. The user names the dead-letter topic, so both collision rules apply to
+ * it. Samsa derives the other names from a group or topic name, and they can collide only by case.
+ */
+function collisionKeysOfQueue(queue: string, configs: GroupConfigs['configs']): string[] {
+  const deadLetterTopic = deadLetterTopicIn(configs);
+  return topicsOfQueue(queue, configs).map((topic) =>
+    topic === deadLetterTopic ? ignoringCaseAndSeparators(topic) : ignoringCase(topic),
+  );
+}
+
+/** On a case-insensitive disk, `Orders` collides with `orders`. */
+function ignoringCase(topic: string): string {
+  return topic.toLowerCase();
+}
+
+/** As in Kafka, `orders.dlq` also collides with `orders_dlq`. */
+function ignoringCaseAndSeparators(topic: string): string {
+  return ignoringCase(topic).replaceAll('.', '_');
 }
 
 /**
@@ -90,7 +119,7 @@ export async function withoutLocalDeadLetters(
   groups: readonly GroupConfigs[],
   localTopics: readonly string[],
   hiddenTopics: readonly string[],
-  omit: (sentence: string) => void,
+  reportOmission: (sentence: string) => void,
 ): Promise<GroupConfigs[]> {
   const key = CONFIG_OF.deadLetterTopic;
   const named = groups.flatMap(({ configs }) => deadLetterTopicIn(configs) ?? []);
@@ -113,7 +142,7 @@ export async function withoutLocalDeadLetters(
     const current = (await cluster.retrying(() => configsOfGroup(cluster, group)))[key];
     result.push({ group, configs: current === undefined ? others : { ...others, [key]: current } });
     if (current?.trim() === topic) continue;
-    omit(
+    reportOmission(
       `group ${group} does not get the dead-letter topic ${topic}, which belongs to this cluster. ` +
         `Set its ${key} with samsa config set group before it runs, or it may drop failed jobs`,
     );

@@ -19,7 +19,15 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
   checkTimes(settings);
   checkAssignors(settings);
   checkShareLimits(settings);
+  checkNetworkLimits(config, settings);
+  checkSessionTimeouts(config);
+  checkReplication(config);
+  checkAllowedOrigins(config);
+  checkInternalTopicCodecs(config);
+  checkLogCleaner(config, settings);
+}
 
+function checkNetworkLimits(config: PlainFields, settings: Settings): void {
   const { queuedMaxRequestBytes, socketRequestMaxBytes } = config;
   if (queuedMaxRequestBytes > 0 && queuedMaxRequestBytes < socketRequestMaxBytes) {
     throw new ConfigError(
@@ -36,14 +44,18 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
       'max.connections.per.ip=0 rejects every connection; it is allowed only with max.connections.per.ip.overrides.',
     );
   }
+}
 
+function checkSessionTimeouts(config: PlainFields): void {
   if (config.groupMinSessionTimeoutMs > config.groupMaxSessionTimeoutMs) {
     throw new ConfigError(
       `group.min.session.timeout.ms=${config.groupMinSessionTimeoutMs} must not be above ` +
         `group.max.session.timeout.ms (${config.groupMaxSessionTimeoutMs}).`,
     );
   }
+}
 
+function checkReplication(config: PlainFields): void {
   if (config.replicaFetchWaitMaxMs > config.replicaLagTimeMaxMs) {
     throw new ConfigError(
       `replica.fetch.wait.max.ms=${config.replicaFetchWaitMaxMs} must not be above replica.lag.time.max.ms ` +
@@ -57,7 +69,9 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
         `${RACK_AWARE_SELECTOR}; set that, or remove the key.`,
     );
   }
+}
 
+function checkAllowedOrigins(config: PlainFields): void {
   const notAnOrigin = config.accessControlAllowOrigin.find((entry) => entry !== '*' && !isOrigin(entry));
   if (notAnOrigin !== undefined) {
     throw new ConfigError(
@@ -65,7 +79,9 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
         'without a path, or * for any origin.',
     );
   }
+}
 
+function checkInternalTopicCodecs(config: PlainFields): void {
   const codecs = {
     'offsets.topic.compression.codec': config.offsetsTopicCompressionCodec,
     'share.coordinator.state.topic.compression.codec': config.shareCoordinatorStateTopicCompressionCodec,
@@ -76,7 +92,9 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
       `${key}=${codec} is not allowed. Valid values are 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) and 4 (zstd).`,
     );
   }
+}
 
+function checkLogCleaner(config: PlainFields, settings: Settings): void {
   const { logCleanerThreads, logCleanerDedupeBufferSize } = config;
   if (config.logCleanerEnable && logCleanerThreads < 1) {
     throw new ConfigError('log.cleaner.threads must be at least 1; log.cleaner.enable=false turns compaction off.');

@@ -127,7 +127,7 @@ export class KRaftNode {
 
   /** The leader and its endpoints, or undefined if unknown. */
   get leader(): Peer | undefined {
-    const { leaderId, leaderEndpoints } = this.#core.view();
+    const { leaderId, leaderEndpoints } = this.#core.leaderView();
     return leaderId < 0 ? undefined : { id: leaderId, endpoints: leaderEndpoints };
   }
 

@@ -111,7 +111,7 @@ export class RaftCore {
     this.history = history;
     this.nextOffset = options.log.logEndOffset;
     this.lastEpoch = lastEpoch;
-    const onLeft = (before: EpochState): void => this.#left(before);
+    const onLeft = (before: EpochState): void => this.#onStateExit(before);
     this.member = new QuorumMember(options, history, () => this.lastEpoch, onLeft);
   }
 
@@ -207,7 +207,7 @@ export class RaftCore {
   }
 
   /** The fields common to all responses. */
-  view(error: ErrorName = 'NONE'): LeaderView {
+  leaderView(error: ErrorName = 'NONE'): LeaderView {
     const { state, leaderId } = this;
     let leaderEndpoints = leaderId < 0 ? [] : this.endpointsOf(leaderId);
     if (state.name === 'follower') leaderEndpoints = state.leader.endpoints;
@@ -215,7 +215,7 @@ export class RaftCore {
   }
 
   /** Cleans up the previous state after each quorum state transition. */
-  #left(before: EpochState): void {
+  #onStateExit(before: EpochState): void {
     if (before.name === 'follower' && before.snapshot !== null) {
       const { snapshot } = before;
       this.outbox.push(() => void snapshot.abandon().catch(() => {}));
@@ -375,44 +375,58 @@ export class RaftCore {
    */
   async deliver(): Promise<void> {
     const { listener, snapshots } = this.options;
-    const snapshot = snapshots.ids.at(-1);
-    const next = this.#nextDelivery;
-    if (snapshot !== undefined && snapshot.endOffset > 0 && (next === undefined || next < this.log.logStartOffset)) {
+    const snapshot = this.#snapshotToDeliver();
+    if (snapshot !== undefined) {
       listener.onSnapshot(await readSnapshot(snapshots, snapshot), snapshot);
       this.#nextDelivery = snapshot.endOffset;
       this.commitTo(snapshot.endOffset);
     }
 
     this.#nextDelivery ??= this.log.logStartOffset;
-    const until = this.highWatermark ?? 0;
-    while (this.#nextDelivery < until) {
-      // Batches that this replica appended as the current leader are delivered from memory, all others from the log.
-      const own = this.pending.first;
-      if (own !== undefined && own.baseOffset <= this.#nextDelivery) {
-        if (own.lastOffset >= until) break;
-        listener.onCommitted(own);
+    const highWatermark = this.highWatermark ?? 0;
+    while (this.#nextDelivery < highWatermark) {
+      // A batch that this replica appended as the current leader is still in memory.
+      const pending = this.pending.first;
+      if (pending !== undefined && pending.baseOffset <= this.#nextDelivery) {
+        if (pending.lastOffset >= highWatermark) break;
+        listener.onCommitted(pending);
         this.pending.commitFirst();
-        this.#nextDelivery = own.lastOffset + 1;
+        this.#nextDelivery = pending.lastOffset + 1;
         continue;
       }
 
-      const end = Math.min(until, own?.baseOffset ?? until);
-      const before: number = this.#nextDelivery;
-      for await (const view of readLog(this.log, this.#nextDelivery, end)) {
-        if (view.lastOffset >= until) break;
+      // All other batches are read from the log, up to the first one that is in memory.
+      const from: number = this.#nextDelivery;
+      const to = Math.min(highWatermark, pending?.baseOffset ?? highWatermark);
+      for await (const view of readLog(this.log, from, to)) {
+        if (view.lastOffset >= highWatermark) break;
         listener.onCommitted(readBatch(view));
         this.#nextDelivery = view.lastOffset + 1;
       }
-      if (this.#nextDelivery === before) break;
+      // No progress: the next batch is not fully committed yet.
+      if (this.#nextDelivery === from) break;
     }
 
+    this.#maybeAnnounceLeadership(this.#nextDelivery);
+  }
+
+  /** The latest snapshot, if the listener has received nothing yet or its next records are no longer in the log. */
+  #snapshotToDeliver(): OffsetAndEpoch | undefined {
+    const snapshot = this.options.snapshots.ids.at(-1);
+    if (snapshot === undefined || snapshot.endOffset === 0) return undefined;
+
+    const canContinueFromLog = this.#nextDelivery !== undefined && this.#nextDelivery >= this.log.logStartOffset;
+    return canContinueFromLog ? undefined : snapshot;
+  }
+
+  /** Tells the listener that this replica is the leader, once it has received all records of earlier epochs. */
+  #maybeAnnounceLeadership(deliveredEndOffset: number): void {
     const { state } = this;
-    // Notify the listener of leadership only after it has received all records of earlier epochs.
-    if (state.name === 'leader' && state.hasBegun && !state.isAnnounced) {
-      if (this.#nextDelivery < state.progress.epochStartOffset || this.highWatermark === undefined) return;
-      state.isAnnounced = true;
-      listener.onLeader(state.epoch);
-    }
+    if (state.name !== 'leader' || !state.hasBegun || state.isAnnounced) return;
+    if (deliveredEndOffset < state.progress.epochStartOffset || this.highWatermark === undefined) return;
+
+    state.isAnnounced = true;
+    this.options.listener.onLeader(state.epoch);
   }
 
   // Operations of a follower
@@ -457,7 +471,7 @@ export class RaftCore {
       'truncating the metadata log to match the leader',
     );
     await this.log.truncateTo(end);
-    this.#endsAt(end);
+    this.#onTruncated(end);
   }
 
   /**
@@ -475,15 +489,16 @@ export class RaftCore {
   }
 
   /** Updates the in-memory state after the log has been truncated to `end`. */
-  #endsAt(end: number): void {
+  #onTruncated(end: number): void {
     this.history.truncateTo(end);
     this.nextOffset = end;
     this.lastEpoch = this.log.latestEpoch() ?? this.options.snapshots.ids.at(-1)?.epoch ?? 0;
   }
 
   /**
-   * The end offset of the largest epoch less than or equal to `epoch`. Falls back to the snapshot's end offset if the
-   * log has no such epoch.
+   * The end offset of the largest epoch less than or equal to `epoch`. If that epoch ended at or before the start of
+   * the log, returns the ID of the snapshot there. If the epoch cache has no answer, as for a future epoch, returns the
+   * end of the log.
    */
   endOffsetForEpoch(epoch: number): OffsetAndEpoch {
     const first = this.earliestSnapshot;

@@ -50,7 +50,7 @@ export class RaftRequests {
     const core = this.#core;
     this.#checkCluster(request);
     const { replica, replicaEpoch, lastOffset, lastOffsetEpoch, preVote } = request;
-    const refused = (error: ErrorName): VoteResponse => ({ ...core.view(error), voteGranted: false });
+    const refused = (error: ErrorName): VoteResponse => ({ ...core.leaderView(error), voteGranted: false });
     // A candidate has just incremented its epoch, so its log cannot contain records from that epoch. That does not
     // apply to a pre-vote, which does not increment the epoch.
     const isEpochImpossible = preVote ? lastOffsetEpoch > replicaEpoch : lastOffsetEpoch >= replicaEpoch;
@@ -63,7 +63,7 @@ export class RaftRequests {
     const isLogUpToDate = !this.#withholdsVote(replica.id, logEnd) && isUpToDate(logEnd, core.endOffset);
     const voteGranted = grantsVote(core.state, replica, { isLogUpToDate, preVote });
     if (voteGranted && !preVote && 'votedKey' in core.state && core.state.votedKey === null) core.member.vote(replica);
-    return { ...core.view(), voteGranted };
+    return { ...core.leaderView(), voteGranted };
   }
 
   /**
@@ -92,26 +92,26 @@ export class RaftRequests {
     const core = this.#core;
     this.#checkCluster(request);
     const error = this.#validateVoterRequest(request.leaderId, request.leaderEpoch);
-    if (error !== undefined) return core.view(error);
-    if (this.namesSecondLeader(request)) return core.view('INVALID_REQUEST');
+    if (error !== undefined) return core.leaderView(error);
+    if (this.namesSecondLeader(request)) return core.leaderView('INVALID_REQUEST');
     this.observeLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
-    if (!this.#isMeantForThis(request.voter)) return core.view('INVALID_VOTER_KEY');
-    return core.view();
+    if (!this.#isMeantForThis(request.voter)) return core.leaderView('INVALID_VOTER_KEY');
+    return core.leaderView();
   }
 
   endQuorumEpoch(request: EndQuorumEpochRequest): LeaderView {
     const core = this.#core;
     this.#checkCluster(request);
     const error = this.#validateVoterRequest(request.leaderId, request.leaderEpoch);
-    if (error !== undefined) return core.view(error);
-    if (this.namesSecondLeader(request)) return core.view('INVALID_REQUEST');
+    if (error !== undefined) return core.leaderView(error);
+    if (this.namesSecondLeader(request)) return core.leaderView('INVALID_REQUEST');
     this.observeLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
     const { state } = core;
     if (state.name === 'follower' && state.leader.id === request.leaderId) {
       state.hasFetched = false;
       state.deadlineMs = core.nowMs + this.#backoffMs(request.preferredCandidates);
     }
-    return core.view();
+    return core.leaderView();
   }
 
   /**
@@ -170,7 +170,7 @@ export class RaftRequests {
     this.#checkCluster(request);
     const { snapshotId, position } = request;
     const response = (error: ErrorName, size = 0, bytes: Buffer = Buffer.alloc(0)): FetchSnapshotResponse => ({
-      ...core.view(error),
+      ...core.leaderView(error),
       snapshotId,
       size,
       position,
@@ -197,10 +197,10 @@ export class RaftRequests {
       const nodes = core.nextOffset === 0 ? core.voters : [];
       const unknown = { logEndOffset: -1, lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
       const voters = nodes.map((voter) => ({ ...voterKey(voter), ...unknown }));
-      return { ...core.view('NOT_LEADER_OR_FOLLOWER'), highWatermark: -1, voters, observers: [], nodes };
+      return { ...core.leaderView('NOT_LEADER_OR_FOLLOWER'), highWatermark: -1, voters, observers: [], nodes };
     }
     return {
-      ...core.view(),
+      ...core.leaderView(),
       highWatermark: state.progress.highWatermark ?? -1,
       ...state.progress.describe(
         core.voters,
@@ -298,7 +298,7 @@ export class RaftRequests {
 
   #emptyFetch(error: ErrorName): FetchResponse {
     const core = this.#core;
-    const { leaderId, leaderEpoch, leaderEndpoints } = core.view();
+    const { leaderId, leaderEpoch, leaderEndpoints } = core.leaderView();
     return {
       error,
       leaderId,

@@ -178,23 +178,23 @@ export class VoterChanges {
     const core = this.#core;
     return this.#alone(() => {
       const { voter, endpoints, kraftVersions, currentLeaderEpoch } = request;
-      if (this.#wrongCluster(request) !== undefined) return core.view('INCONSISTENT_CLUSTER_ID');
-      if (currentLeaderEpoch < core.epoch) return core.view('FENCED_LEADER_EPOCH');
-      if (currentLeaderEpoch > core.epoch) return core.view('UNKNOWN_LEADER_EPOCH');
+      if (this.#wrongCluster(request) !== undefined) return core.leaderView('INCONSISTENT_CLUSTER_ID');
+      if (currentLeaderEpoch < core.epoch) return core.leaderView('FENCED_LEADER_EPOCH');
+      if (currentLeaderEpoch > core.epoch) return core.leaderView('UNKNOWN_LEADER_EPOCH');
       const notLeading = this.#notLeading();
-      if (notLeading !== undefined) return core.view(notLeading.error);
+      if (notLeading !== undefined) return core.leaderView(notLeading.error);
 
       const { minVersion, maxVersion } = kraftVersions;
       const isRange = minVersion >= 0 && maxVersion >= minVersion;
       const isNamed = voter.id >= 0 && voter.directoryId !== NO_DIRECTORY;
       if (!isRange || !isNamed || !endpoints.some(({ name }) => name === this.#listenerName)) {
-        return core.view('INVALID_REQUEST');
+        return core.leaderView('INVALID_REQUEST');
       }
 
       const level = core.history.kraftVersion;
       const busy = this.#busy('updating');
-      if (busy !== undefined && busy.error !== 'UNSUPPORTED_VERSION') return core.view(busy.error);
-      if (minVersion > level || maxVersion < level) return core.view('INVALID_REQUEST');
+      if (busy !== undefined && busy.error !== 'UNSUPPORTED_VERSION') return core.leaderView(busy.error);
+      if (minVersion > level || maxVersion < level) return core.leaderView('INVALID_REQUEST');
 
       const updated = {
         voterId: voter.id,
@@ -203,18 +203,18 @@ export class VoterChanges {
         kRaftVersionFeature: { minSupportedVersion: minVersion, maxSupportedVersion: maxVersion },
       };
       const voters = withUpdatedVoter(core.voters, updated);
-      if (voters === undefined) return core.view('VOTER_NOT_FOUND');
+      if (voters === undefined) return core.leaderView('VOTER_NOT_FOUND');
 
       const leader = this.#leader()!;
       leader.progress.heardFrom(voter, core.nowMs, core.voters);
       // With kraft.version 0, the update is kept in memory until the version is upgraded.
       if (level === 0) {
         leader.updates.set(voter.id, updated);
-        return core.view();
+        return core.leaderView();
       }
 
       this.#write(voters);
-      return core.view();
+      return core.leaderView();
     });
   }
 

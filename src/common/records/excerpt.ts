@@ -74,37 +74,41 @@ function extract(batch: BatchView, body: Buffer, input: ExcerptLimits): Buffer {
   let start = 0;
   let count = 0;
   let objects = 0;
-  // Whether the excerpt reaches the end of the batch. It may still skip records at the start.
-  let isWhole = true;
+  let reachesEnd = true;
   const { maxObjects = MAX_OBJECTS } = input;
 
   while (cursor.next()) {
     const excess = excessOf(cursor, input.maxRecordBytes);
-    const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= maxObjects;
-    const isAfterGap = cursor.offsetDelta > Math.max(fromDelta, 0);
     if (cursor.offsetDelta < fromDelta) {
       start = cursor.end;
-    } else if (count > 0 ? excess !== undefined || isFull : excess !== undefined && isAfterGap) {
-      // End the excerpt before this record. If it has no records yet, it covers only the offset gap before a record
-      // that exceeds a limit, so that the next read fails at exactly that record.
-      // Always advance, even in a mirrored batch whose offsets do not increase.
-      lastOffsetDelta = Math.max(cursor.offsetDelta - 1, fromDelta, 0);
-      isWhole = false;
-      break;
-    } else if (excess !== undefined) {
+      continue;
+    }
+
+    // A record that exceeds a limit fails only the read that starts exactly at its offset. A read that starts earlier
+    // ends before it, even if the excerpt then covers nothing but an offset gap.
+    const isAtRequestedOffset = count === 0 && cursor.offsetDelta <= Math.max(fromDelta, 0);
+    if (excess !== undefined && isAtRequestedOffset) {
       const offset = batch.baseOffset + cursor.offsetDelta;
       throw new KafkaError(
         'MESSAGE_TOO_LARGE',
         `the record at offset ${offset} has ${excess}; continue at offset ${offset + 1}, or read it with a Kafka client`,
       );
-    } else {
-      count++;
-      objects += cursor.objects;
     }
+
+    const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= maxObjects;
+    if (excess !== undefined || (isFull && count > 0)) {
+      // End before this record, but always advance, even in a mirrored batch whose offsets do not increase.
+      lastOffsetDelta = Math.max(cursor.offsetDelta - 1, fromDelta, 0);
+      reachesEnd = false;
+      break;
+    }
+
+    count++;
+    objects += cursor.objects;
   }
 
-  if (batch.compression === 'none' && isWhole && start === 0) return batch.bytes();
-  const made = withCodec(batch, 'none', body.subarray(start, isWhole ? body.length : cursor.start));
+  if (batch.compression === 'none' && reachesEnd && start === 0) return batch.bytes();
+  const made = withCodec(batch, 'none', body.subarray(start, reachesEnd ? body.length : cursor.start));
   made.writeInt32BE(count, COUNT);
   made.writeInt32BE(lastOffsetDelta, LAST_OFFSET_DELTA);
   return made;
