@@ -14,6 +14,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.admin.AbortTransactionSpec;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
@@ -57,6 +58,7 @@ public final class Workload {
             case "progress" -> current.progress();
             case "create" -> create(words[1], Short.parseShort(words[2]), Arrays.copyOfRange(words, 3, words.length));
             case "offsets" -> committedOffsets(words[1]);
+            case "abort" -> abortOpenTransactions(words[1]);
             case "dump" -> dump(words[1]);
             default -> throw new IllegalArgumentException("unknown command " + words[0]);
         });
@@ -260,6 +262,19 @@ public final class Workload {
             .filter(each -> each.getValue() != null)
             .map(each -> each.getKey() + "=" + each.getValue().offset())
             .collect(Collectors.joining(" "));
+    }
+
+    /** Does what `kafka-transactions.sh abort` does, for every open transaction of a topic. */
+    private static String abortOpenTransactions(String topic) throws Exception {
+        for (var partition : admin.describeProducers(partitionsOf(topic)).all().get().entrySet()) {
+            for (var producer : partition.getValue().activeProducers()) {
+                if (producer.currentTransactionStartOffset().isEmpty()) continue;
+                int coordinatorEpoch = producer.coordinatorEpoch().orElse(0);
+                var transaction = new AbortTransactionSpec(partition.getKey(), producer.producerId(), (short) producer.producerEpoch(), coordinatorEpoch);
+                admin.abortTransaction(transaction).all().get();
+            }
+        }
+        return "";
     }
 
     /** Returns all committed records as "PARTITION,OFFSET,VALUE". Fails while a transaction is open. */

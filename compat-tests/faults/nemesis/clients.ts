@@ -87,6 +87,10 @@ export class Clients {
     return new Map(pairsOf(await this.#services.java.ask(`offsets ${group}`)));
   }
 
+  async abortOpenTransactions(topic: string) {
+    await this.#services.java.ask(`abort ${topic}`);
+  }
+
   /** Reads a whole topic. The promise rejects if the topic has an open transaction. */
   async readAll(topic: string) {
     return parseDump(await this.#services.java.ask(`dump ${topic}`));

@@ -286,7 +286,7 @@ async function expectInSync() {
 
 async function checkRound(prefix: string, input: string, output: string) {
   await stopWorkers('produce', 'transact');
-  const originals = await eventually(() => clients.readAll(input));
+  const originals = await finalRead(input);
   await eventually(async () => {
     const offsets = await clients.committedOffsets(output);
     for (const { partition, next } of originals) {
@@ -294,7 +294,7 @@ async function checkRound(prefix: string, input: string, output: string) {
     }
   });
   await stopWorkers('copy', 'read');
-  const copies = await eventually(() => clients.readAll(output));
+  const copies = await finalRead(output);
   digests.set(input, digestOf(originals)).set(output, digestOf(copies));
 
   const { transactions, reads, commits } = clients.events(input);
@@ -316,6 +316,14 @@ async function checkRound(prefix: string, input: string, output: string) {
   totals.offsetCommits += commits.length;
   log(`checked ${prefix}*: ${anomalies.length} anomalies, ${JSON.stringify(totals)}`);
   return anomalies;
+}
+
+/** Reads a topic whose producers have stopped. */
+async function finalRead(topic: string) {
+  // A node that is not durable may keep a transaction's records and lose its coordinator state, so that the transaction
+  // hangs until an operator aborts it. In every other setup, a hanging transaction fails the run.
+  if (options['expect-loss']) await eventually(() => clients.abortOpenTransactions(topic));
+  return eventually(() => clients.readAll(topic));
 }
 
 async function stopWorkers(...workers: string[]) {
