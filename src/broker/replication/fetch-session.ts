@@ -44,6 +44,7 @@ export interface FetchSessionRequest {
 
 /** Determines which partitions a fetch reads and which results its response includes. */
 export interface FetchContext {
+  /** If this is not NONE, respond with the error and use nothing else of the context. */
   readonly errorCode: number;
   /** The session ID to put in the response if `settle` is not called. It is 0 unless the fetch is incremental. */
   readonly sessionId: number;
@@ -352,14 +353,7 @@ function sessionless(partitions: readonly FetchPartition[]): FetchContext {
 }
 
 function failed(errorCode: number): FetchContext {
-  return {
-    errorCode,
-    sessionId: INVALID_SESSION_ID,
-    partitions: [],
-    recheck: () => errorCode,
-    waits: () => {},
-    settle: () => ({ errorCode, sessionId: INVALID_SESSION_ID, send: [] }),
-  };
+  return { ...sessionless([]), errorCode };
 }
 
 /**

@@ -134,7 +134,7 @@ export class GroupCoordinator implements Coordinator {
       writeTimeoutMs: config.offsetsCommitTimeoutMs,
       compression: config.compression,
       loadBufferBytes: config.offsetsLoadBufferSize,
-      afterQueuedWork: options.afterQueuedWork ?? ((callback) => clock.nextTurn(callback)),
+      afterQueuedWork: options.afterQueuedWork,
     });
 
     this.share = new ShareGroups({

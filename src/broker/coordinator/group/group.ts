@@ -49,7 +49,7 @@ export interface Group {
   isSubscribedTo(topic: string): boolean;
   /** When the offset's retention period started; null if it has not started. */
   idleSince(offset: CommittedOffset): number | null;
-  /** The records that delete the group. */
+  /** The records that delete the group. A share group or streams group must be empty. */
   tombstones(): readonly GroupRecord[];
 }
 

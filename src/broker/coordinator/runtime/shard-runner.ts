@@ -56,9 +56,9 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly loadBuffers?: BufferPool;
   /**
    * Runs the callback once all pending work has been queued. When the linger time is −1, this determines when a batch
-   * is written.
+   * is written. Defaults to `clock.nextTurn`.
    */
-  readonly afterQueuedWork: (callback: () => void) => void;
+  readonly afterQueuedWork?: ((callback: () => void) => void) | undefined;
 }
 
 /** The components that exist only while the partition is loading or active. */
@@ -319,7 +319,7 @@ export class ShardRunner<S extends Shard<R>, R> {
         writer.append(this.partition, batch, this.#leaderEpoch, transactionVersion),
       highWatermark: writer.highWatermark(this.partition),
       enqueue: (work) => this.#enqueue(work),
-      afterQueuedWork,
+      afterQueuedWork: afterQueuedWork ?? ((callback) => clock.nextTurn(callback)),
       onOutOfSync: () => this.#reload(),
     });
 

@@ -91,7 +91,6 @@ export class ShareCoordinator implements Coordinator, Persister {
       writeTimeoutMs,
       compression,
       loadBufferBytes,
-      afterQueuedWork: (callback) => clock.nextTurn(callback),
     });
   }
 

@@ -83,10 +83,6 @@ export class TransactionEndings {
     this.#options = options;
   }
 
-  get size(): number {
-    return this.#endings.size;
-  }
-
   /** Starts completing a transaction whose prepare record is committed. Supersedes any earlier attempt for this ID. */
   begin(transactionalId: string, transaction: Transaction): void {
     if (this.#isClosed) return;

@@ -92,7 +92,6 @@ export class TransactionCoordinator implements Coordinator {
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
       loadBufferBytes: config.loadBufferBytes,
-      afterQueuedWork: (callback) => clock.nextTurn(callback),
     });
 
     this.#endings = new TransactionEndings({

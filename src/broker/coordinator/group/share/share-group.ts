@@ -114,8 +114,7 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
   }
 
   tombstones(): ModernRecord[] {
-    const ofMembers = [...this.members.keys()].flatMap((id) => memberTombstones(this.groupId, id));
-    return [...ofMembers, ...groupTombstones(this.groupId)];
+    return groupTombstones(this.groupId);
   }
 }
 

@@ -167,9 +167,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   }
 
   tombstones(): ModernRecord[] {
-    const { groupId, members, records } = this;
-    const ofMembers = Array.from(members.keys(), (memberId) => records.memberTombstones(groupId, memberId));
-    return [...ofMembers.flat(), ...groupTombstones(groupId)];
+    return groupTombstones(this.groupId);
   }
 }
 
