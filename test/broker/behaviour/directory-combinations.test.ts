@@ -121,6 +121,18 @@ describe('starting with different disks as log directories', () => {
     for (const [index, name] of names.entries()) expect(diskAt(fs, places[index]!)).toEqual(disks.get(name));
   });
 
+  it('two metadata logs are rejected with the number of topics that each contains', async () => {
+    const fs = await machineWith(
+      new Map([
+        ['/first', disks.get('metadata')!],
+        ['/second', disks.get('old metadata')!],
+      ]),
+    );
+    await expect(formatAgain(fs, PLACES)).rejects.toThrow(
+      "/first (2) and /second (1) each hold a metadata log; the number of this node's 2 topics",
+    );
+  });
+
   it('a log directory without meta.properties is rejected until samsa format is run, after which its data is served again', async () => {
     const nameless = new Map(disks.get('data')!);
     nameless.delete('meta.properties');

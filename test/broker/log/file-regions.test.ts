@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { BatchView, batches } from '../../../protocol/records/batch.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
-import type { Isolation, Log } from '../../../src/broker/log/log.ts';
+import type { Isolation, Log, LogOptions } from '../../../src/broker/log/log.ts';
+import { OpenFiles } from '../../../src/broker/log/segments/open-files.ts';
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
 import { append, batch, marker, openLog, produced } from './fixture.ts';
 
@@ -17,7 +18,7 @@ interface Stored {
  * Creates a log with batches of many sizes and some aborted transactions, then reopens it so that the tail cache is
  * empty.
  */
-async function filledLog(random: Random) {
+async function filledLog(random: Random, options: Partial<LogOptions> = {}) {
   const bench = await openLog({ segmentBytes: SEGMENT_BYTES, indexIntervalBytes: 4096 });
   const { fs } = bench;
   const open = fs.open.bind(fs);
@@ -40,7 +41,7 @@ async function filledLog(random: Random) {
     }
   }
   await bench.log.close();
-  const log = await bench.reopen({ wasCleanlyClosed: true });
+  const log = await bench.reopen({ wasCleanlyClosed: true, ...options });
   // Read once, so that the segment file is already open.
   await log.read(0, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
   return { ...bench, log };
@@ -106,6 +107,17 @@ describe('file region reads', () => {
     expect((await read(log, 0, 1e6, 'logEnd', true)).region).toBeUndefined();
     log.updateHighWatermark(log.logEndOffset);
     expect((await read(log, 0, 1e6, 'logEnd', true)).region).toBeDefined();
+  });
+
+  it('mark the log as failed if its evicted file cannot be reopened', async () => {
+    const openFiles = new OpenFiles(1);
+    const { log, fs } = await filledLog(seededRandom(5), { openFiles });
+    log.updateHighWatermark(log.logEndOffset);
+    const { region } = await read(log, 0, 1e6, 'highWatermark', true);
+    await openFiles.closeIdle();
+    fs.inject({ operation: 'open', path: /\.log$/, code: 'EIO' });
+    await expect(contentOf(region!)).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    expect(log.isOffline).toBe(true);
   });
 
   it('mark the log as failed on a disk error', async () => {

@@ -3,8 +3,10 @@ import type { KafkaError } from '../../../protocol/errors.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import { previousBrokerEpoch } from '../../../src/broker/metadata/directories/clean-shutdown.ts';
+import type { FileSystem } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, NOW, readAll, TOPIC_ID, values, withoutChecksum } from './fixture.ts';
 
@@ -59,6 +61,30 @@ describe('LogManager', () => {
     expect(await text(fs, '/data/orders-0/partition.metadata')).toBe(`version: 0\ntopic_id: ${TOPIC_ID}`);
     await expect(logs.getOrCreate(ORDERS, OTHER_ID)).rejects.toMatchObject({ error: 'INCONSISTENT_TOPIC_ID' });
     await logs.close();
+  });
+
+  it('closes an idle segment file and warns once when the process runs out of file descriptors', async () => {
+    const lines: string[] = [];
+    const { fs, open } = bench({ logger: linesLogger(lines) });
+    const onShortage = vi.fn<FileSystem['onShortage']>();
+    Object.assign(fs, { onShortage });
+    const logs = await open();
+    await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
+
+    const [closeIdle] = onShortage.mock.calls[0]!;
+    expect([await closeIdle(), await closeIdle()]).toEqual([true, false]);
+    expect(fs.openPaths).toEqual([]);
+    expect(lines.filter((line) => line.includes('ulimit -n'))).toHaveLength(1);
+    await logs.close();
+  });
+
+  it('shuts down cleanly although the disk could not be opened for a batched flush', async () => {
+    const { fs, open } = bench();
+    vi.spyOn(fs, 'diskFlusher').mockRejectedValue(new Error('EACCES'));
+    const logs = await open();
+    await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
+    await logs.close({ brokerEpoch: 14 });
+    expect(previousBrokerEpoch(fs, ['/data'])).toBe(14);
   });
 
   it('keeps the records of a re-created log when the broker is killed before the next checkpoint', async () => {

@@ -48,6 +48,21 @@ describe('the cache of open files', () => {
     expect(state.opened).toBe(2);
   });
 
+  it('frees the slot of a file that is closed while it fails to open', async () => {
+    const { shared, state, files } = await counted(1, 1);
+    state.fails = true;
+    const outcomes = await Promise.allSettled([shared[0]!.use((file) => file.size()), shared[0]!.close()]);
+    expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
+    expect(files.count).toBe(0);
+  });
+
+  it('frees the slot of a file that fails to close', async () => {
+    const { shared, files } = await counted(1, 1);
+    await shared[0]!.use(async (file) => Object.assign(file, { close: () => Promise.reject(new Error('EIO')) }));
+    await shared[0]!.close();
+    expect(files.count).toBe(0);
+  });
+
   it('closes the least recently used files when the limit is exceeded', async () => {
     const { shared, state } = await counted(3, 2);
     await shared[0]!.use((file) => file.size());

@@ -445,6 +445,87 @@ it('a move that has no space to save what its damaged source lacks does not prev
   expect(await fs.readFile(`${future}/00000000000000000000.log`)).toEqual(Buffer.concat([at(0, 0), at(1, 0)]));
 });
 
+it('startup does not complete a move whose salvage files cannot be copied', async () => {
+  const { fs } = newDisk();
+  const dirs = ['/data', '/other'];
+  for (const dir of dirs) {
+    const { logs, log } = await start(fs, {}, { dirs: [dir] });
+    await commit(log, ['a']);
+    await logs.close();
+  }
+  await fs.rename('/other/orders-0', `/other/orders-0.${'a'.repeat(32)}-future`);
+  await fs.writeFile(`${FIRST_SEGMENT}.salvage`, batch(['discarded']));
+  const options = { dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])), assignedDirectory: () => '/other' };
+
+  const heal = fs.inject({ operation: 'write', path: /^\/other.*\.salvage/, code: 'ENOSPC' });
+  const { logs, log } = await start(fs, {}, options);
+  expect([log.directory, await fs.exists(`${FIRST_SEGMENT}.salvage`)]).toEqual([DIRECTORY, true]);
+  await logs.close();
+
+  heal();
+  expect((await start(fs, {}, options)).log.directory).toBe('/other/orders-0');
+});
+
+it('a log that lost flushed records is closed again if its recovery point cannot be lowered', async () => {
+  const { fs, shorten } = newDisk();
+  const first = await start(fs);
+  await commit(first.log, values('v', 3));
+  await first.logs.close();
+  await shorten(FIRST_SEGMENT, SIZE + 9);
+  fs.inject({ operation: 'write', path: /^\/data\/recovery-point/, code: 'EIO' });
+  const logs = await open(fs, {}, { dirs: ['/data', '/other'] });
+  expect([logs.get(TP), fs.openPaths]).toEqual([undefined, []]);
+});
+
+describe('a tiered log with two holes', () => {
+  /** Loses the offsets 4 and 5 while the log is closed, then 0 and 1 while it is open. None were copied. */
+  async function withHoles() {
+    const { fs } = newDisk();
+    const first = await start(fs, TIERED);
+    await commit(first.log, values('v', 7));
+    await first.logs.close();
+    await fs.remove(`${DIRECTORY}/00000000000000000004.log`);
+    const { logs, log } = await start(fs, TIERED);
+    await fs.remove(FIRST_SEGMENT);
+    await log.dropDeletedSegments();
+    return { fs, logs, log };
+  }
+
+  it('reports them in offset order, also after a restart', async () => {
+    const { fs, logs, log } = await withHoles();
+    const holes = [
+      { from: 0, to: 2 },
+      { from: 4, to: 6 },
+    ];
+    expect(log.holes.from(0)).toMatchObject(holes);
+    expect([log.holes.ahead(0), log.holes.ahead(2)]).toMatchObject(holes);
+    await logs.close();
+    expect((await start(fs, TIERED)).log.holes.from(0)).toMatchObject(holes);
+  });
+
+  it('forgets the one below its local segments once remote storage has the records', async () => {
+    const { fs, log } = await withHoles();
+    await log.tiered.closeCopiedHoles();
+    expect(log.damagedFrom).toBe(0);
+
+    log.tiered.remote = REMOTE as RemotePart;
+    await log.tiered.closeCopiedHoles();
+    expect([log.damagedFrom, await fs.exists(`${FIRST_SEGMENT}.damaged`)]).toEqual([4, false]);
+  });
+});
+
+it('a tiered log opens although the snapshot at its local start is unreadable', async () => {
+  const { fs } = newDisk();
+  const { logs, log } = await start(fs, TIERED);
+  await append(log, produced(7, 0, ['v0']));
+  await commit(log, values('v', 6));
+  log.tiered.remote = REMOTE as RemotePart;
+  await log.deleteOldSegments();
+  await logs.close();
+  fs.inject({ operation: 'read', path: /6\.snapshot$/, code: 'EIO' });
+  expect((await start(fs, TIERED)).log).toMatchObject({ localStartOffset: 6, logEndOffset: 7, isOffline: false });
+});
+
 it('a corrupt offset is still found after a crash has interrupted the truncation before it', async () => {
   for (let step = 1, isDone = false; !isDone; step++) {
     const { fs, block, crash } = newDisk();

@@ -5,7 +5,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { compress } from '../../../protocol/records/compression.ts';
 import { BATCH_HEADER_BYTES } from '../../../protocol/records/layout.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
-import { append, batch, marker, NOW, openLog } from './fixture.ts';
+import { append, batch, marker, NOW, openLog, valuesIn } from './fixture.ts';
 
 const VALUES = Array.from({ length: 50 }, (_, index) => `a value that comes again and again ${index % 5}`);
 
@@ -34,6 +34,17 @@ describe('a topic with compression.type set to', () => {
       expect(first!.sizeInBytes).toBeLessThan(batch(VALUES).length);
     },
   );
+
+  it('a specific codec keeps all batches of an append in order if only some need recompression', async () => {
+    const { log } = await openLog({ compressionType: 'gzip' });
+    await append(
+      log,
+      Buffer.concat([batch(['a']), batch(['b'], { compression: 'gzip' }), batch(['c'])]),
+      'coordinator',
+    );
+    expect((await stored(log)).map(({ compression }) => compression)).toEqual(['gzip', 'gzip', 'gzip']);
+    expect(await valuesIn(log)).toEqual(['a', 'b', 'c']);
+  });
 
   it('`uncompressed` decompresses compressed batches, and leaves the others unchanged', async () => {
     const { log } = await openLog({ compressionType: 'uncompressed' });

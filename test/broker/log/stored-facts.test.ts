@@ -105,6 +105,26 @@ describe('a lost segment', () => {
     expect((await log.read(lost + 1, CONSUMER)).nextOffset).toBe(lost + 2);
   });
 
+  it('at the start of an open log gives readers a retriable error, and the log stays online', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    const log = (await open()).get(ORDERS)!;
+    await fs.remove(segment(0));
+    await expect(log.read(0, CONSUMER)).rejects.toMatchObject({ error: 'REPLICA_NOT_AVAILABLE' });
+    expect((await log.read(2, CONSUMER)).nextOffset).toBe(4);
+  });
+
+  it('can be accepted as lost after the operator has already deleted the file of its hole', async () => {
+    const { fs, logs, open } = await threeSegments();
+    await logs.close();
+    await fs.remove(segment(2));
+    const log = (await open()).get(ORDERS)!;
+    expect(log.damagedFrom).toBe(2);
+    await fs.remove(`${segment(2)}.damaged`);
+    await log.acceptLoss();
+    expect([log.damagedFrom, log.isOffline]).toEqual([undefined, false]);
+  });
+
   it('leaves no hole after a truncation, even if a kill and a power failure follow', async () => {
     const { fs, logs, open } = await threeSegments({}, UNLUCKY);
     await logs.close();

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { buildLegacy } from '../../support/legacy-messages.ts';
 import { append, batch, NOW, openLog, searcher, values } from './fixture.ts';
 
 /** Creates a log with one single-record batch for each given timestamp, and three batches per segment. */
@@ -92,4 +93,16 @@ describe('offsetOfMaxTimestamp', () => {
     const { log } = await openLog();
     expect(await log.offsetOfMaxTimestamp(searcher)).toBeNull();
   });
+});
+
+it('offsetForTimestamp searches inside a compressed legacy message, from the log start offset', async () => {
+  const { log } = await openLog();
+  const messages = [10, 30, 20].map((time) => ({ timestamp: NOW + time, key: null, value: Buffer.from('x') }));
+  await log.appendAsFollower(buildLegacy(messages, { magic: 1, compression: 'gzip' }));
+  log.updateHighWatermark(3);
+  expect(await log.offsetForTimestamp(NOW + 20, searcher)).toMatchObject({ offset: 1, timestamp: NOW + 30 });
+
+  log.incrementLogStartOffset(2);
+  expect(await log.offsetForTimestamp(NOW + 20, searcher)).toMatchObject({ offset: 2, timestamp: NOW + 20 });
+  expect(await log.offsetForTimestamp(NOW + 21, searcher)).toBeNull();
 });

@@ -172,3 +172,30 @@ describe('allocateProducerIds', () => {
     });
   });
 });
+
+it('alterConfigs rejects null values and changes nothing', async () => {
+  const configs = [
+    { name: 'segment.ms', value: null },
+    { name: 'retention.ms', value: '7' },
+  ];
+  const resource = { resourceType: TOPIC, resourceName: 't', configs };
+  const [result] = await requestsTo(test.node.controller).alterConfigs([resource], false);
+  expect(result?.error).toMatchObject({
+    error: 'INVALID_REQUEST',
+    message: 'Null value not supported for : segment.ms',
+  });
+  expect(configsOf(TOPIC, 't')).toEqual({ 'retention.ms': '5' });
+});
+
+it('alterClientQuotas reports a duplicate entity, and applies only its first change', async () => {
+  const entity = new Map([['user', 'alice']]);
+  const results = await requestsTo(test.node.controller).alterClientQuotas({
+    alterations: [1, 2].map((value) => ({ entity, ops: [{ key: 'producer_byte_rate', value }] })),
+    unknownHosts: new Set(),
+    validateOnly: false,
+  });
+  const message = 'Ignoring duplicate entity ClientQuotaEntity(entries={user=alice})';
+  expect(results).toMatchObject([{ error: { error: 'INVALID_REQUEST', message } }]);
+  const [quotas] = test.node.image().clientQuotas.values();
+  expect(quotas?.values.get('producer_byte_rate')).toBe(1);
+});

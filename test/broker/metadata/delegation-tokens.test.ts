@@ -1,6 +1,11 @@
 import { createHmac } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createToken, expireToken, renewToken } from '../../../src/broker/metadata/control/token-control.ts';
+import {
+  createToken,
+  expireToken,
+  isOwnerOrRenewer,
+  renewToken,
+} from '../../../src/broker/metadata/control/token-control.ts';
 import { ImageBuilder } from '../../../src/broker/metadata/image/image-builder.ts';
 import { metadataRecord } from '../../../src/broker/metadata/image/records.ts';
 import { securityRecords } from '../../../src/broker/metadata/image/security-records.ts';
@@ -52,6 +57,12 @@ describe('a delegation token', () => {
     await test.stopBroker();
     node = await test.startBroker();
     expect(tokens()).toEqual([token]);
+  });
+
+  it('is visible without ACLs only to its owner, requester and renewers', async () => {
+    const { token } = await requestsTo(node.controller).createToken({ ...alice, requester: 'User:admin' });
+    const users = ['alice', 'admin', 'bob', 'eve'];
+    expect(users.filter((user) => isOwnerOrRenewer(token, `User:${user}`))).toEqual(['alice', 'admin', 'bob']);
   });
 
   it('can be renewed by its renewers, but not beyond its maximum lifetime', async () => {

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { supportedFeatures } from '../../../src/broker/metadata/features.ts';
 import { securityRecords } from '../../../src/broker/metadata/image/security-records.ts';
 import { requestsTo } from '../../support/controller.ts';
@@ -105,4 +105,16 @@ describe('a failed write to the metadata log', () => {
     expect(securityRecords(test.node.image())).toMatchObject({ acls: new Map(), tokens: new Map() });
     expect(test.node.image().configs(2, 'before').size).toBe(0);
   });
+});
+
+it('a metadata listener that throws is fatal to the node', async () => {
+  const test = new TestNode();
+  const node = await test.start();
+  onTestFinished(async () => {
+    await node.close();
+    test.remove();
+  });
+  const failure = new Error('broken');
+  await expect(node.addListener(() => Promise.reject(failure))).rejects.toThrow();
+  expect(test.failures.map(({ cause }) => cause)).toEqual([failure]);
 });

@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { inBatches } from '../../../src/broker/metadata/control/batches.ts';
+import { type MetadataRecord, metadataRecord } from '../../../src/broker/metadata/image/records.ts';
 import { openRaftLog } from '../../../src/broker/raft/open-raft-log.ts';
 import { requestsTo } from '../../support/controller.ts';
+import { TestCluster } from './control/test-cluster.ts';
 import { TestNode } from './test-node.ts';
 
 /** Kafka's size limit for a metadata log batch. */
@@ -46,5 +49,21 @@ describe('a request that generates a record too large for a metadata log batch',
       { user: 'large', error: null },
     ]);
     expect(test.failures).toEqual([]);
+  });
+});
+
+describe('an atomic operation with more records than fit into one batch', () => {
+  const records = new Array<MetadataRecord>(10_001).fill(metadataRecord('NoOpRecord', 0, {}));
+
+  it('is wrapped in a metadata transaction', () => {
+    const batches = inBatches(records, new TestCluster().state, true);
+    expect(batches.map(({ length }) => length)).toEqual([10_000, 3]);
+    expect(batches[0]![0]!.type).toBe('BeginTransactionRecord');
+    expect(batches[1]!.at(-1)!.type).toBe('EndTransactionRecord');
+  });
+
+  it('is rejected before metadata.version 3.6-IV1, which introduced transactions', () => {
+    const { state } = new TestCluster({ features: { 'metadata.version': 12 } });
+    expect(() => inBatches(records, state, true)).toThrow(expect.objectContaining({ error: 'POLICY_VIOLATION' }));
   });
 });

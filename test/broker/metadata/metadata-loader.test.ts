@@ -51,6 +51,17 @@ describe('metadata listeners', () => {
     expect(names).toEqual(['t']);
   });
 
+  it('receive a snapshot that replaces the image once it is published', async () => {
+    const loading = loader();
+    loading.commit(batch(0, topic('deleted')), 1);
+    const seen: string[][] = [];
+    await loading.addListener((image) => void seen.push([...image.topicsByName.keys()]));
+    loading.loadSnapshot([batch(0, topic('created', 'iYoa2hTtRsGZ0XrC9bBtJQ'))], { endOffset: 10, epoch: 1 });
+    loading.publish();
+    await loading.until(upTo(9));
+    expect(seen).toEqual([['deleted'], ['created']]);
+  });
+
   it('cause the metadata loader to stop if they throw', async () => {
     const failures: Error[] = [];
     const loading = loader(failures);

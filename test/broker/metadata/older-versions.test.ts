@@ -4,7 +4,7 @@ import { METADATA_VERSION } from '../../../src/broker/metadata/features.ts';
 import { DirectoryId, emptyImage } from '../../../src/broker/metadata/image/image.ts';
 import { ImageBuilder } from '../../../src/broker/metadata/image/image-builder.ts';
 import { imageRecords } from '../../../src/broker/metadata/image/image-records.ts';
-import { decodeRecord } from '../../../src/broker/metadata/image/records.ts';
+import { decodeRecord, metadataRecord } from '../../../src/broker/metadata/image/records.ts';
 import { metadataVersionLevel, newClusterFeatures } from '../../../src/broker/metadata/releases.ts';
 import { TestCluster } from './control/test-cluster.ts';
 
@@ -23,6 +23,28 @@ test.each(['3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9'])(
     expect(partitionIn(image)).toEqual(partitionIn(cluster.state));
   },
 );
+
+test('the legacy UnfenceBrokerRecord and FenceBrokerRecord are replayed', () => {
+  const cluster = new TestCluster();
+  cluster.register(1);
+  const broker = { id: 1, epoch: 101 };
+  cluster.apply({ records: [metadataRecord('UnfenceBrokerRecord', 0, broker)], response: null });
+  expect(cluster.state.brokers.get(1)?.fenced).toBe(false);
+  cluster.apply({ records: [metadataRecord('FenceBrokerRecord', 0, broker)], response: null });
+  expect(cluster.state.brokers.get(1)?.fenced).toBe(true);
+});
+
+test('a reassignment keeps one directory per replica at a metadata.version without directory IDs', () => {
+  const cluster = new TestCluster({ features: Object.fromEntries(newClusterFeatures(metadataVersionLevel('3.6')!)) });
+  cluster.start(1, 2);
+  cluster.createTopic('orders', [1]);
+  cluster.reassign('orders', 0, [2, 1]);
+  expect(cluster.partition('orders')).toMatchObject({
+    replicas: [2, 1],
+    directories: [DirectoryId.UNASSIGNED, DirectoryId.MIGRATING],
+  });
+  expect(() => [...imageRecords(cluster.state)]).not.toThrow();
+});
 
 test('the reserved directory IDs match org.apache.kafka.common.DirectoryId', () => {
   const uuid = (low: number): string => Buffer.from([...Array(15).fill(0), low]).toString('base64url');

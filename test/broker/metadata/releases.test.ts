@@ -1,12 +1,13 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { formatDirectories } from '../../../src/broker/metadata/directories/format.ts';
 import type { MetadataImage } from '../../../src/broker/metadata/image/image.ts';
 import { metadataVersionName, NEW_CLUSTER_VERSION } from '../../../src/broker/metadata/releases.ts';
 import { defaultSnapshotConfig } from '../../../src/broker/metadata/snapshot-generator.ts';
 import { openRaftLog } from '../../../src/broker/raft/open-raft-log.ts';
 import { requestsTo } from '../../support/controller.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
 import { TestNode } from './test-node.ts';
 
 const SCRAM = 11;
@@ -65,6 +66,18 @@ describe('a cluster formatted for an older release', () => {
     });
     expect(node.image().brokers.get(1)).toEqual({ ...registered, directories: [directoryId] });
     await test.node.close();
+  });
+
+  it('logs a warning and keeps running if it cannot register its log directories after an upgrade', async () => {
+    await format(BEFORE_DIRECTORIES);
+    const lines: string[] = [];
+    const node = await test.startBroker({ logger: linesLogger(lines) });
+    vi.spyOn(node.controller, 'registerBroker').mockRejectedValue(new Error('unreachable'));
+    const updates = [{ feature: 'metadata.version', level: levels.at(-1)!, upgradeType: 1 }];
+    await node.controller.updateFeatures({ updates, validateOnly: false });
+    await expect.poll(() => lines).toContainEqual(expect.stringContaining('failed to register the log directories'));
+    expect(test.failures).toEqual([]);
+    await node.close();
   });
 
   it('registers its controller after an upgrade to a metadata.version that supports controller registration', async () => {

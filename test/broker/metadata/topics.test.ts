@@ -259,6 +259,13 @@ describe('createPartitions', () => {
     return [result?.error?.error, result?.error?.message];
   };
 
+  it('accepts a manual assignment for new partitions only if its brokers are registered', async () => {
+    await create(topic('grows'));
+    expect((await more('grows', 2, [[7]]))[0]).toBe('INVALID_REPLICA_ASSIGNMENT');
+    await more('grows', 2, [[1]]);
+    expect(test.node.image().topicsByName.get('grows')?.partitions.get(1)).toMatchObject({ replicas: [1], leader: 1 });
+  });
+
   it('adds partitions to an existing topic', async () => {
     await create(topic('grows'));
     expect(await more('grows', 3)).toEqual([undefined, undefined]);

@@ -1,6 +1,12 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { AutoVoters } from '../../../src/broker/metadata/auto-voters.ts';
 import { nextVoterChange, type QuorumSeat } from '../../../src/broker/metadata/control/voter-choice.ts';
+import { metadataRecord } from '../../../src/broker/metadata/image/records.ts';
+import type { ReplicaKey } from '../../../src/broker/raft/replica-key.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
+import { uuid } from './control/test-cluster.ts';
+import { TestNode } from './test-node.ts';
 
 /**
  * Parses a compact description of a quorum. `A1` is voter 1 on machine a, and lowercase `a1` is an observer. The suffix
@@ -81,4 +87,52 @@ test('voter changes always terminate, never remove the leader, keep a majority o
     }),
     { numRuns: 2000 },
   );
+});
+
+test('AutoVoters warns about a voter that it cannot add, and retries until it is closed', async () => {
+  const leader = new TestNode();
+  const metadata = await leader.start();
+  onTestFinished(async () => {
+    await metadata.close();
+    leader.remove();
+  });
+  const { quorum } = metadata;
+  const observers = [2, 3].map((id) => ({ id, directoryId: uuid('D', id) }));
+  const records = observers.map(({ id }) =>
+    metadataRecord('RegisterControllerRecord', 0, {
+      controllerId: id,
+      incarnationId: uuid('I', id),
+      zkMigrationReady: false,
+      endPoints: [{ name: 'CONTROLLER', host: `unreachable${id}`, port: 9093, securityProtocol: 0 }],
+      features: [],
+    }),
+  );
+  await metadata.controller.write(() => ({ records, response: null }));
+
+  // The observers are always caught up, but the leader has no network on which to reach them.
+  const { clock } = leader;
+  const description = quorum.describeQuorum();
+  const caughtUp = (replica: ReplicaKey) => ({
+    ...replica,
+    logEndOffset: quorum.nextOffset,
+    lastFetchTimestamp: clock.now(),
+    lastCaughtUpTimestamp: clock.now(),
+  });
+  vi.spyOn(quorum, 'describeQuorum').mockImplementation(() => ({
+    ...description,
+    voters: description.voters.map(caughtUp),
+    observers: observers.map(caughtUp),
+  }));
+  const addVoter = vi.spyOn(quorum, 'addVoter');
+
+  const lines: string[] = [];
+  const voters = new AutoVoters({ metadata, clock, lostMs: 60_000, fetchTimeoutMs: 100, logger: linesLogger(lines) });
+  await clock.advance(5000);
+  expect(addVoter.mock.calls.length).toBeGreaterThan(1);
+  expect(lines).toEqual([expect.stringContaining('adding voter 2 on unreachable2 failed; will retry')]);
+
+  voters.close();
+  addVoter.mockClear();
+  await clock.advance(5000);
+  expect(addVoter).not.toHaveBeenCalled();
 });

@@ -19,6 +19,14 @@ describe('a newly started replica', () => {
     expect(read.mock.calls.map(([offset]) => offset)).toEqual([5]);
   });
 
+  it('closes a log that it cannot read, and reports the read error even if closing fails', async () => {
+    const node = new ScriptedNode();
+    vi.spyOn(node.log, 'read').mockRejectedValue(new Error('read failed'));
+    const close = vi.spyOn(node.log, 'close').mockRejectedValue(new Error('close failed'));
+    await expect(node.start({ snapshotId: SNAPSHOT, records: 8 })).rejects.toThrow('read failed');
+    expect(close).toHaveBeenCalledOnce();
+  });
+
   it('without voters or bootstrap servers waits for a leader to contact it', async () => {
     const node = await start({ voters: [] });
     await node.advance(300);
@@ -209,6 +217,21 @@ describe('a leader', () => {
     await node.advance(20);
     await lost;
     expect([node.raft.state, node.raft.highWatermark]).toEqual(['follower', highWatermark]);
+  });
+
+  it('rejects a new voter that has no endpoint for the default listener', async () => {
+    const node = await leading();
+    const adding = node.raft.addVoter({
+      clusterId: null,
+      voter: keyOf(4),
+      endpoints: [{ name: 'OTHER', host: 'four', port: 9093 }],
+      ackWhenCommitted: true,
+      timeoutMs: 100,
+    });
+    expect(await node.responseTo(adding)).toEqual({
+      error: 'INVALID_REQUEST',
+      message: expect.stringContaining('Endpoints(endpoints={ListenerName(OTHER)=four/<unresolved>:9093})'),
+    });
   });
 
   it('rejects a voter change while another one is in progress', async () => {

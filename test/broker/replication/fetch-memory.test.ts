@@ -1,7 +1,7 @@
 /** The memory that fetched records keep allocated. */
 import { describe, expect, it } from 'vitest';
 import { TailBudget, TailCache } from '../../../src/broker/log/tail-cache.ts';
-import { batch } from '../log/fixture.ts';
+import { append, batch, openLog } from '../log/fixture.ts';
 import { Replicas } from './replicas.ts';
 
 const LARGE_BYTES = 3_000_000;
@@ -44,5 +44,21 @@ it('every consumer gets a batch that exceeds the fetch memory, which is charged 
     true,
   ]);
   for (const sent of unsent) sent();
+  expect(replicas.fetchMemory.heldBytes).toBe(0);
+});
+
+it('a fetch that fails unexpectedly after a file read rejects and releases its memory', async () => {
+  const replicas = await Replicas.open(1);
+  const { log, reopen } = await openLog();
+  await append(log, batch([textOf(4000)]));
+  await log.close();
+  replicas.leader.replaceLog(await reopen({ wasCleanlyClosed: true }));
+
+  const responseTurn = (): boolean => {
+    if (replicas.fetchMemory.heldBytes > 0) throw new Error('unexpected');
+    return true;
+  };
+  const fetch = replicas.startFetch(undefined, { fetchOffset: 0 }, {}, 1, { responseTurn });
+  await expect(Promise.resolve(fetch)).rejects.toThrow('unexpected');
   expect(replicas.fetchMemory.heldBytes).toBe(0);
 });

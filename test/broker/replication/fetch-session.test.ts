@@ -151,6 +151,18 @@ describe('fetch sessions (KIP-227)', () => {
     expect(withIds.errorCode).toBe(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
   });
 
+  it('invalidate an overtaken incremental fetch, but not a full or sessionless one', () => {
+    const { context, open } = cache();
+    const id = open(1);
+    const earlier = [context(id, 1, []), context(0, 0, [partition(0)]), context(0, -1, [partition(0)])];
+    context(id, 2, []);
+    expect(earlier.map((each) => each.recheck())).toEqual([
+      ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+      ErrorCode.NONE,
+      ErrorCode.NONE,
+    ]);
+  });
+
   it('are closed by a request with epoch −1, or when their last partition is removed', () => {
     const { sessions, context, open } = cache();
     const id = open(1);

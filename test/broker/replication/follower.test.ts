@@ -177,6 +177,16 @@ describe('a follower', () => {
     expect([log.logStartOffset, log.logEndOffset]).toEqual([1, 1]);
   });
 
+  it('adopts the leader’s log start offset even if the disk is too full to store it', async () => {
+    const partition = (await Replicas.open(2)).get(2);
+    const { log, fs } = await openLog({}, { manifest: 'current' });
+    partition.replaceLog(log);
+    fs.inject({ operation: 'write', path: /manifest/, code: 'ENOSPC' });
+    const records = batch(['a', 'b'], { partitionLeaderEpoch: 1 });
+    await partition.follower!.take({ fetchOffset: 0, records, highWatermark: 2, logStartOffset: 1 });
+    expect([log.logStartOffset, log.isOffline]).toEqual([1, false]);
+  });
+
   it('keeps its follower state when only the ISR changes', async () => {
     const replicas = await Replicas.open(2);
     const { follower } = replicas.get(2);

@@ -2,6 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import {
+  DirectoryId,
   emptyImage,
   type MetadataImage,
   type PartitionRegistration,
@@ -147,3 +148,16 @@ it('the last in-sync replica stays offline if its missing log was checkpointed o
     expect(lines).toEqual([expect.stringContaining('1 partition is offline')]);
   }
 });
+
+it.each(['UNASSIGNED', 'MIGRATING'] as const)(
+  'a sole replica whose directory is %s is created at startup only if no log directory is offline',
+  async (id) => {
+    const image = imageWith([1], 1, { directories: [DirectoryId[id]] });
+    expect(namesOf((await start(image)).replicas)).toEqual(['orders-0']);
+
+    const fs = new MemoryFileSystem();
+    fs.inject({ operation: 'makeDirectory', path: /^\/b/, code: 'EIO' });
+    const { replicas } = await start(image, fs);
+    expect(replicas.offline()).toMatchObject([{ topicPartition: ORDERS, mayRecreate: true }]);
+  },
+);

@@ -4,6 +4,7 @@ import { SandboxError } from '../../../../src/common/platform/workers/sandbox.ts
 import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';
 import { GROUP } from '../support/group-fixture.ts';
+import { withGroupConfigs } from '../support/streams-fixture.ts';
 
 /** Creates a group with two members that own three partitions each. */
 async function pair() {
@@ -25,6 +26,24 @@ describe('a consumer group', () => {
     const next = await fixture.report('a', 2, 'orders 0 1 2, payments 0 1');
     expect([next.memberEpoch, assignmentOf(next)]).toEqual([2, null]);
     expect(await fixture.overview()).toEqual({ groupState: 'Stable', a: 'orders 0 1 2, payments 0 1' });
+  });
+
+  it('revokes the partitions of an unsubscribed topic without waiting for the next assignment', async () => {
+    const config = withGroupConfigs({ 'consumer.assignment.interval.ms': 5000 });
+    const fixture = await ConsumerFixture.start({ orders: 2, payments: 1 }, config);
+    await fixture.enter('a', { subscribedTopicNames: ['orders', 'payments'] });
+    const response = await fixture.beat('a', 2, { subscribedTopicNames: ['orders'] });
+    expect([response.memberEpoch, assignmentOf(response)]).toEqual([2, 'orders 0 1']);
+    expect(await fixture.overview()).toMatchObject({ groupState: 'Assigning' });
+  });
+
+  it('allows offsets to be deleted only for topics that no member subscribes to', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1, payments: 1 });
+    await fixture.commit({ 'orders-0': 7, 'payments-0': 8 });
+    await fixture.enter('a');
+    const partitions = ['orders', 'payments'].map((topic) => ({ topic, partition: 0 }));
+    expect(await fixture.coordinator.deleteOffsets(GROUP, partitions)).toEqual(['GROUP_SUBSCRIBED_TO_TOPIC', 'NONE']);
+    expect(await fixture.committed()).toEqual({ 'orders-0': 7 });
   });
 
   it('computes every assignment of a large group in the background, except the first one', async () => {

@@ -132,3 +132,15 @@ describe('a classic group', () => {
     expect((await fixture.join()).error).toBe('INCONSISTENT_GROUP_PROTOCOL');
   });
 });
+
+it('a classic member of a consumer group is asked to rejoin only once its new partitions are released', async () => {
+  const fixture = await ConsumerFixture.start();
+  await fixture.enter('new');
+  const { memberId, generationId } = await fixture.joinWithId();
+  expect(decoded((await fixture.sync(memberId, generationId!)).assignment)).toEqual([]);
+  const kept = assignmentOf(await fixture.beat('new', 2));
+  expect(await fixture.heartbeat(memberId, generationId!)).toBe('NONE');
+
+  await fixture.report('new', 2, kept!);
+  expect(await fixture.heartbeat(memberId, generationId!)).toBe('REBALANCE_IN_PROGRESS');
+});

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { BatchView, batches, records } from '../../../../protocol/records/batch.ts';
+import { groupTombstones } from '../../../../src/broker/coordinator/group/consumer/consumer-records.ts';
 import { groupRecordSerde } from '../../../../src/broker/coordinator/group/group-records.ts';
 import { NEW_CLUSTER_VERSION } from '../../../../src/broker/metadata/releases.ts';
 import { ConsumerFixture } from '../support/consumer-fixture.ts';
@@ -33,4 +34,15 @@ it('a consumer group writes the same records as Apache Kafka for the same member
   await fixture.enter(memberId, { groupId, subscribedTopicNames, rebalanceTimeoutMs }, clientId);
   const written = contents(new BatchView(fixture.writer.appends[0]!.batch));
   expect(written).toEqual(expected);
+});
+
+// The order is that of Kafka's `ConsumerGroup.createGroupTombstoneRecords`.
+it('the resolved regular expressions of a group are deleted before the group itself', () => {
+  const key = { groupId: 'g' };
+  expect(groupTombstones('g', ['orders.*'])).toEqual([
+    { kind: 'ConsumerGroupTargetAssignmentMetadata', key, value: null },
+    { kind: 'ConsumerGroupRegularExpression', key: { ...key, regularExpression: 'orders.*' }, value: null },
+    { kind: 'ConsumerGroupPartitionMetadata', key, value: null },
+    { kind: 'ConsumerGroupMetadata', key, value: null },
+  ]);
 });

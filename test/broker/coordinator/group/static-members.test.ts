@@ -108,6 +108,21 @@ describe('static members', () => {
     expect(joined.members).toHaveLength(1);
   });
 
+  it('lose the leadership, but stay in the group, if they miss a rebalance', async () => {
+    const fixture = await GroupFixture.elected();
+    const first = fixture.join({ instanceId: 'i1', rebalanceTimeoutMs: 1000 });
+    await fixture.clock.advance(0);
+    const { memberId: leader } = await first;
+    await fixture.sync(leader, 1, {}, { instanceId: 'i1' });
+
+    const joining = fixture.joinWithId({ rebalanceTimeoutMs: 1000 });
+    await settled();
+    await fixture.clock.advance(1000);
+    const joined = await joining;
+    expect(joined).toMatchObject({ error: 'NONE', generationId: 2, leader: joined.memberId });
+    expect(joined.members).toContainEqual(expect.objectContaining({ memberId: leader }));
+  });
+
   it('can be removed by instance ID alone', async () => {
     const fixture = await GroupFixture.elected();
     await stableWithInstance(fixture, 1);

@@ -351,6 +351,35 @@ describe('coordinator runtime', () => {
     expect([await read('a'), await read('b')]).toEqual([1, 9]);
   });
 
+  it('stops serving the partition if the reload after an unexpected offset fails', async () => {
+    const { runtime, writer, lines } = counters();
+    await runtime.elect(0, 0);
+    writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('damaged'), value: null }]));
+    expect(await outcome(runtime.write('add', 0, add('a')))).toBe('NOT_COORDINATOR');
+    await expect.poll(() => lines).toContainEqual(expect.stringContaining('a coordinator partition failed'));
+    expect(runtime.state(0)).toBe('FAILED');
+  });
+
+  it('keeps retrying to load a partition until its corrupt batch is repaired', async () => {
+    const { runtime, writer, clock, read } = counters();
+    writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('1') }]));
+    const corrupt = new KafkaError('CORRUPT_MESSAGE', 'invalid checksum');
+    vi.spyOn(writer, 'read').mockRejectedValueOnce(corrupt).mockRejectedValueOnce(corrupt);
+    await expect(runtime.elect(0, 0)).rejects.toBe(corrupt);
+    await clock.advance(600_000);
+    expect(await read('a')).toBe(1);
+  });
+
+  it('logs a completion callback that throws, and still responds', async () => {
+    const { runtime, lines } = counters();
+    await runtime.elect(0, 0);
+    const onCompleted = (): void => {
+      throw new Error('broken');
+    };
+    expect(await runtime.write('add', 0, (shard) => ({ ...add('a')(shard), onCompleted }))).toBe(1);
+    expect(lines).toContain('operation completion callback failed');
+  });
+
   it('runs a computation in the background and applies its result as an operation', async () => {
     const { runtime, clock, shards, read } = counters();
     await runtime.elect(0, 0);

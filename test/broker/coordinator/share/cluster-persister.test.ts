@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { codec } from '../../../../protocol/codec.ts';
 import { ErrorCode, type ErrorName } from '../../../../protocol/errors.ts';
 import { writeShareGroupStateRequest } from '../../../../protocol/schema/85-write-share-group-state.ts';
@@ -17,6 +17,8 @@ interface Sent {
   readonly name: string;
   readonly body: Decoded<typeof writeShareGroupStateRequest>;
   response(error?: ErrorName): void;
+  /** Responds without any results. */
+  ignore(): void;
   fail(): void;
 }
 
@@ -51,9 +53,18 @@ function start(coordinator: number | null = 2) {
         }));
         resolve(asMessage(api[1], { results }));
       };
-      sent.push({ brokerId, name: api[0].name, body, response, fail: () => reject(new Error('connection refused')) });
+      const ignore = (): void => resolve(asMessage(api[1], { results: [] }));
+      sent.push({
+        brokerId,
+        name: api[0].name,
+        body,
+        response,
+        ignore,
+        fail: () => reject(new Error('connection refused')),
+      });
     });
-  const persister = new ClusterPersister({ clock, send, image: () => image, createStateTopic: async () => moveTo(3) });
+  const createStateTopic = vi.fn(async () => moveTo(3));
+  const persister = new ClusterPersister({ clock, send, image: () => image, createStateTopic });
   const key = (partition = 0, groupId = 'g') => ({ groupId, topicId: topicId('jobs'), partition });
   const write = (offset: number, of = key(), leaderEpoch = 0) => {
     const stateBatches = [{ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1 }];
@@ -67,7 +78,7 @@ function start(coordinator: number | null = 2) {
     await clock.advance(ms);
     return sent.splice(0);
   };
-  return { persister, key, write, during, moveTo };
+  return { persister, key, write, during, moveTo, createStateTopic };
 }
 
 it('calls in the same event loop iteration are batched into one request per group', async () => {
@@ -107,6 +118,24 @@ it('reads of state summaries do not delay writes, and queued summary reads are c
     for (const request of sent) request.response();
   }
   expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
+});
+
+it('a call is retried if the share state topic cannot be created', async () => {
+  const { write, during, createStateTopic } = start(null);
+  createStateTopic.mockRejectedValueOnce(new Error('no controller'));
+  const result = write(1);
+  const [request] = await during(1000);
+  request!.response();
+  expect(await result).toBe('NONE');
+  expect(createStateTopic).toHaveBeenCalledTimes(2);
+});
+
+it('a call fails if the response has no result for its partition', async () => {
+  const { key, write, during } = start();
+  const result = write(1, key(0, ''));
+  const [request] = await during();
+  request!.ignore();
+  expect(await result).toBe('INVALID_REQUEST');
 });
 
 it('a late write for a deleted topic does not create the share state topic', async () => {

@@ -5,7 +5,7 @@ import type { RecordSerde, Shard, ShardPorts } from '../../../../src/broker/coor
 import { TimelineMap } from '../../../../src/broker/coordinator/runtime/timeline.ts';
 import { emptyImage } from '../../../../src/broker/metadata/image/image.ts';
 import { TimeBudget } from '../../../../src/common/async/time-budget.ts';
-import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
+import { linesLogger } from '../../../support/lines-logger.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 
@@ -75,6 +75,7 @@ export function counters({ appendLingerMs = 0, maxBatchBytes = 1000 }: CounterOp
   writer.largestBatchBytes = maxBatchBytes;
   const clock = new SimulatedClock();
   const shards: CounterShard[] = [];
+  const lines: string[] = [];
   const runtime = new CoordinatorRuntime<CounterShard, CounterRecord>({
     topic: 'counters',
     writer,
@@ -82,7 +83,7 @@ export function counters({ appendLingerMs = 0, maxBatchBytes = 1000 }: CounterOp
     clock,
     timeBudget: new TimeBudget(clock),
     image: () => emptyImage('cluster'),
-    logger: silentLogger,
+    logger: linesLogger(lines),
     buildShard(ports) {
       const shard = new CounterShard(ports);
       shards.push(shard);
@@ -95,7 +96,7 @@ export function counters({ appendLingerMs = 0, maxBatchBytes = 1000 }: CounterOp
     afterQueuedWork: queueMicrotask,
   });
   const read = (name: string) => runtime.read(0, (shard, committed) => shard.counters.get(name, committed));
-  return { writer, clock, runtime, shards, read };
+  return { writer, clock, runtime, shards, read, lines };
 }
 
 /** Resolves once pending microtasks have run. */

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { outcome, settled } from '../support/counters.ts';
 import { errorOf } from '../support/group-fixture.ts';
@@ -65,6 +65,19 @@ describe('completing a transaction', () => {
     await fixture.clock.advance(1000);
     expect(fixture.markers.written.map(({ partitions }) => partitions.length)).toEqual([2, 2, 1]);
     expect(fixture.states().at(-1)).toBe('COMPLETE_ABORT');
+  });
+
+  it('logs an unexpected error and retries the markers', async () => {
+    const fixture = await TransactionFixture.elected();
+    const producer = await open(fixture);
+    vi.spyOn(fixture.markers, 'leaderOf').mockImplementationOnce(() => {
+      throw new Error('broken');
+    });
+    await fixture.end(producer, true);
+    await settled();
+    expect(fixture.lines).toEqual(['failed to write transaction markers; retrying']);
+    await fixture.clock.advance(10);
+    expect(fixture.states().at(-1)).toBe('COMPLETE_COMMIT');
   });
 
   it('skips the marker for a deleted partition', async () => {

@@ -1,9 +1,9 @@
-/** Tests which nodes can block a feature upgrade. Scenarios and messages are from Kafka's `FeatureControlManager`. */
+/** Tests feature upgrades. Scenarios and messages are from Kafka's `FeatureControlManager`. */
 import { expect, it } from 'vitest';
-import { UpgradeType } from '../../../../protocol/constants.ts';
+import { ConfigResourceType, UpgradeType } from '../../../../protocol/constants.ts';
 import { RecordWriter } from '../../../../src/broker/metadata/control/decision.ts';
 import { updateFeatures } from '../../../../src/broker/metadata/control/feature-control.ts';
-import { METADATA_VERSION, supportedFeatures } from '../../../../src/broker/metadata/features.ts';
+import { ELR_VERSION, METADATA_VERSION, supportedFeatures } from '../../../../src/broker/metadata/features.ts';
 import { TestCluster, uuid } from './test-cluster.ts';
 
 const OLD = 30;
@@ -58,3 +58,15 @@ it.each([
     'controller 2 has not registered, and may not support this feature',
   ],
 ])('a feature upgrade is %s', (_, controllers, broker, reason) => expect(refusal(controllers, broker)).toBe(reason));
+
+it('enabling eligible leader replicas sets min.insync.replicas for the cluster and removes broker overrides', () => {
+  const cluster = new TestCluster({ features: { [ELR_VERSION]: 0 } });
+  cluster.start(1);
+  cluster.alterConfig('1', 'min.insync.replicas', '3');
+
+  const context = { ...STATIC_QUORUM, staticVoterIds: [1], minInsyncReplicas: 2 };
+  const updates = [{ feature: ELR_VERSION, level: 1, upgradeType: UpgradeType.UPGRADE }];
+  cluster.apply(updateFeatures(cluster.state, context, { updates, validateOnly: false }));
+  const minIsr = (name: string) => cluster.state.configs(ConfigResourceType.BROKER, name).get('min.insync.replicas');
+  expect([minIsr(''), minIsr('1')]).toEqual(['2', undefined]);
+});

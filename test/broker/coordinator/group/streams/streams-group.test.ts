@@ -9,7 +9,7 @@ import { type ModernMember, Roster } from '../../../../../src/broker/coordinator
 import { ConsumerFixture } from '../../support/consumer-fixture.ts';
 import { settled } from '../../support/counters.ts';
 import { GROUP } from '../../support/group-fixture.ts';
-import { STATEFUL, StreamsMembers, topologyOf, withGroupConfigs } from '../../support/streams-fixture.ts';
+import { internal, STATEFUL, StreamsMembers, topologyOf, withGroupConfigs } from '../../support/streams-fixture.ts';
 
 async function start(config: Partial<GroupCoordinatorConfig> = {}, partitions = 2) {
   const fixture = await ConsumerFixture.start({ orders: partitions, store: partitions }, config);
@@ -199,6 +199,16 @@ describe('members', () => {
     await expect(group.enter('c', { topology: other })).rejects.toMatchObject({ error: 'INVALID_REQUEST' });
   });
 
+  it('receive the standby partitions of each endpoint', async () => {
+    const { group } = await start(ONE_STANDBY, 1);
+    const userEndpoint = { host: 'b', port: 80 };
+    await group.enter('a');
+    await group.enter('b', { userEndpoint });
+    expect((await group.beat('a', 2)).partitionsByUserEndpoint).toEqual([
+      { userEndpoint, activePartitions: [], standbyPartitions: [{ topic: 'orders', partitions: [0] }] },
+    ]);
+  });
+
   it('receive the endpoints of all members whenever the endpoints change', async () => {
     const { group } = await start();
     const userEndpoint = { host: 'a', port: 80 };
@@ -213,6 +223,20 @@ describe('members', () => {
 });
 
 describe('a streams group', () => {
+  it('is described with its internal topics and task offsets sorted', async () => {
+    const { fixture, group } = await start();
+    await fixture.setTopics({ orders: 11, store: 11, counts: 11 });
+    const stateChangelogTopics = [internal('store'), internal('counts')];
+    await group.enter('a', { topology: topologyOf({ sourceTopics: ['orders'], stateChangelogTopics }) });
+    await group.beat('a', 2, {
+      taskOffsets: [10, 2].map((partition) => ({ subtopologyId: '0', partition, offset: 70 })),
+    });
+    expect(await group.describe()).toMatchObject({
+      topology: { subtopologies: [{ stateChangelogTopics: [{ name: 'counts' }, { name: 'store' }] }] },
+      members: [{ taskOffsets: [{ partition: 2 }, { partition: 10 }] }],
+    });
+  });
+
   it('revokes all tasks and returns the maximum heartbeat interval while a source topic is missing', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
