@@ -7,8 +7,21 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** @param {import('vitest/node').TestProject} project */
-export function setup({ vitest }) {
-  const args = usesPackage(vitest.state.getPaths()) ? [] : ['--assets'];
+export function setup(project) {
+  buildFor(project.vitest.state.getPaths());
+  // In watch mode, the setup runs only once.
+  project.onTestsRerun((tests) => {
+    try {
+      buildFor(tests.map(({ moduleId }) => moduleId));
+    } catch {
+      // The build has printed its errors and removed the outdated files. Keep watching for the fix.
+    }
+  });
+}
+
+/** @param {string[]} tests */
+function buildFor(tests) {
+  const args = usesPackage(tests) ? [] : ['--assets'];
   execFileSync(process.execPath, [join(import.meta.dirname, '..', 'build.mjs'), ...args], { stdio: 'inherit' });
 }
 

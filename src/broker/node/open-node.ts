@@ -158,7 +158,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
   const { config, logger, signal = new AbortController().signal } = options;
 
   let isLoaded = false;
-  // Until the metadata is loaded, assume that there are other nodes.
+  // TLS needs this before `metadata` exists (see below). Until it is loaded, assume that there are other nodes.
   const hasPeers = (): boolean => !isLoaded || nodeIdsOf(metadata).some((id) => id !== config.nodeId);
 
   const services = createServices(options, hasPeers, running);
