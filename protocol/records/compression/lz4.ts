@@ -122,7 +122,10 @@ export function decompressLz4(
       // No other block will overwrite the decoder's memory, so the content need not be copied.
       output = content;
     } else {
-      output ??= outputBuffer(Math.min(outputBound(data, header), maxBytes), isTemporary);
+      output ??= outputBuffer(
+        isOnlyBlock ? content.length : Math.min(outputBound(data, header), maxBytes),
+        isTemporary,
+      );
       output.set(content, written);
     }
     written += content.length;

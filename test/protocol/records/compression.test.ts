@@ -66,6 +66,16 @@ describe.each(ALL)('compression type %s', (type) => {
       { numRuns: 60 },
     );
   });
+
+  it('does not allocate a whole block for a small batch', () => {
+    const small = Buffer.from(Array.from({ length: 200 }, (_, index) => `{"order":${index}}`).join());
+    const compressed = compress(type, small);
+    const results = Array.from({ length: 100 }, () => decompress(type, compressed));
+
+    const allocations = [...new Set(results.map(({ buffer }) => buffer))];
+    const allocatedBytes = allocations.reduce((sum, { byteLength }) => sum + byteLength, 0);
+    expect(allocatedBytes).toBeLessThan(2 * results.length * small.length);
+  });
 });
 
 describe.each(CODECS)('%s decompression', (type) => {
