@@ -21,6 +21,8 @@ export class RecordCursor {
   start: number;
   /** The position just after the current record. */
   end: number;
+  #keyStart = 0;
+  #keyEnd = 0;
   #headersAt = 0;
   /** The position just after the varint that `#finishVarint` has read. */
   #varintEnd = 0;
@@ -93,7 +95,9 @@ export class RecordCursor {
     }
     // Any negative key length means that the key is null.
     this.hasKey = !isNegative(field);
+    this.#keyStart = at;
     if (this.hasKey) at += field >>> 1;
+    this.#keyEnd = at;
     if (at >= end) throw this.#fault('its key does not fit');
 
     field = bytes[at++]!;
@@ -192,6 +196,16 @@ export class RecordCursor {
       at += size;
     }
     return false;
+  }
+
+  /** @internal A zero-copy view of the current record's key. */
+  get key(): Buffer | null {
+    return this.hasKey ? this.#bytes.subarray(this.#keyStart, this.#keyEnd) : null;
+  }
+
+  /** @internal Whether the current record's value is null. */
+  get isTombstone(): boolean {
+    return isNegative(uvarint(this.#bytes, this.#keyEnd));
   }
 
   /** Whether the current record has any headers. */

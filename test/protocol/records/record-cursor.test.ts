@@ -27,7 +27,7 @@ const newRecord = fc
   .map((record): NewRecord => ({ ...record, timestamp: 0 }));
 const newRecords = fc.array(newRecord, { minLength: 1, maxLength: 10 });
 
-type Row = readonly [offset: number, timestamp: number | bigint, hasKey: boolean];
+type Row = readonly [offset: number, timestamp: number | bigint, key: Buffer | null, isTombstone: boolean];
 
 /**
  * Reads the batch with `RecordCursor`. Returns one row of fields per record, or the error name if the batch is
@@ -37,7 +37,7 @@ function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
   const rows: Row[] = [];
   try {
     for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
-      rows.push([batch.baseOffset + cursor.offsetDelta, cursor.timestamp, cursor.hasKey]);
+      rows.push([batch.baseOffset + cursor.offsetDelta, cursor.timestamp, cursor.key, cursor.isTombstone]);
     }
     return rows;
   } catch (failure) {
@@ -48,7 +48,12 @@ function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
 /** Reads the batch with `records`, to provide the expected result for `RecordCursor`. */
 function byRecords(batch: BatchView): Row[] | string {
   try {
-    return [...records(batch)].map((each) => [each.offset, each.exactTimestamp ?? each.timestamp, each.key !== null]);
+    return [...records(batch)].map((each) => [
+      each.offset,
+      each.exactTimestamp ?? each.timestamp,
+      each.key,
+      each.value === null,
+    ]);
   } catch (failure) {
     return errorOf(failure);
   }

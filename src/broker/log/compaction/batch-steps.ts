@@ -4,15 +4,10 @@
  * `Cleaner.buildOffsetMapForSegment`, `Cleaner.cleanInto` and `MemoryRecords.filterTo`.
  */
 
-import {
-  type BatchView,
-  type NewRecord,
-  type Record,
-  recordBytes,
-  recordsIn,
-} from '../../../../protocol/records/batch.ts';
+import { BatchView, type NewRecord, type Record, recordBytes } from '../../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch, buildFiltered } from '../../../../protocol/records/builder.ts';
 import { DecompressedTooLargeError } from '../../../../protocol/records/compression.ts';
+import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { freeMemory } from '../../../common/platform/free-memory.ts';
 import type { Wait } from '../../../common/platform/workers/executor.ts';
@@ -23,8 +18,6 @@ import type { TransactionTracker } from './transaction-tracker.ts';
 
 /** The number of records processed between yields (about 0.5 ms of work). */
 const RECORDS_PER_STEP = 256;
-/** A few kilobytes of a compressed batch can hold millions of headers, which take gigabytes once decoded. */
-const MAX_DECODED_HEADERS = 0;
 
 export type Steps<T> = Generator<Wait | undefined, T>;
 
@@ -56,17 +49,20 @@ export function* indexBatch(batch: BatchView, options: IndexOptions): Steps<bool
   const { map, transactions, startOffset, limits } = options;
   const isAborted = transactions.pass(batch);
   if (!batch.isControl && !isAborted) {
-    const isFull = yield* withBody(batch, limits, (body) => indexRecords(recordsOf(batch, body), options));
+    const isFull = yield* withBody(batch, limits, (body) => indexRecords(batch, body, options));
     if (isFull) return true;
   }
   if (batch.lastOffset >= startOffset) map.latestOffset = batch.lastOffset;
   return false;
 }
 
-function* indexRecords(all: Iterable<Record>, { map, startOffset, maxKeys }: IndexOptions): Steps<boolean> {
+function* indexRecords(batch: BatchView, body: Body, { map, startOffset, maxKeys }: IndexOptions): Steps<boolean> {
+  const { baseOffset } = batch;
   let count = 0;
-  for (const { key, offset } of all) {
+  for (const cursor = cursorOver(batch, body); cursor.next(); ) {
     if (++count % RECORDS_PER_STEP === 0) yield;
+    const { key } = cursor;
+    const offset = baseOffset + cursor.offsetDelta;
     if (key === null || offset < startOffset) continue;
     if (map.size >= maxKeys) return true;
     if (map.needsGrowth) yield* map.grow();
@@ -131,20 +127,17 @@ function* filterRecords(
   options: FilterOptions,
 ): Steps<Buffer | undefined> {
   const { isControl, deleteHorizonMs } = batch;
-  // A batch can have millions of records, so decode them again in a second pass instead of keeping them in memory.
-  const read = (): Iterable<Record> => recordsOf(batch, body);
 
   const isKept = new Uint8Array(Math.max(Math.min(batch.count, body.length), 0));
   let count = 0;
   let keptCount = 0;
   let hasTombstones = false;
-  for (const record of read()) {
-    const index = count++;
-    if (count % RECORDS_PER_STEP === 0) yield;
-    if (!isControl && !shouldRetainRecord(record, batch, options)) continue;
-    isKept[index] = 1;
+  for (const cursor = cursorOver(batch, body); cursor.next(); ) {
+    if (++count % RECORDS_PER_STEP === 0) yield;
+    if (!isControl && !shouldRetainRecord(cursor, batch, options)) continue;
+    isKept[cursor.index] = 1;
     keptCount++;
-    if (record.value === null) hasTombstones = true;
+    if (cursor.isTombstone) hasTombstones = true;
   }
   if (keptCount === 0) return undefined;
 
@@ -153,7 +146,10 @@ function* filterRecords(
   if (batch.magic >= 2 && keptCount === count && horizonMs === deleteHorizonMs) return batch.bytes();
 
   const header = rebuiltHeaderOf(batch, horizonMs);
-  if (!Buffer.isBuffer(body)) return converted(() => keptOf(read(), isKept), header);
+  if (!Buffer.isBuffer(body)) {
+    const kept = body.filter((_, index) => isKept[index] === 1);
+    return converted(kept, header);
+  }
   const maxBytes = batch.compression === 'none' ? Number.POSITIVE_INFINITY : options.limits.maxBatchBytes;
   return buildFiltered(batch, body, isKept, header, maxBytes, () => free(batch, body));
 }
@@ -206,13 +202,9 @@ function free({ compression }: BatchView, body: Body): void {
   if (Buffer.isBuffer(body) && compression !== 'none') freeMemory(body);
 }
 
-function recordsOf(batch: BatchView, body: Body): Iterable<Record> {
-  return Buffer.isBuffer(body) ? recordsIn(batch, () => body, batch.count, MAX_DECODED_HEADERS) : body;
-}
-
-function* keptOf(all: Iterable<Record>, isKept: Uint8Array): Generator<Record> {
-  let index = 0;
-  for (const record of all) if (isKept[index++] === 1) yield record;
+/** Legacy messages are converted first, because a cursor reads only magic 2. */
+function cursorOver(batch: BatchView, body: Body): RecordCursor {
+  return Buffer.isBuffer(body) ? new RecordCursor(batch, body) : new RecordCursor(new BatchView(converted(body)));
 }
 
 function isLastOf(batch: BatchView, last: LastRecord | undefined): boolean {
@@ -222,11 +214,13 @@ function isLastOf(batch: BatchView, last: LastRecord | undefined): boolean {
   return batch.isControl && batch.producerEpoch === last.producerEpoch;
 }
 
-function shouldRetainRecord({ key, value, offset }: Record, batch: BatchView, options: FilterOptions): boolean {
+function shouldRetainRecord(cursor: RecordCursor, batch: BatchView, options: FilterOptions): boolean {
   const { map, keepsLegacyTombstones } = options;
+  const { key } = cursor;
+  const offset = batch.baseOffset + cursor.offsetDelta;
   if (offset > map.latestOffset) return true;
   if (key === null || offset < map.get(key)) return false;
-  if (value !== null) return true;
+  if (!cursor.isTombstone) return true;
   return batch.magic < 2 ? keepsLegacyTombstones : !hasExpired(batch, options);
 }
 
@@ -253,23 +247,14 @@ function rebuiltHeaderOf(batch: BatchView, deleteHorizonMs: number | null): Batc
   };
 }
 
-/** Builds a batch with magic 2 from the retained messages of a legacy message. */
-function converted(kept: () => Iterable<Record>, header: BatchOptions): Buffer {
-  const { baseOffset, lastOffset } = rangeOf(kept());
-  return buildBatch(withDeltas(kept(), baseOffset), {
-    ...header,
-    baseOffset,
-    lastOffsetDelta: lastOffset - baseOffset,
-  });
+/** Builds a batch with magic 2 from one or more legacy messages. */
+function converted(messages: readonly Record[], header: BatchOptions = {}): Buffer {
+  const baseOffset = messages[0]!.offset;
+  return buildBatch(withDeltas(messages, baseOffset), { ...header, baseOffset });
 }
 
 function* withDeltas(all: Iterable<Record>, baseOffset: number): Generator<NewRecord> {
   for (const record of all) yield { ...record, offsetDelta: record.offset - baseOffset };
-}
-
-function rangeOf(all: Iterable<Record>): { readonly baseOffset: number; readonly lastOffset: number } {
-  const offsets = Array.from(all, ({ offset }) => offset);
-  return { baseOffset: offsets[0]!, lastOffset: offsets.at(-1)! };
 }
 
 function emptied(batch: BatchView): Buffer {

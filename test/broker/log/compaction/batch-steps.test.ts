@@ -5,6 +5,7 @@ import { filterBatch } from '../../../../src/broker/log/compaction/batch-steps.t
 import { OffsetMap } from '../../../../src/broker/log/compaction/offset-map.ts';
 import { TransactionTracker } from '../../../../src/broker/log/compaction/transaction-tracker.ts';
 import { runToEnd } from '../../../../src/common/platform/workers/executor.ts';
+import { buildLegacy } from '../../../support/legacy-messages.ts';
 import { NOW } from '../fixture.ts';
 
 const MAX_BATCH_BYTES = 32 * 1024 ** 2;
@@ -45,4 +46,19 @@ it('header keys that are not UTF-8 are kept as they are, and so do not grow', ()
   const sent = buildBatch([record('old', Buffer.of(1)), { ...record('new', Buffer.of(1)), headers }]);
   sealed(sent.fill(0xff, sent.length - 5, sent.length - 1));
   expect(recordBytes(filtered(sent)).subarray(-6)).toEqual(sent.subarray(-6));
+});
+
+it.each([0, 1] as const)('a compressed message with magic %d and gaps keeps the offsets of its records', (magic) => {
+  const sent = [
+    { ...record('old', Buffer.of(1)), offsetDelta: 1 },
+    { ...record('a', Buffer.of(1)), offsetDelta: 3 },
+    { ...record('deleted', null), offsetDelta: 4 },
+    { ...record('old', Buffer.of(2)), offsetDelta: 9 },
+    { ...record('old', Buffer.of(3)), offsetDelta: 10 },
+  ];
+
+  const batch = filtered(buildLegacy(sent, { magic, baseOffset: 999_990, compression: 'gzip' }));
+
+  expect(Array.from(records(batch), ({ offset, key }) => `${offset} ${key}`)).toEqual(['999993 a', '1000000 old']);
+  expect([batch.magic, batch.compression, batch.baseOffset, batch.lastOffset]).toEqual([2, 'gzip', 999_993, 1_000_000]);
 });
