@@ -111,7 +111,6 @@ class Cleaning {
   readonly #toJob: ChannelWriter<CompactionCommand>;
   readonly #fromJob: ChannelReader<CompactionResponse>;
   readonly #permits: ChannelWriter<null>;
-  readonly #chunkBytes: number;
   #readBytes = 0;
   #writtenBytes = 0;
 
@@ -129,8 +128,6 @@ class Cleaning {
     this.#toJob = new ChannelWriter(inbound);
     this.#fromJob = new ChannelReader(outbound);
     this.#permits = new ChannelWriter(permits);
-    // Use chunks small enough that more can be queued in the ring buffer while the job processes one.
-    this.#chunkBytes = Math.floor(this.#toJob.maxBytes / 2);
   }
 
   async run(): Promise<CleanResult> {
@@ -325,7 +322,7 @@ class Cleaning {
     await this.#command({ type: 'offsets', baseOffset: segment.baseOffset, endOffset: this.#log.endOf(segment) });
     const end = segment.sizeInBytes;
     for (let at = position; at < end && !isEnough(); ) {
-      const room = await settled(this.#toJob.room(Math.min(this.#chunkBytes, end - at)));
+      const room = await settled(this.#toJob.room(Math.min(this.#toJob.maxBytes, end - at)));
       this.#check();
       const bytes = await segment.readInto(room, at);
       if (bytes === 0) {

@@ -242,6 +242,8 @@ class CompactionSteps {
   }
 }
 
+const WORD_BYTES = 8;
+
 /** Reassembles complete batches from chunks of any size. */
 class CutBatches {
   #bytes = Buffer.alloc(0);
@@ -264,13 +266,15 @@ class CutBatches {
 
   add(bytes: Buffer): void {
     const rest = this.#end - this.#start;
-    const wanted = rest + bytes.length;
+    // V8 copies shared memory one byte at a time, unless the source and the target have the same alignment.
+    const start = (bytes.byteOffset - rest) & (WORD_BYTES - 1);
+    const wanted = start + rest + bytes.length;
     // Double the buffer when a batch spans several chunks, to avoid reallocating for every chunk.
     const to = wanted > this.#bytes.length ? Buffer.allocUnsafeSlow(Math.max(wanted, rest * 2)) : this.#bytes;
-    this.#bytes.copy(to, 0, this.#start, this.#end);
-    bytes.copy(to, rest);
+    this.#bytes.copy(to, start, this.#start, this.#end);
+    bytes.copy(to, start + rest);
     this.#bytes = to;
-    this.#start = 0;
+    this.#start = start;
     this.#end = wanted;
   }
 
