@@ -20,14 +20,18 @@ export interface WorkerExecutorOptions {
    * additional, low-priority thread.
    */
   readonly threads?: number;
-  /** How long an idle thread is kept. */
+  /** How long an idle thread is kept. Default: 10 seconds, or 5 minutes after a long job. */
   readonly idleMs?: number;
   /** The heap limit per job. Buffers do not count. */
   readonly maxHeapMb?: number;
 }
 
 const MAX_THREADS = 4;
-const IDLE_MS = 10_000;
+/**
+ * The cleaner looks for work every 15 seconds by default, so its thread must outlast several such pauses. A new thread
+ * spends up to a second of CPU on loading and optimizing its code (ADR 0007).
+ */
+const IDLE_MS: Record<ThreadKind, number> = { short: 10_000, large: 10_000, long: 300_000 };
 /**
  * The default heap limit per job. It must be large because, although a large batch is stored outside the heap, the
  * records decoded from it are heap objects.
@@ -114,7 +118,7 @@ export class WorkerExecutor implements Executor {
     const timer = setTimeout(() => {
       this.#idle.delete(thread);
       void thread.end(closed('a job'));
-    }, this.#options.idleMs ?? IDLE_MS);
+    }, this.#options.idleMs ?? IDLE_MS[thread.kind]);
     timer.unref();
     this.#idle.set(thread, timer);
   }
