@@ -4,6 +4,7 @@ import { ATTRIBUTES, BATCH_HEADER_BYTES, COMPRESSION_MASK, COUNT } from '../../.
 import { readInt32 } from '../../../../protocol/wire/integers.ts';
 import type { BytePool, Lease } from '../../../common/async/byte-pool.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
+import { bufferOf } from '../../../common/collections/kept-copy.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import {
   COMPRESSED_LOOP_BYTES,
@@ -221,8 +222,4 @@ function failureOf(error: unknown, name: string): KafkaError | undefined {
   // Do not fall back to the event loop: a batch that crashed a worker thread would crash the broker as well.
   const message = `a batch for ${name} cannot be prepared: ${error instanceof Error ? error.message : error}`;
   return new KafkaError('UNKNOWN_SERVER_ERROR', message, { cause: error });
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
