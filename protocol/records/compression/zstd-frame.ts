@@ -27,8 +27,6 @@ export interface ZstdFrame {
    * declares is not trusted.
    */
   readonly bound: number;
-  /** The limit on a block's size, both before and after decompression. */
-  readonly maxBlockBytes: number;
 }
 
 /**
@@ -85,5 +83,5 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
     at += 3 + (type === RLE_BLOCK ? 1 : size);
   }
   if ((descriptor & CHECKSUM_FLAG) !== 0) at += 4;
-  return { start, end: at, bound, maxBlockBytes };
+  return { start, end: at, bound };
 }
