@@ -266,8 +266,9 @@ class CutBatches {
 
   add(bytes: Buffer): void {
     const rest = this.#end - this.#start;
-    // V8 copies shared memory one byte at a time, unless the source and the target have the same alignment.
-    const start = (bytes.byteOffset - rest) & (WORD_BYTES - 1);
+    // V8 copies shared memory one byte at a time, unless the source and the target have the same alignment. Aligning
+    // moves the incomplete batch, which is not worth it once that is larger than a chunk.
+    const start = rest > bytes.length ? 0 : (bytes.byteOffset - rest) & (WORD_BYTES - 1);
     const wanted = start + rest + bytes.length;
     // Double the buffer when a batch spans several chunks, to avoid reallocating for every chunk.
     const to = wanted > this.#bytes.length ? Buffer.allocUnsafeSlow(Math.max(wanted, rest * 2)) : this.#bytes;
