@@ -8,6 +8,7 @@ import { reusingDecoder } from '../../../protocol/records/compression/zstd-strea
 import type { Zstd } from '../../../protocol/records/compression/zstd-wasm.ts';
 import { text, zstdStream } from './foreign-frames.ts';
 
+/** The types are those of Node 20, which has no zstd. */
 const zlib = nodeZlib as unknown as { zstdDecompressSync(): Buffer };
 const MAX_BYTES = 1024 ** 2;
 
@@ -41,6 +42,12 @@ describe.runIf('zstdDecompressSync' in nodeZlib)('the reused zstd stream', () =>
     expect(outcomeOf(zstd, zstdStream, 100)).toBe('MESSAGE_TOO_LARGE');
     for (let round = 0; round < 3; round++) expect(outcomeOf(zstd, zstdStream)).toBe(text.toString('latin1'));
     expect(fallback).toHaveBeenCalledOnce();
+  });
+
+  it.each([-1, 0, 1])('reads a frame that differs by %d bytes from the largest one that reuses it', (difference) => {
+    const zstd = nodeZstd()!;
+    const content = Buffer.alloc(2 * 1024 ** 2 + difference, text);
+    expect(zstd.decompress(zstd.compress(content, 3), content.length).equals(content)).toBe(true);
   });
 
   it('does not overwrite a result that is not temporary', () => {
