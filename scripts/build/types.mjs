@@ -57,7 +57,7 @@ async function bundleTypes(entries, dir) {
  */
 function emit(sources, outDir) {
   const declarations = { declaration: true, emitDeclarationOnly: true, stripInternal: true };
-  const compilerOptions = { ...declarations, noEmit: false, rootDir: root, outDir };
+  const compilerOptions = { ...declarations, noEmit: false, incremental: false, rootDir: root, outDir };
   const files = sources.map((source) => join(root, source));
   const config = join(outDir, 'tsconfig.json');
   writeFileSync(config, JSON.stringify({ extends: join(root, 'tsconfig.json'), compilerOptions, files, include: [] }));
