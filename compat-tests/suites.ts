@@ -83,6 +83,11 @@ const clients: Suites = {
     files: ['clients/kafkajs/kafkajs.test.ts'],
     full: '--node-lts',
   },
+  'codecs-lts': {
+    does: 'the codec tests on the newest LTS version of Node, whose own zstd is missing from Node 20',
+    tier: 'gate',
+    files: ['clients/codecs-lts.test.ts'],
+  },
   connect: {
     does: 'Kafka Connect, while workers and the broker are killed',
     tier: 'nightly',

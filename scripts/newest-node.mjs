@@ -32,6 +32,7 @@ const tests = [
   'test/common/platform/tls-front.test.ts',
   'test/broker/peers/node-connections.test.ts',
   'test/protocol/records/compression.test.ts',
+  'test/protocol/records/decoder-isolation.test.ts',
   'test/protocol/records/frame-options.test.ts',
   'test/protocol/records/zstd-stream.test.ts',
   'test/packaging/startup.test.ts',

@@ -23,10 +23,14 @@ export interface ZstdFrame {
   readonly start: number;
   readonly end: number;
   /**
-   * An upper bound on the frame's decompressed size, computed from its block headers. The content size that the frame
-   * declares is not trusted.
+   * An upper bound on the frame's decompressed size, computed from its block headers. A declared content size can
+   * only lower it.
    */
   readonly bound: number;
+  /** The decompressed size that the header declares, if any. */
+  readonly contentBytes: number | undefined;
+  /** How much earlier content a streaming decoder must keep. */
+  readonly windowBytes: number;
 }
 
 /**
@@ -64,13 +68,17 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
   const contentSizeCode = descriptor >> 6;
   const contentSizeBytes = contentSizeCode === 0 && isSingleSegment ? 1 : CONTENT_SIZE_BYTES[contentSizeCode]!;
   let at = start + 5 + (isSingleSegment ? 0 : 1) + DICTIONARY_ID_BYTES[descriptor & 3]! + contentSizeBytes;
-  const window = data[start + 5] ?? 0;
-  const windowBytes = isSingleSegment ? MAX_BLOCK_BYTES : 2 ** (10 + (window >> 3)) * (1 + (window & 7) / 8);
-  if (windowBytes > MAX_WINDOW_BYTES) {
+  if (at > data.length) throw corrupt('zstd', `is truncated in the frame at byte ${start}`);
+  const contentBytes = readContentSize(data, at - contentSizeBytes, contentSizeBytes);
+
+  const window = data[start + 5]!;
+  // A single segment always declares its content size, which is also its window.
+  const windowBytes = isSingleSegment ? contentBytes! : 2 ** (10 + (window >> 3)) * (1 + (window & 7) / 8);
+  if (!isSingleSegment && windowBytes > MAX_WINDOW_BYTES) {
     throw corrupt('zstd', 'has a window that is too large for Java consumers; use a windowLog of at most 27');
   }
 
-  const maxBlockBytes = Math.min(windowBytes, MAX_BLOCK_BYTES);
+  const maxBlockBytes = isSingleSegment ? MAX_BLOCK_BYTES : Math.min(windowBytes, MAX_BLOCK_BYTES);
   let bound = 0;
   for (let isLast = false; !isLast; ) {
     if (at + 3 > data.length) throw corrupt('zstd', `is truncated in the frame at byte ${start}`);
@@ -83,5 +91,12 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
     at += 3 + (type === RLE_BLOCK ? 1 : size);
   }
   if ((descriptor & CHECKSUM_FLAG) !== 0) at += 4;
-  return { start, end: at, bound };
+  return { start, end: at, bound: Math.min(bound, contentBytes ?? bound), contentBytes, windowBytes };
+}
+
+/** Reads the `Frame_Content_Size` field. Returns undefined if its length is 0. */
+function readContentSize(data: Buffer, at: number, length: number): number | undefined {
+  if (length === 0) return undefined;
+  if (length === 8) return Number(data.readBigUInt64LE(at));
+  return data.readUIntLE(at, length) + (length === 2 ? 256 : 0);
 }

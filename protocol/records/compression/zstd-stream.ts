@@ -1,7 +1,7 @@
 /**
  * Decompresses zstd frames with one long-lived stream of `node:zlib`. Node's synchronous API creates a stream, a window
  * and an output buffer for each call, which costs as much as decompressing an ordinary batch. Reusing a stream
- * synchronously needs two undocumented properties, so callers must be able to fall back to that API (ADR 0280).
+ * synchronously needs two undocumented properties, so callers need another decoder to fall back to (ADR 0280).
  */
 import type { Transform } from 'node:stream';
 
@@ -22,7 +22,8 @@ export interface ZstdStream extends Transform {
 }
 
 /**
- * Decompresses one complete frame, as found by `zstdFrames`, until it ends or `output` is full.
+ * Decompresses one complete frame, as found by `zstdFrames`, until it ends or `output` is full. The frame's bound must
+ * fit its window.
  * @returns the number of bytes written, or undefined if the frame is malformed or empty, or the stream is not reusable
  */
 export type ZstdFrameDecoder = (frame: Buffer, output: Buffer) => number | undefined;

@@ -22,7 +22,7 @@ export interface Zstd {
    */
   decompress(data: Buffer, maxBytes: number, isTemporary?: boolean): Buffer;
   /** Discards the module if its memory has grown. */
-  trim?(): void;
+  trim(): void;
 }
 
 /** The package's Emscripten module: zstd's C functions and their linear memory. */

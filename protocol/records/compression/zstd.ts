@@ -1,7 +1,10 @@
-/** Zstandard, from Node's built-in implementation (22.15, 23.8 and later), or else from WebAssembly. */
+/**
+ * Zstandard. Node's built-in implementation (22.15, 23.8 and later) compresses, and decompresses ordinary frames.
+ * WebAssembly does everything else.
+ */
 import { KafkaError } from '../../errors.ts';
 import { corrupt, tooLarge } from './failures.ts';
-import { compressionChunkSize, isTooLarge } from './gzip.ts';
+import { compressionChunkSize } from './gzip.ts';
 import { fallbacks } from './native.ts';
 import { outputBuffer } from './reused-memory.ts';
 import { type ZstdFrame, zstdBound, zstdFrames } from './zstd-frame.ts';
@@ -13,10 +16,8 @@ const DEFAULT_LEVEL = 3;
 const MIN_LEVEL = -131072;
 const MAX_LEVEL = 22;
 
-/** The smallest chunk size that `node:zlib` accepts. */
-const MIN_CHUNK_BYTES = 64;
-/** A larger frame gets a stream of its own, because the reused stream would keep its window in memory. */
-const MAX_REUSING_BYTES = 2 * 1024 ** 2;
+/** The stream keeps as much memory as its largest output needed, so it is not used for more than this. */
+const MAX_STREAMED_BYTES = 2 * 1024 ** 2;
 
 let implementation: Zstd | undefined;
 /** Replaces the WebAssembly decoder in a bundle that is deployed without its package. */
@@ -45,7 +46,7 @@ export function decompressZstd(data: Buffer, maxBytes: number, isTemporary = fal
 
 /** @internal Leaves the WebAssembly memory to the garbage collector if large data has made it grow. */
 export function trimZstd(): void {
-  implementation?.trim?.();
+  implementation?.trim();
 }
 
 function fallbackDecompressor(): Zstd['decompress'] | undefined {
@@ -66,15 +67,17 @@ interface ZlibWithZstd {
   readonly constants: { readonly ZSTD_c_compressionLevel: number };
   createZstdDecompress(): ZstdStream;
   zstdCompressSync(data: Buffer, options: { params: { [parameter: number]: number }; chunkSize: number }): Buffer;
-  zstdDecompressSync(data: Buffer, options: { maxOutputLength: number; chunkSize: number }): Buffer;
 }
 
 function hasZstd(zlib: object): zlib is ZlibWithZstd {
-  return 'zstdCompressSync' in zlib && 'zstdDecompressSync' in zlib;
+  return 'zstdCompressSync' in zlib && 'createZstdDecompress' in zlib;
 }
 
-/** Returns Node's built-in zstd implementation, or undefined if this version of Node does not have one. */
-export function nodeZstd(): Zstd | undefined {
+/**
+ * Returns Node's built-in zstd implementation, or undefined if this version of Node does not have one.
+ * @param wasm decompresses the frames that Node's stream cannot, or must not
+ */
+export function nodeZstd(wasm = wasmZstd()): Zstd | undefined {
   const zlib: object = process.getBuiltinModule('node:zlib');
   if (!hasZstd(zlib)) return undefined;
   const decodeFrame = reusingDecoder(() => zlib.createZstdDecompress());
@@ -87,40 +90,26 @@ export function nodeZstd(): Zstd | undefined {
       }),
     decompress: (data, maxBytes, isTemporary = false) => {
       const frames = zstdFrames(data);
-      const { start, end, bound } = frames[0]!;
-      const limit = Math.min(bound, maxBytes);
-      if (frames.length > 1 || limit > MAX_REUSING_BYTES) return decompressFrames(zlib, data, frames, maxBytes);
+      const frame = frames[0]!;
+      if (frames.length > 1 || !isStreamable(frame, maxBytes)) return wasm.decompress(data, maxBytes, isTemporary);
 
       // The spare byte reveals content beyond the limit.
-      const output = outputBuffer(limit + 1, true);
-      const size = decodeFrame(data.subarray(start, end), output);
-      if (size === undefined || size > bound) return decompressFrames(zlib, data, frames, maxBytes);
+      const output = outputBuffer(Math.min(frame.bound, maxBytes) + 1, true);
+      const size = decodeFrame(data.subarray(frame.start, frame.end), output);
+      if (size === undefined || size > frame.bound) return wasm.decompress(data, maxBytes, isTemporary);
       if (size > maxBytes) throw tooLarge('zstd', maxBytes);
 
       const content = output.subarray(0, size);
       return isTemporary ? content : Buffer.from(content);
     },
+    trim: wasm.trim,
   };
 }
 
-/** Uses a new stream for each frame, because Node (as of 24.21) stops after the first one. */
-function decompressFrames(zlib: ZlibWithZstd, data: Buffer, frames: readonly ZstdFrame[], maxBytes: number): Buffer {
-  const parts: Buffer[] = [];
-  let left = maxBytes;
-  for (const { start, end, bound } of frames) {
-    try {
-      const maxOutputLength = Math.max(left, 1);
-      // Make the chunk large enough for the whole output, so that zlib does not have to copy the result.
-      const chunkSize = Math.max(Math.min(bound, left) + 1, MIN_CHUNK_BYTES);
-      const part = zlib.zstdDecompressSync(data.subarray(start, end), { maxOutputLength, chunkSize });
-      parts.push(part);
-      left -= part.length;
-    } catch (failure) {
-      if (isTooLarge(failure)) throw tooLarge('zstd', maxBytes);
-      throw corrupt('zstd', 'cannot be read', failure);
-    }
-  }
-
-  if (left < 0) throw tooLarge('zstd', maxBytes);
-  return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
+/**
+ * Whether a streaming decoder's result depends only on the frame. That holds while the content fits the frame's window,
+ * and a declared content size fits the output. Decoding in one piece has no such conditions (ADR 0280).
+ */
+function isStreamable({ bound, windowBytes, contentBytes = 0 }: ZstdFrame, maxBytes: number): boolean {
+  return bound <= Math.min(windowBytes, MAX_STREAMED_BYTES) && contentBytes <= Math.min(bound, maxBytes);
 }

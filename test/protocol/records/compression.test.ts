@@ -311,7 +311,7 @@ describe('zstd', () => {
     expect(frame!.bound).toBeLessThanOrEqual(text.length + 2 * 128 * 1024);
     // A single-segment frame that claims 2^62 bytes of content and has one raw block of one byte.
     const liar = Buffer.from('28b52ffde0000000000000004009000061', 'hex');
-    expect(zstdFrames(liar)).toEqual([{ start: 0, end: liar.length, bound: 1 }]);
+    expect(zstdFrames(liar)).toMatchObject([{ start: 0, end: liar.length, bound: 1 }]);
     for (const zstd of implementations) expect(() => zstd.decompress(liar, 1 << 20)).toThrowError(invalid);
   });
 

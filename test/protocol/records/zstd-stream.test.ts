@@ -1,15 +1,13 @@
 import { PassThrough } from 'node:stream';
 import nodeZlib from 'node:zlib';
 import fc from 'fast-check';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { nodeZstd } from '../../../protocol/records/compression/zstd.ts';
 import { reusingDecoder } from '../../../protocol/records/compression/zstd-stream.ts';
-import type { Zstd } from '../../../protocol/records/compression/zstd-wasm.ts';
+import { wasmZstd, type Zstd } from '../../../protocol/records/compression/zstd-wasm.ts';
 import { text, zstdStream } from './foreign-frames.ts';
 
-/** The types are those of Node 20, which has no zstd. */
-const zlib = nodeZlib as unknown as { zstdDecompressSync(): Buffer };
 const MAX_BYTES = 1024 ** 2;
 
 /** Node's zstd as it would work in a runtime whose streams lack the undocumented properties. */
@@ -21,6 +19,11 @@ function withoutInternals(): Zstd {
   return zstd;
 }
 
+function withCountedFallback() {
+  const wasm = wasmZstd();
+  return { fallback: vi.spyOn(wasm, 'decompress'), zstd: nodeZstd(wasm)! };
+}
+
 /** Returns the content, or the name of the error. */
 function outcomeOf(zstd: Zstd, frame: Buffer, maxBytes = MAX_BYTES): string {
   try {
@@ -30,11 +33,9 @@ function outcomeOf(zstd: Zstd, frame: Buffer, maxBytes = MAX_BYTES): string {
   }
 }
 
-describe.runIf('zstdDecompressSync' in nodeZlib)('the reused zstd stream', () => {
+describe.runIf('createZstdDecompress' in nodeZlib)('the reused zstd stream', () => {
   it('decompresses one frame after another, also after a malformed or an oversized one', () => {
-    const zstd = nodeZstd()!;
-    const fallback = vi.spyOn(zlib, 'zstdDecompressSync');
-    onTestFinished(() => fallback.mockRestore());
+    const { zstd, fallback } = withCountedFallback();
 
     expect(outcomeOf(zstd, Buffer.from(zstdStream).fill(0xff, 20, 60))).toBe('INVALID_RECORD');
     expect(fallback).toHaveBeenCalledOnce();
@@ -44,10 +45,33 @@ describe.runIf('zstdDecompressSync' in nodeZlib)('the reused zstd stream', () =>
     expect(fallback).toHaveBeenCalledOnce();
   });
 
+  it('is used for frames that declare their size, as those of librdkafka do', () => {
+    const { zstd, fallback } = withCountedFallback();
+    for (const content of [text.subarray(0, 100), text.subarray(0, 1000), text]) {
+      expect(outcomeOf(zstd, zstd.compress(content, 3))).toBe(content.toString('latin1'));
+    }
+    expect(fallback).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    { windowLog: 17, fallbacks: 1 },
+    { windowLog: 18, fallbacks: 0 },
+  ])('is used only if both blocks fit a window of 2^$windowLog bytes', ({ windowLog, fallbacks }) => {
+    const { zstd, fallback } = withCountedFallback();
+    const frame = Buffer.from(zstdStream).fill((windowLog - 10) << 3, 5, 6);
+
+    expect(outcomeOf(zstd, frame)).toBe(text.toString('latin1'));
+    expect(fallback).toHaveBeenCalledTimes(fallbacks);
+  });
+
   it.each([-1, 0, 1])('reads a frame that differs by %d bytes from the largest one that reuses it', (difference) => {
     const zstd = nodeZstd()!;
     const content = Buffer.alloc(2 * 1024 ** 2 + difference, text);
     expect(zstd.decompress(zstd.compress(content, 3), content.length).equals(content)).toBe(true);
+  });
+
+  it('is not needed', () => {
+    expect(outcomeOf(withoutInternals(), zstdStream)).toBe(text.toString('latin1'));
   });
 
   it('does not overwrite a result that is not temporary', () => {
@@ -58,7 +82,7 @@ describe.runIf('zstdDecompressSync' in nodeZlib)('the reused zstd stream', () =>
 
   it('treats a damaged frame as a new stream does, and keeps nothing of it for the next frame', () => {
     const zstd = nodeZstd()!;
-    const reference = withoutInternals();
+    const wasm = wasmZstd();
     const content = text.subarray(0, 300);
     const small = zstd.compress(content, 3);
     const changes = fc.array(fc.record({ at: fc.oneof(fc.nat(16), fc.nat()), byte: fc.nat(255) }), { maxLength: 3 });
@@ -68,7 +92,7 @@ describe.runIf('zstdDecompressSync' in nodeZlib)('the reused zstd stream', () =>
         const damaged = Buffer.from(frame);
         for (const { at, byte } of changed) damaged[at % damaged.length] = byte;
 
-        expect(outcomeOf(zstd, damaged)).toBe(outcomeOf(reference, damaged));
+        expect(outcomeOf(zstd, damaged)).toBe(outcomeOf(nodeZstd(wasm)!, damaged));
         outcomeOf(zstd, damaged, maxBytes);
         expect(outcomeOf(zstd, small)).toBe(content.toString('latin1'));
       }),
