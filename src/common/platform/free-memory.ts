@@ -1,8 +1,13 @@
+import type { MessagePort } from 'node:worker_threads';
+
 /** `ArrayBuffer.prototype.transfer`, which Node 20 lacks. */
 type Detachable = ArrayBuffer & { transfer?: (newLength: number) => ArrayBuffer };
 
 /** Smaller buffers are left to the garbage collector. */
 const MIN_BYTES = 128 * 1024;
+
+/** One port serves all calls, because a port's own memory is released only when the thread's event loop runs. */
+let closedPort: MessagePort | undefined;
 
 /**
  * Frees a large buffer's memory now, because dead ones add up before the next full garbage collection. All views
@@ -19,7 +24,9 @@ export function freeMemory({ buffer }: Pick<Buffer, 'buffer'>): void {
   }
 
   // Memory that is sent to a closed port is freed too.
-  const { port1 } = new (process.getBuiltinModule('node:worker_threads').MessageChannel)();
-  port1.close();
-  port1.postMessage(null, [memory]);
+  if (closedPort === undefined) {
+    closedPort = new (process.getBuiltinModule('node:worker_threads').MessageChannel)().port1;
+    closedPort.close();
+  }
+  closedPort.postMessage(null, [memory]);
 }
