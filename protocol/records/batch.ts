@@ -338,20 +338,14 @@ export function records(batch: BatchView, options: RecordsOptions = {}): Generat
   return batch.magic < 2 ? legacyRecords(batch, maxBytes) : recordsIn(batch, () => recordBytes(batch, maxBytes));
 }
 
-/**
- * The decompressed record bytes of a magic 2 batch. Throws the same errors as `records`. With `isTemporary`, the next
- * decompression may overwrite them.
- */
-export function recordBytes(
-  batch: BatchView,
-  maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES,
-  { isTemporary = false } = {},
-): Buffer {
-  const { buffer, start, sizeInBytes } = batch;
-  return decompress(batch.compression, buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeInBytes), {
-    maxBytes,
-    isTemporary,
-  });
+/** The decompressed record bytes of a magic 2 batch. Throws the same errors as `records`. */
+export function recordBytes(batch: BatchView, maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): Buffer {
+  return decompress(batch.compression, storedRecordBytes(batch), { maxBytes });
+}
+
+/** The record bytes of a magic 2 batch as they are stored, which may be compressed. */
+export function storedRecordBytes({ buffer, start, sizeInBytes }: BatchView): Buffer {
+  return buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeInBytes);
 }
 
 /**

@@ -52,8 +52,6 @@ export interface DecompressOptions {
   readonly maxBytes?: number;
   /** The batch's format version (magic). For magic 0, the header checksum of lz4 frames is not verified. */
   readonly magic?: number;
-  /** Allows a result that the next decompression overwrites, which saves an allocation. Default: false. */
-  readonly isTemporary?: boolean;
 }
 
 /**
@@ -82,17 +80,48 @@ export function compress(type: CompressionType, data: Buffer, options: CompressO
  * rather than allocating more than `maxBytes`.
  */
 export function decompress(type: CompressionType, data: Buffer, options: DecompressOptions = {}): Buffer {
+  return decode(type, data, options, false);
+}
+
+/** A callback that has finished with its bytes when it returns, which a promise or a generator would not have. */
+export type SynchronousReader<T> = (bytes: Buffer) => T extends PromiseLike<unknown> | Generator ? never : T;
+
+let isBorrowed = false;
+
+/**
+ * Like `decompress`, but lends the result to `read`, which saves an allocation. The next decompression overwrites it,
+ * so `read` must copy what it keeps. Decompressing anything within `read` throws.
+ */
+export function withDecompressed<T>(
+  type: CompressionType,
+  data: Buffer,
+  options: DecompressOptions,
+  read: SynchronousReader<T>,
+): T {
+  const content = decode(type, data, options, true);
+  const wasBorrowed = isBorrowed;
+  isBorrowed = true;
+  try {
+    return read(content);
+  } finally {
+    isBorrowed = wasBorrowed;
+  }
+}
+
+function decode(type: CompressionType, data: Buffer, options: DecompressOptions, isTemporary: boolean): Buffer {
+  if (type === 'none') return data;
+  if (isBorrowed)
+    throw new Error(`cannot decompress ${type} data while the result of another decompression is borrowed`);
+
   const { maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES } = options;
   switch (type) {
-    case 'none':
-      return data;
     case 'gzip':
       return decompressGzip(data, maxBytes);
     case 'snappy':
-      return decompressSnappy(data, maxBytes, options.isTemporary);
+      return decompressSnappy(data, maxBytes, isTemporary);
     case 'lz4':
-      return decompressLz4(data, maxBytes, options.magic === 0, options.isTemporary);
+      return decompressLz4(data, maxBytes, options.magic === 0, isTemporary);
     case 'zstd':
-      return decompressZstd(data, maxBytes, options.isTemporary);
+      return decompressZstd(data, maxBytes, isTemporary);
   }
 }

@@ -18,7 +18,7 @@ export interface Zstd {
   /**
    * Decompresses zstd data. Throws `INVALID_RECORD` if the data is malformed, or `MESSAGE_TOO_LARGE` if the output
    * exceeds `maxBytes`.
-   * @param isTemporary see `DecompressOptions`
+   * @param isTemporary allows a result that the next decompression overwrites
    */
   decompress(data: Buffer, maxBytes: number, isTemporary?: boolean): Buffer;
   /** Discards the module if its memory has grown. */

@@ -44,3 +44,25 @@ test.each(['gzip', 'lz4', 'snappy', 'zstd'] as const)('the memory of a huge %s b
 test('the memory of an uncompressed batch is not freed', () => {
   expect(withRecordBytes(batchOf('none', 9e6), undefined, (body) => body).length).toBeGreaterThan(9e6);
 });
+
+test.each(['none', 'gzip', 'lz4', 'snappy', 'zstd'] as const)(
+  'decompressing while the records of a %s batch are borrowed throws, and works again afterwards',
+  (compression) => {
+    const outer = batchOf(compression, 100);
+    const inner = batchOf('lz4', 100, 1);
+
+    expect(() => withRecordBytes(outer, undefined, () => recordBytes(inner))).toThrow(/borrowed/);
+    expect(() => withRecordBytes(outer, undefined, () => uncompressedBatch(inner))).toThrow(/borrowed/);
+    expect(recordBytes(inner)).toEqual(bodyOf(batchOf('none', 100, 1)));
+  },
+);
+
+test('a reader that would continue after it has returned does not compile', async () => {
+  const batch = batchOf('none', 100);
+  // @ts-expect-error: the memory may be reused at the first `await`.
+  await withRecordBytes(batch, undefined, async (body) => body.length);
+  // @ts-expect-error: a generator starts only after the memory has been returned.
+  withRecordBytes(batch, undefined, function* (body) {
+    yield body.length;
+  });
+});
