@@ -81,7 +81,8 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
   const batches = batchesOf(stdin, delimiter, cluster.ports.clock, session.signal(), flags.batchMessages);
 
   const totals: Totals = { written: 0, skipped: 0, ids: [] };
-  const isDone = ({ error }: ProduceOutcome) => error === null || (skipRejected && isRejection(error.error));
+  const isDone = ({ error, mayBeWritten }: ProduceOutcome) =>
+    error === null || (skipRejected && isRejection(error.error) && mayBeWritten !== true);
   try {
     for await (const batch of progress.remaining(batches)) {
       const { lines, numbers } = batch;

@@ -26,6 +26,8 @@ export interface ProduceOutcome {
   /** The ID of a delayed message. */
   readonly id?: string;
   readonly error: KafkaError | null;
+  /** Set if the outcome is unknown: the message may have been written despite the error, whatever that error is. */
+  readonly mayBeWritten?: true;
 }
 
 /** A message with its assigned partition. */
@@ -44,6 +46,11 @@ export interface PartitionBatch {
   readonly isForScheduler?: boolean;
   /** Whether an earlier attempt may have written the batch, so that it must keep its sequence number. */
   readonly mayBeWritten?: boolean;
+  /**
+   * Whether a rejection of the batch abandons an attempt whose outcome is unknown. Its sequence number must then not be
+   * used again, because the broker could take other records for a duplicate of that attempt.
+   */
+  readonly endsRetries?: boolean;
 }
 
 export interface BatchResponse {
@@ -75,8 +82,11 @@ const UNWRITTEN = { baseOffset: -1, logAppendTimeMs: -1 };
 interface Batch {
   readonly partition: number;
   readonly places: readonly number[];
-  /** Whether an earlier attempt may have written the batch. Stays set even if a later attempt is rejected. */
-  readonly mayBeWritten?: boolean;
+  /**
+   * Set if an earlier attempt may have written the batch, to the index of that attempt's last record. The halves of a
+   * split batch inherit it.
+   */
+  readonly unconfirmedUntil?: number;
 }
 
 /**
@@ -142,16 +152,10 @@ export class Delivery {
         if (batches.length === 0) waiting.delete(partition);
       }
 
-      const sent = send(
-        wave.map(({ places, ...batch }) => ({
-          ...batch,
-          records: places.map((place) => this.#placed[place]!.record),
-          isForScheduler: kindOf(this.#placed[places[0]!]!.record) !== 'ordinary',
-        })),
-      );
-      const responses = await sent.catch(requestError);
+      const sent = wave.map((batch) => this.#toSend(batch));
+      const responses = await send(sent).catch(requestError);
 
-      for (const batch of wave) {
+      for (const [at, batch] of wave.entries()) {
         const { partition } = batch;
         const given = responses instanceof KafkaError ? responses : responses.get(partition);
         const response = given ?? pending(this.topic, partition);
@@ -162,10 +166,11 @@ export class Delivery {
           // It is safe to split the batch. If it was already written, the broker rejects both halves, because they
           // reuse its sequence numbers.
           waiting.set(partition, [...halves(batch), ...behind]);
-        } else if (error !== null && !isRefused(batch, response)) {
+        } else if (error !== null && !isRefused(sent[at]!, response) && !this.#isRecordRejected(batch, error)) {
+          const retries = [{ ...batch, unconfirmedUntil: batch.places.at(-1)! }, ...behind];
           waiting.delete(partition);
-          unsettled.set(partition, [{ ...batch, mayBeWritten: true }, ...behind]);
-          for (const each of [batch, ...behind]) this.#settle(each, response, error);
+          unsettled.set(partition, retries);
+          this.#reportUnsettled(retries, error);
         } else {
           this.#settle(batch, response, error);
           if (error !== null && this.#stopsOn(error)) {
@@ -178,6 +183,38 @@ export class Delivery {
 
     this.#waiting = unsettled;
     return this.#outcomes;
+  }
+
+  #toSend(batch: Batch): PartitionBatch {
+    const { partition, places, unconfirmedUntil } = batch;
+    const mayBeWritten = unconfirmedUntil !== undefined;
+    // With `failsAlone`, the attempt's other records follow with the same sequence number. See `#isRecordRejected`.
+    const isLastRetry = !this.#failsAlone || places[0] === unconfirmedUntil;
+    return {
+      partition,
+      records: places.map((place) => this.#placed[place]!.record),
+      isForScheduler: this.#isForScheduler(batch),
+      mayBeWritten,
+      endsRetries: mayBeWritten && isLastRetry && this.#isIsolated(batch),
+    };
+  }
+
+  #isForScheduler({ places }: Batch): boolean {
+    return kindOf(this.#placed[places[0]!]!.record) !== 'ordinary';
+  }
+
+  /** Whether the batch is a single record for the log, in a delivery that looks for the records that are invalid. */
+  #isIsolated(batch: Batch): boolean {
+    return (this.#failsAlone || this.#ordered) && batch.places.length === 1 && !this.#isForScheduler(batch);
+  }
+
+  /**
+   * Whether the broker has rejected this very record. That is final even after an attempt with an unknown outcome,
+   * which the same check rejected. If the topic's config has changed since that attempt was written, the records that
+   * follow fail with OUT_OF_ORDER_SEQUENCE_NUMBER instead of being duplicated.
+   */
+  #isRecordRejected(batch: Batch, { error }: KafkaError): boolean {
+    return isRejection(error) && this.#isIsolated(batch);
   }
 
   #splitsOn({ error }: KafkaError): boolean {
@@ -193,6 +230,23 @@ export class Delivery {
     const error = new KafkaError(HELD_BACK, 'not sent, because an earlier record for the partition failed');
     for (const batch of batches) {
       this.#settle(batch, error, error);
+    }
+  }
+
+  /** Sets the outcomes of a partition's batches, which stay in place until the first batch is retried. */
+  #reportUnsettled(batches: readonly Batch[], error: KafkaError): void {
+    for (const batch of batches) {
+      this.#settle(batch, error, error);
+    }
+    // A rejection says nothing about the records that were not part of the request.
+    if (isRejection(error.error)) {
+      this.#holdBack(batches.slice(1));
+    }
+
+    for (const { places } of batches.filter(({ unconfirmedUntil }) => unconfirmedUntil !== undefined)) {
+      for (const place of places) {
+        this.#outcomes[place] = { ...this.#outcomes[place]!, mayBeWritten: true };
+      }
     }
   }
 
@@ -257,7 +311,7 @@ function halves(batch: Batch): Batch[] {
  * Whether the batch has failed for good, and will not be resent as it is. After any other error, the leader may have
  * appended it, e.g. before losing leadership.
  */
-export function isRefused(batch: Pick<Batch, 'mayBeWritten'>, response: BatchResponse | KafkaError): boolean {
+export function isRefused(batch: Pick<PartitionBatch, 'mayBeWritten'>, response: BatchResponse | KafkaError): boolean {
   if (batch.mayBeWritten === true || response instanceof KafkaError) return false;
   const error = errorName(response.errorCode);
   return error !== 'NONE' && !isRetriable(error) && error !== 'UNKNOWN_SERVER_ERROR';

@@ -1,9 +1,10 @@
-import { ErrorCode } from '../../../protocol/errors.ts';
+import { ErrorCode, errorName } from '../../../protocol/errors.ts';
 import { INIT_PRODUCER_ID } from '../../../protocol/schema/22-init-producer-id.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type BatchResponses, isRefused, type PartitionBatch } from './delivery.ts';
+import { isRejection } from './rejections.ts';
 
 /** InitProducerId versions above 5 only add two-phase commit, which this client does not use. */
 const INIT_PRODUCER_ID_VERSION = 5;
@@ -32,6 +33,8 @@ export class IdempotentProducer {
   readonly transactionalId: string | null;
   #identity: ProducerIdentity;
   readonly #sequences = new Map<string, number>();
+  /** The epochs of the partitions whose sequence numbers were restarted. Brokers track epochs per partition. */
+  readonly #bumpedEpochs = new Map<string, number>();
 
   private constructor(transactionalId: string | null, { producerId, producerEpoch }: ProducerIdentity) {
     this.transactionalId = transactionalId;
@@ -82,8 +85,13 @@ export class IdempotentProducer {
   }
 
   stamp(topic: string, partition: number, isForScheduler = false): ProducerStamp {
-    const baseSequence = this.#sequences.get(sequenceKey(topic, partition, isForScheduler)) ?? 0;
-    return { ...this.#identity, baseSequence, isTransactional: this.transactionalId !== null };
+    const key = sequenceKey(topic, partition, isForScheduler);
+    return {
+      producerId: this.#identity.producerId,
+      producerEpoch: this.#bumpedEpochs.get(key) ?? this.#identity.producerEpoch,
+      baseSequence: this.#sequences.get(key) ?? 0,
+      isTransactional: this.transactionalId !== null,
+    };
   }
 
   responded(topic: string, batches: readonly PartitionBatch[], responses: BatchResponses): void {
@@ -91,6 +99,11 @@ export class IdempotentProducer {
       const { partition, records, isForScheduler = false } = batch;
       const response = responses.get(partition);
       if (response === undefined) continue;
+      if (batch.endsRetries === true && isRejection(errorName(response.errorCode))) {
+        this.#bumpEpoch(topic, partition);
+        continue;
+      }
+
       const isWritten = response.errorCode === ErrorCode.NONE;
       // The scheduler may have stored part of a batch that it refused, and would take the next batch with that sequence
       // for a retry. Unlike a log, it needs sequences only to increase.
@@ -98,6 +111,13 @@ export class IdempotentProducer {
       const next = this.stamp(topic, partition, isForScheduler).baseSequence + (isWritten ? records.length : 1);
       this.#sequences.set(sequenceKey(topic, partition, isForScheduler), next % SEQUENCES);
     }
+  }
+
+  /** Restarts a partition's sequence numbers, as the Java producer does after a failed batch (KIP-360). */
+  #bumpEpoch(topic: string, partition: number): void {
+    const key = sequenceKey(topic, partition, false);
+    this.#bumpedEpochs.set(key, this.stamp(topic, partition).producerEpoch + 1);
+    this.#sequences.delete(key);
   }
 }
 

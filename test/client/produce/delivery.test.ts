@@ -21,7 +21,9 @@ test('a batch whose outcome is unknown is retried before any later batch, whatev
     };
   for (const error of ['REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS', 'MESSAGE_TOO_LARGE'] as const) {
     const outcomes = await delivery.send(answering(error));
-    expect(outcomes.map((outcome) => outcome.error?.error)).toEqual([error, error]);
+    const errorOfUnsent = error === 'MESSAGE_TOO_LARGE' ? 'OPERATION_NOT_ATTEMPTED' : error;
+    expect(outcomes.map((outcome) => outcome.error?.error)).toEqual([error, errorOfUnsent]);
+    expect(outcomes.map((outcome) => outcome.mayBeWritten)).toEqual([true, undefined]);
     expect(delivery.isUnsettled).toBe(true);
   }
   expect(sent).toEqual(['a', 'a', 'a']);

@@ -1,0 +1,59 @@
+/** Tests that `samsa produce` reports success only for a complete import, whatever goes wrong on the way. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import fc from 'fast-check';
+import { afterAll, expect, test, vi } from 'vitest';
+import { startBroker } from '../../../src/index.ts';
+import { expectImported, importScenarios, prepareImport } from '../../support/record-faults.ts';
+import { cli } from './support.ts';
+
+/** One run each for a rejection, an interruption and the rest. */
+const MAX_RUNS = 3;
+
+const broker = await startBroker();
+const progressDirectory = mkdtempSync(join(tmpdir(), 'samsa-import-'));
+vi.stubEnv('TMPDIR', progressDirectory);
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await broker.close();
+  rmSync(progressDirectory, { recursive: true });
+});
+
+/** Returns the flags that an error message recommends. */
+function advisedFlags(stderr: string): string[] {
+  const file = /--resume "(.+?)"/.exec(stderr)?.[1];
+  const resume = file === undefined ? [] : ['--resume', file];
+  return stderr.includes('add --skip-rejected') ? [...resume, '--skip-rejected'] : resume;
+}
+
+test('following the advice writes every valid record once and in order, and only then succeeds', async () => {
+  let imports = 0;
+  const property = fc.asyncProperty(importScenarios, fc.boolean(), async (scenario, skipsAtOnce) => {
+    const topic = `import-${imports++}`;
+    const input = Buffer.from(scenario.records.map(({ key, value }) => `${JSON.stringify({ key, value })}\n`).join(''));
+    let interruption = new AbortController();
+    await prepareImport(broker, topic, scenario, () => {});
+
+    const args = ['produce', topic, '--json', '-X', 'retry.backoff.max.ms=1'];
+    if (skipsAtOnce) args.push('--skip-rejected');
+    for (let run = 1; ; run++) {
+      interruption = new AbortController();
+      const { code, stderr } = await cli(broker.port, args, {
+        stdin: Readable.from([input]),
+        signal: interruption.signal,
+      });
+
+      await expectImported(broker, topic, scenario, { isSuccess: code === 0 });
+      for (const [, number] of stderr.matchAll(/skipped line (\d+)/g)) {
+        expect(scenario.records[Number(number) - 1]!.isValid, stderr).toBe(false);
+      }
+      if (code === 0) break;
+
+      expect(run, stderr).toBeLessThan(MAX_RUNS);
+      args.push(...advisedFlags(stderr));
+    }
+  });
+  await fc.assert(property, { numRuns: 30 });
+});
