@@ -29,14 +29,14 @@ export function printFile(file: FileDescriptor): string {
     optionLines(file.options),
   ];
   for (const each of file.messageType ?? []) blocks.push(message(each, syntax));
-  blocks.push(...(file.enumType ?? []).map(enumeration), extensions(file.extension, syntax));
+  blocks.push(...(file.enumType ?? []).map((each) => enumeration(each, syntax)), extensions(file.extension, syntax));
   blocks.push(...(file.service ?? []).map(service));
   return `${blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')}\n`;
 }
 
 function message(type: MessageDescriptor, syntax: string): string[] {
   const { field: fields = [], nestedType = [], oneofDecl = [] } = type;
-  const lines = [...optionLines(type.options), ...reserved(type, 1)];
+  const lines = [...optionLines(type.options), ...reserved(type, 1, syntax)];
   const entries = new Set<MessageDescriptor>();
 
   // Use the `map<>` syntax only for map entry types that come after all regular nested messages. Using it for an
@@ -69,7 +69,7 @@ function message(type: MessageDescriptor, syntax: string): string[] {
 
   lines.push(...ranges('extensions', type.extensionRange, 1), ...extensions(type.extension, syntax));
   for (const each of nestedType) if (!entries.has(each)) lines.push('', ...message(each, syntax));
-  for (const each of type.enumType ?? []) lines.push('', ...enumeration(each));
+  for (const each of type.enumType ?? []) lines.push('', ...enumeration(each, syntax));
   return block(`message ${type.name}`, lines);
 }
 
@@ -99,11 +99,11 @@ function typeText(each: FieldDescriptor): string {
   return each.typeName ?? scalarOf(each);
 }
 
-function enumeration(type: EnumDescriptor): string[] {
+function enumeration(type: EnumDescriptor, syntax: string): string[] {
   const values = (type.value ?? []).map(
     (each) => `${each.name} = ${each.number ?? 0}${inBrackets(assignments(each.options))};`,
   );
-  return block(`enum ${type.name}`, [...optionLines(type.options), ...reserved(type, 0), ...values]);
+  return block(`enum ${type.name}`, [...optionLines(type.options), ...reserved(type, 0, syntax), ...values]);
 }
 
 function service({ name, method = [], options }: ServiceDescriptor): string[] {
@@ -121,8 +121,10 @@ function extensions(fields: readonly FieldDescriptor[] = [], syntax: string): st
   return fields.flatMap((each) => block(`extend ${each.extendee}`, [labelled(each, syntax)]));
 }
 
-function reserved({ reservedRange, reservedName = [] }: Reserving, beyond: number): string[] {
-  return [...ranges('reserved', reservedRange, beyond), ...reservedName.map((name) => `reserved "${name}";`)];
+function reserved({ reservedRange, reservedName = [] }: Reserving, beyond: number, syntax: string): string[] {
+  // Editions write reserved names as identifiers, and proto2 and proto3 as strings.
+  const names = reservedName.map((name) => (syntax === 'editions' ? `reserved ${name};` : `reserved "${name}";`));
+  return [...ranges('reserved', reservedRange, beyond), ...names];
 }
 
 function ranges(keyword: string, all: readonly Range[] = [], beyond: number): string[] {
