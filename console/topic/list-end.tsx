@@ -13,7 +13,7 @@ interface ListEndProps {
 
 /** The list footer, which shows search progress, a button to load more, or the reason the list is empty. */
 export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
-  const { messages, isLoading, isLive, more, searched, failure, end, skipped } = state;
+  const { messages, isLoading, isLive, more, searched, undecoded, failure, end, skipped } = state;
   if (failure !== undefined || (skipped.length > 0 && end === undefined)) return null;
   if (view.search !== '') {
     const total = messagesToSearch(view, topic);
@@ -23,6 +23,7 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
       <div className="list-end">
         <span role={isLoading ? undefined : 'status'}>
           {counted(messages.length, 'message')} found, {isDone ? 'all' : progress} searched
+          {undecoded > 0 && `, but ${count(undecoded)} could not be decoded`}
         </span>
         {!isDone && <progress aria-label="Searched" max={Math.max(total ?? 0, 1)} value={total && searched} />}
         {isLoading && (

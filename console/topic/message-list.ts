@@ -29,6 +29,8 @@ export interface ListState {
   readonly more: boolean;
   /** The number of messages that the search has scanned. */
   readonly searched: number;
+  /** How many of them could not be decoded. */
+  readonly undecoded: number;
   readonly failure: Error | undefined;
   /** The end offsets at the time the list was loaded. */
   readonly end: Offsets | undefined;
@@ -44,6 +46,7 @@ const EMPTY: ListState = {
   isLive: false,
   more: false,
   searched: 0,
+  undecoded: 0,
   failure: undefined,
   end: undefined,
   skipped: [],
@@ -77,7 +80,7 @@ export class MessageList {
     this.#reading = new AbortController();
     const { signal } = this.#reading;
     const { partition, order } = this.#view;
-    this.#set({ isLoading: true, isLive: false, searched: 0, failure: undefined });
+    this.#set({ isLoading: true, isLive: false, searched: 0, undecoded: 0, failure: undefined });
     try {
       const { partitions } = await describeTopic(this.#topic, signal);
       const shown = partitions.filter((each) => partition === undefined || each.partition === partition);
@@ -173,6 +176,7 @@ export class MessageList {
         ...before,
         messages: [...before.messages, ...page.messages],
         searched: before.searched + (page.searched ?? 0),
+        undecoded: before.undecoded + (page.undecoded ?? 0),
         more: page.more,
         isLoading,
       });

@@ -13,7 +13,6 @@ import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { ValueFormat } from '../../services/http/json/json-values.ts';
 import { toExportedMessage } from '../../services/http/messages/messages.ts';
-import { contentOf } from '../../services/http/search/searched-message.ts';
 import { messageFormat } from './message-format.ts';
 import { Schemas } from './schemas.ts';
 import { parseOffset, type Session, UsageError } from './session.ts';
@@ -42,7 +41,6 @@ const DEFAULT_FORMAT = '%s\\n';
 
 /** Prints a batch of messages. Resolves to false if standard output has been closed. */
 type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
-type Select = (messages: readonly ConsumedMessage[]) => Promise<readonly ConsumedMessage[]>;
 
 /**
  * Prints messages until it reaches the end of the partitions (`--exit-at-end`), has printed `--count` messages, or is
@@ -106,7 +104,8 @@ async function consumePartitions(
   print: Print,
 ): Promise<void> {
   const { cluster } = session;
-  const select = await selector(session, flags);
+  const search =
+    flags.search === undefined ? undefined : (await import('./search.ts')).startSearch(session, flags.search, flags);
   const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
   const isolation = flags.isolation ?? DEFAULT_ISOLATION;
   const offsets = await resolveOffsets(cluster, partitions, start, isolation);
@@ -120,7 +119,8 @@ async function consumePartitions(
     for (const batch of await reader.poll()) {
       reportDeleted(session, batch, offsets.get(partitionName(batch))!);
       offsets.set(partitionName(batch), batch.nextOffset);
-      left = await printBatch({ ...batch, messages: await select(batch.messages) }, left, print);
+      const messages = (await search?.select(batch.messages)) ?? batch.messages;
+      left = await printBatch({ ...batch, messages }, left, print);
       reportWait(batch);
 
       // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
@@ -131,6 +131,7 @@ async function consumePartitions(
       }
     }
   }
+  search?.reportUndecoded();
 }
 
 /** The reader skips to the log start offset if retention overtakes it. */
@@ -163,22 +164,6 @@ function transactionWaitReporter({ stderr }: Session, { exitAtEnd }: ConsumeFlag
       `samsa: waiting for an open transaction in ${partitionName(batch)}. ` +
         'To see messages before it ends, use --isolation read_uncommitted.\n',
     );
-  };
-}
-
-/** Returns a function that applies `--search`. As in the console, messages with a schema are searched as JSON. */
-async function selector({ cluster }: Session, { search, decode = true, schemasTopic }: ConsumeFlags): Promise<Select> {
-  if (search === undefined) return async (messages) => messages;
-  const { filterOf, messageFilterOf } = await import('../../services/http/search/filter.ts');
-  const mayMatch = messageFilterOf(search);
-  const matches = filterOf(search);
-  const schemas = new Schemas(cluster, schemasTopic);
-  return async (messages) => {
-    const isMatch: boolean[] = [];
-    for await (const chunk of decode ? schemas.decode(messages) : [messages]) {
-      for (const content of chunk.map(contentOf)) isMatch.push(mayMatch(content) && matches(content));
-    }
-    return messages.filter((_, at) => isMatch[at]);
   };
 }
 

@@ -44,12 +44,18 @@ export class Schemas {
   }
 
   /** Yields the messages in chunks, with schema-encoded keys and values replaced by JSON text. */
-  async *decode(messages: readonly ConsumedMessage[]): AsyncGenerator<readonly DecodedMessage[]> {
+  async *decode(
+    messages: readonly ConsumedMessage[],
+    { isSearch = false } = {},
+  ): AsyncGenerator<readonly DecodedMessage[]> {
     if (!messages.some(mayHaveSchema)) return yield messages;
     const { decodeMessages } = await import('../../services/schema-registry/load.ts');
     const registry = await this.registry();
     for (let rest = messages; rest.length > 0; ) {
-      const decoded = await decodeMessages(registry, this.#cluster, rest, TASK_OPTIONS, PIECE_BYTES);
+      const decoded = await decodeMessages(registry, this.#cluster, rest, TASK_OPTIONS, {
+        maxBytes: PIECE_BYTES,
+        isSearch,
+      });
       yield decoded;
       rest = rest.slice(decoded.length);
     }

@@ -42,6 +42,8 @@ export type IdentityKind = 'plain' | 'normalized' | 'resolved';
 export interface DecodedValue {
   /** The value as JSON text. */
   readonly text: string;
+  /** Protobuf only, and only for a search: the JSON text with the fields' declared names. */
+  readonly declared: string | undefined;
   /** Protobuf only: the fully qualified name of the value's message type. */
   readonly message: string | undefined;
 }
@@ -139,18 +141,23 @@ export const compareSchemas = task(
 interface DecodeInput {
   readonly source: SchemaSource;
   readonly values: readonly { readonly data: Uint8Array; readonly maxBytes: number }[];
+  readonly isSearch: boolean;
 }
 
 /**
  * Decodes values to JSON text. The result for a value is undefined if it does not match the schema, or if its JSON is
  * larger than its `maxBytes`.
  */
-export const decodeValues = task('decode', ({ source, values }: DecodeInput, cache) => {
+export const decodeValues = task('decode', ({ source, values, isSearch }: DecodeInput, cache) => {
   const schema = parsed(source, cache);
   return values.map(({ data, maxBytes }): DecodedValue | undefined => {
     try {
-      const text = schema.decode(bufferOf(data), maxBytes);
-      return Buffer.byteLength(text) > maxBytes ? undefined : { text, message: schema.messageIn?.(bufferOf(data)) };
+      const bytes = bufferOf(data);
+      const text = schema.decode(bytes, maxBytes);
+      if (Buffer.byteLength(text) > maxBytes) return undefined;
+
+      const declared = isSearch ? schema.decodeWithDeclaredNames?.(bytes, maxBytes) : undefined;
+      return { text, declared, message: schema.messageIn?.(bytes) };
     } catch {
       return undefined;
     }

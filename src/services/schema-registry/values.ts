@@ -37,6 +37,13 @@ export interface EncodeOptions {
   readonly reserve?: (bytes: number) => void;
 }
 
+interface DecodeOptions {
+  /** Decoding stops after the message that brings the total text to this size. */
+  readonly maxBytes: number;
+  /** Whether to add the properties of `DecodedMessage` that only a search needs. */
+  readonly isSearch: boolean;
+}
+
 interface Encoded {
   readonly at: number;
   readonly part: MessagePart;
@@ -55,6 +62,8 @@ const MAX_GROWTH = 8;
  */
 const GROWTH = 64;
 const MIN_TEXT_LENGTH = 16 * 1024;
+/** Protobuf's JSON text may be this many times as long, because default values take no bytes in the encoded value. */
+const PROTOBUF_FACTOR = 4;
 /**
  * The limits for one batch of values to decode: the largest possible size of the resulting JSON, and the number of
  * distinct schemas, each of which needs its own sandbox task.
@@ -108,17 +117,20 @@ export class SchemaValues {
    * or it does not match the schema, because arbitrary data can also start with the magic byte 0. The result has
    * `hasFailed` set if the sandbox could not finish decoding the values of some schema.
    */
-  async decodeBatch(all: readonly ConsumedMessage[], from: number) {
+  async decodeBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean) {
     const messages: DecodedMessage[] = [];
     const bySchema = new Map<SchemaVersion, Encoded[]>();
     for (let bytes = 0; from + messages.length < all.length; ) {
-      const message = all[from + messages.length]!;
+      let message: DecodedMessage = all[from + messages.length]!;
       for (const part of PARTS) {
         const found = this.#schemaOf(message, part);
-        if (found === undefined || found.data.length > this.#maxValueBytes) continue;
+        if (found === undefined) continue;
+        if (isSearch && part === 'key') message = { ...message, hasKeySchema: true };
+        if (found.data.length > this.#maxValueBytes) continue;
 
         const { schema, data } = found;
-        const maxBytes = Math.min(MIN_TEXT_LENGTH + GROWTH * data.length, MAX_GROWTH * this.#maxValueBytes);
+        const factor = schema.schemaType === 'PROTOBUF' ? PROTOBUF_FACTOR : 1;
+        const maxBytes = Math.min(factor * (MIN_TEXT_LENGTH + GROWTH * data.length), MAX_GROWTH * this.#maxValueBytes);
         const value = { at: messages.length, part, data, maxBytes };
         if (bySchema.get(schema)?.push(value) === undefined) bySchema.set(schema, [value]);
         bytes += maxBytes;
@@ -131,7 +143,7 @@ export class SchemaValues {
     let hasFailed = false;
     for (const [schema, values] of bySchema) {
       try {
-        await this.#decodeInto(messages, schema, values);
+        await this.#decodeInto(messages, schema, values, isSearch);
       } catch (failure) {
         if (!(failure instanceof RegistryError || failure instanceof KafkaError)) throw failure;
         hasFailed ||= failure.cause instanceof SandboxError;
@@ -143,16 +155,26 @@ export class SchemaValues {
     return { messages, hasFailed };
   }
 
-  async #decodeInto(messages: DecodedMessage[], schema: SchemaVersion, encoded: readonly Encoded[]): Promise<void> {
+  async #decodeInto(
+    messages: DecodedMessage[],
+    schema: SchemaVersion,
+    encoded: readonly Encoded[],
+    isSearch: boolean,
+  ): Promise<void> {
     // Copy the bytes, because posting a view to another thread clones its whole buffer.
     const values = encoded.map(({ data, maxBytes }) => ({ data: new Uint8Array(data), maxBytes }));
-    const decoded = await this.#parser.run(decodeValues, { source: sourceOf(this.#state, schema), values });
+    const decoded = await this.#parser.run(decodeValues, { source: sourceOf(this.#state, schema), values, isSearch });
     const { id, schemaType: type, subject, version } = schema;
     for (const [index, { at, part }] of encoded.entries()) {
       const found = decoded[index];
       if (found === undefined) continue;
       const used = { id, type, subject, version, message: found.message };
-      messages[at] = { ...messages[at]!, [part]: Buffer.from(found.text), [`${part}Schema`]: used };
+      messages[at] = {
+        ...messages[at]!,
+        [part]: Buffer.from(found.text),
+        [`${part}Schema`]: used,
+        [`${part}AsDeclared`]: found.declared,
+      };
     }
   }
 
@@ -300,14 +322,13 @@ function schemaFinder(state: RegistryState) {
  * Replaces schema-encoded keys and values with their JSON text. Messages are returned unchanged if the user may not
  * read schemas or the schemas are unavailable. Decoding stops after a schema exceeds a sandbox limit, so that one call
  * cannot accumulate many timeouts.
- * @param maxBytes decoding stops after the message that brings the total text to this size
  */
 export async function decodeMessages(
   registry: SchemaRegistry,
   cluster: Cluster,
   messages: readonly ConsumedMessage[],
   options: TaskOptions,
-  maxBytes: number,
+  { maxBytes, isSearch }: DecodeOptions,
 ): Promise<DecodedMessage[]> {
   const values = await SchemaValues.read(registry, cluster, options, messages).catch((failure: unknown) => {
     if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure)) {
@@ -319,11 +340,12 @@ export async function decodeMessages(
   const all: DecodedMessage[] = [];
   let bytes = 0;
   while (all.length < messages.length) {
-    const batch = await values.decodeBatch(messages, all.length);
+    const batch = await values.decodeBatch(messages, all.length, isSearch);
     for (const message of batch.messages) {
       all.push(message);
       if (message.keySchema) bytes += message.key?.length ?? 0;
       if (message.valueSchema) bytes += message.value?.length ?? 0;
+      bytes += (message.keyAsDeclared?.length ?? 0) + (message.valueAsDeclared?.length ?? 0);
       if (bytes >= maxBytes) return all;
     }
     if (batch.hasFailed) break;

@@ -23,6 +23,11 @@ export interface UsedSchema {
 export interface DecodedMessage extends ConsumedMessage {
   readonly keySchema?: UsedSchema;
   readonly valueSchema?: UsedSchema;
+  /** For a search: a Protobuf key's JSON text with the fields' declared names, such as `customer_id`. */
+  readonly keyAsDeclared?: string | undefined;
+  readonly valueAsDeclared?: string | undefined;
+  /** For a search: whether the key has a schema that the registry knows, even if the key could not be decoded. */
+  readonly hasKeySchema?: boolean;
   /** The message before decoding. If it is set, a search returns it in place of the decoded message that matched. */
   readonly stored?: ConsumedMessage;
 }
@@ -57,6 +62,15 @@ export function schemaMark(message: Content, part: MessagePart): SchemaMark | un
 
 export function mayHaveSchema(message: Content): boolean {
   return (schemaMark(message, 'value') ?? schemaMark(message, 'key')) !== undefined;
+}
+
+/**
+ * Whether a key or value that appears to have a schema is still in its binary form after decoding. Binary integers also
+ * start with a zero byte, so schema ID 0 does not count, and neither does a key whose schema is unknown.
+ */
+export function isUndecoded(message: DecodedMessage): boolean {
+  if (message.hasKeySchema === true && message.keySchema === undefined) return true;
+  return message.valueSchema === undefined && (schemaMark(message, 'value')?.id ?? 0) !== 0;
 }
 
 /** Selects a schema by ID, or by subject and version (default: the latest). */

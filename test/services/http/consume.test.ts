@@ -240,7 +240,7 @@ test('a search finds the same messages as a plain scan, in both orders', async (
         const matches = filterOf(search);
         const expected = batches
           .flat()
-          .flatMap(({ key, value, headers }, at) => (matches([key, value, 'h', headers.h]) ? at : []));
+          .flatMap(({ key, value, headers }, at) => (matches([key, value, null, null, 'h', headers.h]) ? at : []));
         for (const order of ['oldest', 'newest']) {
           const found: number[] = [];
           for (let page = { more: true, next: {}, messages: [] }; page.more; ) {

@@ -66,6 +66,31 @@ test.each<[string, string]>([
   ['"/a"', 'text'],
 ])('the search %s matches [%s]', (search, names) => expect(found(search).join(' ')).toBe(names));
 
+test.each<[search: string, json: string, isMatch: boolean]>([
+  ['n:5', '"5.00"', true],
+  ['n:5', '"5.99"', false],
+  ['n:5', '"-5"', false],
+  ['n:5', '"5 apples"', true],
+  ['n:0', '-0.0', true],
+  ['n:1e2', '"100"', true],
+  ['n:7', '"007"', false],
+  ['n:007', '"7"', false],
+  ['n:007', '"007"', true],
+  ['n:>6', '"007"', true],
+  ['n:12e9999', '"12e9999"', true],
+  ['n:12e9999', '"13e9999"', false],
+  ['n:1', '1.000000000000000001', false],
+  ['n:>1', '1.000000000000000001', true],
+  ['n:<1.000000000000000001', '1', true],
+  ['n:<-9007199254740992', '[1,-9007199254740993]', true],
+  ['n:<10000000000000000000', '"9999999999999999999"', true],
+  ['n:4.99', '4.9900000000000002', true],
+  ['n:4.9900000000000002', '4.9900000000000002', true],
+])('the search %s for the value %s returns %s', (search, json, isMatch) => {
+  expect(filterOf(search)([null, `{"n":${json}}`])).toBe(isMatch);
+  expect(filterOf(`key.${search}`)([`{"n":${json}}`, null])).toBe(isMatch);
+});
+
 test('an invalid search query is rejected with an error that explains the problem', () => {
   expect(() => filterOf(String.raw`/(a)\1/`)).toThrow(/cannot be used as a regular expression.*put it in quotes/);
   expect(() => filterOf('a '.repeat(21))).toThrow('20 terms');

@@ -72,12 +72,12 @@ function find(
 }
 
 test('a search stops after half a second by default, or after the wait time that the request specifies', async () => {
-  expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50 });
-  expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200 });
+  expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50, undecoded: 0 });
+  expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200, undecoded: 0 });
 });
 
 test('a search examines all fetched messages, even if fetching them used up its time limit', async () => {
-  expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10 });
+  expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10, undecoded: 0 });
 });
 
 test('a search with an expensive pattern can stop partway through the fetched messages', async () => {

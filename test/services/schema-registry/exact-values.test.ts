@@ -251,11 +251,28 @@ describe('Protobuf', () => {
     expect([shown(proto(fields), `00${hex}`), encoded(proto(fields), json)]).toEqual([json, `00${hex}`]);
   });
 
+  // See https://protobuf.dev/programming-guides/field_presence/.
+  test.each([
+    ['bool a = 2; E b = 1; int64 c = 3; string d = 4; bytes e = 5;', '{"b":"A","a":false,"c":"0","d":"","e":""}'],
+    ['repeated M a = 1; map<string, M> b = 2; double c = 3;', '{"a":[],"b":{},"c":0}'],
+    ['optional int32 a = 1; oneof o { int32 b = 2; } M c = 3; @Int32Value d = 4;', '{}'],
+  ])('%s: an empty message is decoded as %s', (fields, json) => {
+    expect([shown(proto(fields), '00'), encoded(proto(fields), json)]).toEqual([json, '00']);
+  });
+
+  test.each([
+    ['syntax = "proto2"; message M { optional int32 a = 1 [default = 5]; repeated int32 b = 2; }', '{"b":[]}'],
+    ['edition = "2023"; message M { int32 a = 1; int32 b = 2 [features.field_presence = IMPLICIT]; }', '{"b":0}'],
+    ['edition = "2023"; option features.field_presence = IMPLICIT; message M { int32 a = 1; M b = 2; }', '{"a":0}'],
+  ])('%s: an empty message is decoded as %s', (file, json) => {
+    expect(shown(parsed(parseProtobuf, file), '00')).toBe(json);
+  });
+
   // The expected results follow https://protobuf.dev/programming-guides/encoding/#last-one-wins and the #packed section
   // of the same page.
   test.each([
     ['int32 a = 1;', '08010802', '{"a":2}'],
-    ['M a = 1; int32 b = 2; int32 c = 3;', '0a0210010a021802', '{"a":{"b":1,"c":2}}'],
+    ['M a = 1; int32 b = 2; int32 c = 3;', '0a0210010a021802', '{"a":{"b":1,"c":2},"b":0,"c":0}'],
     ['oneof o { int32 a = 1; int32 b = 2; }', '08011002', '{"b":2}'],
     ['repeated int32 a = 1;', '08010a020203', '{"a":[1,2,3]}'],
   ])('%s: the non-canonical encoding %s is decoded as %s', (fields, hex, json) => {

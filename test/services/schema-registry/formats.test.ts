@@ -189,9 +189,9 @@ describe('Protobuf', () => {
   test.each([
     // The example from Protobuf's encoding guide.
     [undefined, { a: 150 }, '00089601'],
-    ['shop.Order', { dueAt: '1970-01-01T00:00:05Z' }, '020222020805'],
-    ['Order', { lines: { k: { kind: 'USED' } } }, '020212070a016b12021001'],
-    ['Order.Line', { counts: ['1', '2'] }, '0402000a020102'],
+    ['shop.Order', { lines: {}, dueAt: '1970-01-01T00:00:05Z' }, '020222020805'],
+    ['Order', { lines: { k: { counts: [], kind: 'USED' } } }, '020212070a016b12021001'],
+    ['Order.Line', { counts: ['1', '2'], kind: 'NEW' }, '0402000a020102'],
   ])('with message type %s, %j round-trips as %s', (message, value, hex) => {
     expect(proto(text).encode(JSON.stringify(value), message).toString('hex')).toBe(hex);
     expect(JSON.parse(proto(text).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
@@ -201,6 +201,8 @@ describe('Protobuf', () => {
     'syntax = "proto2"; message M { optional group G = 1 { required int32 a = 2 [default = 5]; } extensions 10 to 20; }',
     'syntax = "proto3"; import "google/protobuf/api.proto"; message M { google.protobuf.Api api = 1; }',
     'edition = "2023"; option features.field_presence = IMPLICIT; message M { int32 a = 1; }',
+    'edition = "2023"; message M { reserved old, older; reserved 2; enum E { reserved GONE; A = 0; } } enum F { reserved B; C = 0; }',
+    'syntax = "proto3"; message M { reserved "old"; } enum E { reserved "GONE"; A = 0; }',
   ])('the descriptor and the text of %s count as the same schema', (file) => {
     const parse = parser(parseProtobuf, String);
     expect(parse(parse(file).serialized?.()).identity).toBe(parse(file).identity);

@@ -28,17 +28,17 @@ test.each(['text/plain', 'text/plain;json', 'application/x-www-form-urlencoded']
   },
 );
 
-test('decoding a Protobuf message does not fill in its unset fields', async () => {
+test('default values cannot make a decoded Protobuf message grow without bound', async () => {
   const lists = times(900, (at) => `repeated M f${at} = ${at + 2};`).join('');
   await register('a', proto(`message M { map<int32, M> all = 1; ${lists} }`));
   const value = (hex: string) => ({ value: Buffer.from(`000000000100${hex}`, 'hex') });
   // The first value is a list of empty messages, and the second consists of map entries that have no value.
   await broker.produce('t', [value('1200'.repeat(1000)), value('0a00'.repeat(1000)), value('1200')]);
-  expect((await decoded()).map((each: { value: string }) => JSON.parse(each.value))).toEqual([
-    { f0: times(1000, () => ({})) },
-    { all: { 0: {} } },
-    { f0: [{}] },
-  ]);
+  const [list, entries, small] = await decoded();
+  expect([list.valueSchema, entries.valueSchema]).toEqual([undefined, undefined]);
+
+  const empty = { all: {}, ...Object.fromEntries(times(900, (at) => [`f${at}`, []])) };
+  expect(JSON.parse(small.value)).toEqual({ ...empty, f0: [empty] });
 });
 
 test('filling in schema default values cannot make a request grow beyond http.request.max.bytes', async () => {

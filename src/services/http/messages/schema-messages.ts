@@ -30,9 +30,11 @@ export function decoding(
   reader: MessageReader,
   request: FastifyRequest,
   context: HttpContext,
-  { keepsStored = false } = {},
+  { keepsStored = false, isSearch = false } = {},
 ): MessageReader {
-  if (context.config.schemaRegistry === 'off') return reader;
+  // Without a registry, a search must still read the records that have a schema, to count them as undecoded.
+  const isOff = context.config.schemaRegistry === 'off';
+  if (isOff && !isSearch) return reader;
 
   const client = context.clientOf(request);
   const owner = context.poolClientOf(request);
@@ -49,7 +51,7 @@ export function decoding(
       const { wants } = limits;
       const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
       const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
-      if (!messages.some(mayHaveSchema)) return messages;
+      if (isOff || !messages.some(mayHaveSchema)) return messages;
 
       const memory = context.admitted(request);
       const bytes = messages.reduce((sum, each) => sum + keptBytes(each), 0);
@@ -60,7 +62,8 @@ export function decoding(
 
       const decoded = await holdingShare(request, context, async () => {
         const { decodeMessages } = await import('../../schema-registry/load.ts');
-        return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, limits.maxBytes);
+        const options = { maxBytes: limits.maxBytes, isSearch };
+        return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, options);
       }).finally(() => memory.shrink(bytes));
 
       reader.unread(messages.slice(decoded.length));

@@ -95,6 +95,11 @@ export const page = {
       type: 'integer',
       description: 'The number of messages that were scanned. Returned only if `search` is set',
     },
+    undecoded: {
+      type: 'integer',
+      description:
+        'How many of the scanned messages could not be decoded, so that their fields were not searched. Returned only if `search` is set',
+    },
   },
   required: ['messages', 'next', 'more'],
 } as const;

@@ -33,14 +33,16 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
 
       const ports = { client: context.clientOf(request), clock, slices: timeBudget.slices(), memory };
       const opened = await openReader(request.query, ports);
-      if (text !== undefined) context.checkMayRead(request, 'TOPIC', request.query.topic);
-      const needsDecoding = decode && (!raw || text !== undefined);
-      const reader = needsDecoding ? decoding(opened, request, context, { keepsStored: raw }) : opened;
+      const isSearch = text !== undefined;
+      if (isSearch) context.checkMayRead(request, 'TOPIC', request.query.topic);
+      const needsDecoding = decode && (!raw || isSearch);
+      const reader = needsDecoding ? decoding(opened, request, context, { keepsStored: raw, isSearch }) : opened;
 
       const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
-      const { messages, searched }: Found =
-        text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, searching);
+      const { messages, ...counts }: Found = isSearch
+        ? await search(reader, text, { ...limits, decode }, searching)
+        : { messages: await reader.read(limits) };
 
       // Return only the messages that fit in memory, and rewind the reader so that the next page has the rest.
       const fitting = reserve(messages, memory).length;
@@ -52,7 +54,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const next =
         partition === undefined ? { offset: formatOffsets(offsets) } : { partition, offset: offsets.get(partition) };
 
-      const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, searched }).slice(1)}` };
+      const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, ...counts }).slice(1)}` };
       const body = await listAsJson(
         messages,
         (message) => converted(messageText, { message, format, raw }, executor),

@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { compileRe2, Re2Error } from '../../../common/patterns/re2.ts';
+import { compareNumbers, isJsonNumber } from './numbers.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
 import { parseTerms, type Term, type Wanted } from './terms.ts';
 
@@ -17,15 +18,24 @@ const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 
 type Test = (message: SearchedMessage) => boolean;
 
+interface ScalarTest {
+  readonly isWanted: (found: Scalar) => boolean;
+  /** Whether the result for this number could depend on digits that a double does not have. */
+  readonly needsDigits: (found: number) => boolean;
+}
+
 /**
  * Returns a predicate that tests whether a message matches all search terms. A broker must call it in the sandbox.
+ * @param onTooLarge called once for each message whose fields cannot be searched, because its JSON is too large
  * @throws INVALID_REQUEST if the search is too large or has an invalid regular expression
  */
-export function filterOf(search: string): (content: Content) => boolean {
+export function filterOf(search: string, onTooLarge?: () => void): (content: Content) => boolean {
   const tests = termsOf(search).map((term) => ({ test: testOf(term), isExcluded: term.isExcluded }));
   return (content) => {
     const message = new SearchedMessage(content);
-    return tests.every(({ test, isExcluded }) => test(message) !== isExcluded);
+    const isMatch = tests.every(({ test, isExcluded }) => test(message) !== isExcluded);
+    if (message.isTooLarge) onTooLarge?.();
+    return isMatch;
   };
 }
 
@@ -49,7 +59,7 @@ export function batchFilterOf(search: string): (batches: Buffer) => boolean {
 /** Returns a prefilter that rules out most messages without parsing them. It is safe to call outside the sandbox. */
 export function messageFilterOf(search: string): (content: Content) => boolean {
   const clues = cluesOf(search);
-  return (content) => clues.every((clue) => content.some((text) => text !== null && clue.test(text)));
+  return (content) => clues.every((clue) => content.some((text) => typeof text === 'string' && clue.test(text)));
 }
 
 /** Returns patterns that occur in every match. Each finds a term's clue, or another way to write one of its characters. */
@@ -84,33 +94,38 @@ function clueOf({ isExcluded, field, wanted }: Term): string {
   const text = wanted.text.toLowerCase();
   // These values can match without appearing literally in the batch: `null` matches a missing key, and the same number
   // can be written in several ways.
-  if (field !== undefined && (text === 'null' || isNumber(text))) return '';
+  if (field !== undefined && (text === 'null' || isJsonNumber(text))) return '';
   return text.split(/[^ -~]|["\\/]/).reduce((longest, run) => (run.length > longest.length ? run : longest));
 }
 
 function testOf({ field, wanted, written }: Term): Test {
   if (wanted.kind === 'pattern') {
     const pattern = compiled(wanted.source, wanted.ignoresCase);
-    return (message) => {
-      for (const each of field === undefined ? message.texts : message.field(field)) {
-        if (pattern.test(String(each))) return true;
-      }
-      return false;
-    };
+    const isWanted = (found: Scalar): boolean => pattern.test(String(found));
+    if (field === undefined) return (message) => message.texts.some(isWanted);
+    return fieldTest(field, { isWanted, needsDigits: (found) => Math.abs(found) > Number.MAX_SAFE_INTEGER });
   }
   if (field === undefined) {
     const text = (wanted.kind === 'text' ? wanted.text : written).toLowerCase();
     return (message) => message.lowerTexts.some((each) => each.includes(text));
   }
-  const testFor = scalarTest(wanted);
+  const isInField = fieldTest(field, scalarTest(wanted));
   // Also match the whole term as plain text, because terms such as `urn:order:7` and `https://…` only look like field
   // filters, and messages are not always JSON.
   const literal = written.toLowerCase();
-  return (message) => {
-    const isWanted = testFor(message);
-    for (const each of message.field(field)) if (isWanted(each)) return true;
-    return message.lowerTexts.some((each) => hasWords(each, literal));
+  return (message) => isInField(message) || message.lowerTexts.some((each) => hasWords(each, literal));
+}
+
+function fieldTest(field: string, { isWanted, needsDigits }: ScalarTest): Test {
+  const test: Test = (message) => {
+    for (const each of message.field(field)) {
+      // Parsing has rounded the numbers. It is slow to keep their digits, so do that only if they could matter.
+      if (typeof each === 'number' && needsDigits(each) && message.exact !== message) return test(message.exact);
+      if (isWanted(each)) return true;
+    }
+    return false;
   };
+  return test;
 }
 
 function compiled(source: string, ignoresCase: boolean) {
@@ -125,29 +140,33 @@ function compiled(source: string, ignoresCase: boolean) {
   }
 }
 
-function scalarTest(
-  wanted: Exclude<Wanted, { kind: 'pattern' }>,
-): (message: SearchedMessage) => (found: Scalar) => boolean {
+function scalarTest(wanted: Exclude<Wanted, { kind: 'pattern' }>): ScalarTest {
+  const text = wanted.kind === 'text' ? wanted.text.toLowerCase() : wanted.number;
+  const number = Number(text);
+  const needsDigits = (found: number): boolean => found === number;
+
   if (wanted.kind === 'comparison') {
-    const { operator, number } = wanted;
-    return () => (found) => {
-      if (!isNumber(String(found))) return false;
-      const difference = Number(found) - number;
-      return difference === 0 ? operator.endsWith('=') : difference > 0 === operator.startsWith('>');
+    const { operator } = wanted;
+    const isWanted = (found: Scalar): boolean => {
+      if (typeof found !== 'number' && !(typeof found === 'string' && isNumeric(found))) return false;
+      const order = compareNumbers(found, text);
+      return order === 0 ? operator.endsWith('=') : order > 0 === operator.startsWith('>');
     };
+    return { isWanted, needsDigits };
   }
-  const text = wanted.text.toLowerCase();
-  const number = isNumber(text) ? Number(text) : Number.NaN;
-  return (message) => {
-    // Large integers lose precision when parsed, so also compare the text.
-    const isExact =
-      !(Math.abs(number) > Number.MAX_SAFE_INTEGER) || message.lowerTexts.some((each) => each.includes(text));
-    return (found) =>
-      typeof found === 'number' ? found === number && isExact : hasWords(String(found).toLowerCase(), text);
+
+  const wantsNumber = isJsonNumber(text);
+  const isWanted = (found: Scalar): boolean => {
+    // JSON represents decimals and 64-bit integers as strings. As text, `5` would be a word of `5.99` and of `-5`.
+    if (typeof found === 'number' || (typeof found === 'string' && isJsonNumber(found))) {
+      return wantsNumber && Number(found) === number && compareNumbers(found, text) === 0;
+    }
+    return hasWords(String(found).toLowerCase(), text);
   };
+  return { isWanted, needsDigits };
 }
 
-function isNumber(text: string): boolean {
+function isNumeric(text: string): boolean {
   return text.trim() !== '' && Number.isFinite(Number(text));
 }
 

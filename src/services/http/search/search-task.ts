@@ -16,22 +16,28 @@ interface SearchInput {
   readonly maxMs: number;
 }
 
-/**
- * Returns whether each examined message matches. At least one message is always examined. Throws INVALID_REQUEST for an
- * invalid search.
- */
-export const matchMessages: Task<SearchInput, boolean[]> = {
+export interface MatchResults {
+  /** Whether each examined message matches. */
+  readonly matches: boolean[];
+  /** The indexes of the messages whose fields were not searched, because their JSON is too large to parse. */
+  readonly tooLarge: number[];
+}
+
+/** Examines at least one message. Throws INVALID_REQUEST for an invalid search. */
+export const matchMessages: Task<SearchInput, MatchResults> = {
   name: 'search/match',
   errors: [KafkaError],
   run({ search, messages, maxMs }) {
-    const matches = filterOf(search);
+    const matches: boolean[] = [];
+    const tooLarge: number[] = [];
+    const isMatch = filterOf(search, () => tooLarge.push(matches.length));
+
     const clock = new SystemClock();
     const endMs = clock.monotonic() + maxMs;
-    const results: boolean[] = [];
     for (const message of messages) {
-      results.push(message !== null && matches(message));
+      matches.push(message !== null && isMatch(message));
       if (message !== null && clock.monotonic() >= endMs) break;
     }
-    return results;
+    return { matches, tooLarge };
   },
 };

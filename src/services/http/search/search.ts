@@ -4,13 +4,13 @@ import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
-import type { DecodedMessage } from '../../schema-registry/wire.ts';
+import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import { detach, NoMemory } from '../messages/message-memory.ts';
 import { messageBytes } from '../messages/messages.ts';
 import type { Admitted } from '../server/admission.ts';
 import { batchFilterOf, messageFilterOf } from './filter.ts';
-import { matchMessages } from './search-task.ts';
+import { type MatchResults, matchMessages } from './search-task.ts';
 import { type Content, contentOf } from './searched-message.ts';
 
 /**
@@ -35,6 +35,13 @@ export interface Found {
   readonly messages: ConsumedMessage[];
   /** The number of messages scanned. Set only for searches. */
   readonly searched?: number;
+  /** How many of them had a schema but could not be decoded, or were too large to parse. Set only for searches. */
+  readonly undecoded?: number;
+}
+
+interface SearchOptions extends ReadLimits {
+  /** Whether the request asks for messages with a schema to be decoded. */
+  readonly decode?: boolean | undefined;
 }
 
 interface SearchPorts {
@@ -50,7 +57,7 @@ interface SearchPorts {
 export async function search(
   reader: MessageReader,
   text: string,
-  { maxMessages, maxBytes, maxWaitMs, ...limits }: ReadLimits,
+  { maxMessages, maxBytes, maxWaitMs, decode = false, ...limits }: SearchOptions,
   { clock, slices, sandbox, owner, memory }: SearchPorts,
 ): Promise<Found> {
   const mayBeIn = batchFilterOf(text);
@@ -58,7 +65,7 @@ export async function search(
   const candidatesOf = (messages: readonly ConsumedMessage[]) =>
     firstContents(messages).map((content) => (mayMatch(content) ? content : null));
   const options = { owner, timeoutMs: TASK_TIMEOUT_MS, signal: limits.signal };
-  const examine = (messages: readonly ConsumedMessage[]): Promise<boolean[]> =>
+  const examine = (messages: readonly ConsumedMessage[]): Promise<MatchResults> =>
     sandbox
       .run(matchMessages, { search: text, messages: candidatesOf(messages), maxMs: TASK_MS }, options)
       .catch((cause: unknown) => {
@@ -71,6 +78,7 @@ export async function search(
 
   const found: ConsumedMessage[] = [];
   let searched = 0;
+  let undecoded = 0;
   let readBytes = 0;
   let foundBytes = 0;
   let foundKeptBytes = 0;
@@ -88,7 +96,7 @@ export async function search(
   let heldBytes = 0;
   const finish = (): Found => {
     memory.shrink(heldBytes);
-    return { messages: found, searched: searched + reader.leftOut };
+    return { messages: found, searched: searched + reader.leftOut, undecoded };
   };
 
   do {
@@ -101,12 +109,16 @@ export async function search(
     if (!memory.grow(heldBytes)) throw new NoMemory();
 
     for (let at = 0; at < piece.length; ) {
-      for (const isMatch of await examine(piece.slice(at))) {
+      const first = at;
+      const { matches, tooLarge } = await examine(piece.slice(first));
+      for (const isMatch of matches) {
+        const isTooLarge = tooLarge.includes(at - first);
         const examined = piece[at++]!;
         searched++;
+        if (isTooLarge || (decode && isUndecoded(examined))) undecoded++;
         if (!isMatch) continue;
 
-        const message = examined.stored ?? examined;
+        const message = examined.stored ?? withoutSearchTexts(examined);
         detach(message);
         found.push(message);
         foundBytes += messageBytes(message);
@@ -130,11 +142,20 @@ export async function search(
 function firstContents(messages: readonly ConsumedMessage[]): Content[] {
   const contents: Content[] = [];
   for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length; ) {
-    const content = contentOf(messages[contents.length]!);
-    contents.push(content);
-    strings += content.length;
+    const message = messages[contents.length]!;
+    contents.push(contentOf(message));
+    strings += 2 * (1 + message.headers.length);
   }
   return contents;
+}
+
+/** Drops the texts that only matching needs, because no memory is reserved for them. */
+function withoutSearchTexts({
+  keyAsDeclared: _key,
+  valueAsDeclared: _value,
+  ...message
+}: DecodedMessage): DecodedMessage {
+  return message;
 }
 
 function toSearchError(cause: SandboxError, first: ConsumedMessage | undefined): KafkaError {

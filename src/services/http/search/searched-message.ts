@@ -1,11 +1,19 @@
-import type { ConsumedMessage } from '../../../client/messages.ts';
-import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
+import { countValues, MAX_RECORD_VALUES, parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+import type { DecodedMessage } from '../../schema-registry/wire.ts';
+import { quoteLongNumbers } from './numbers.ts';
 
 /**
  * A message's key, value and headers as strings, which are cheap to copy to a worker thread. Header names and values
- * alternate in the list.
+ * alternate in the list. A Protobuf key or value has a second text, with the declared names of its fields.
  */
-export type Content = readonly [key: string | null, value: string | null, ...headers: (string | null)[]];
+export type Content = readonly [
+  key: string | null,
+  value: string | null,
+  keyAsDeclared?: string | null,
+  valueAsDeclared?: string | null,
+  ...headers: (string | null)[],
+];
+type SearchedParts = Pick<DecodedMessage, 'key' | 'value' | 'keyAsDeclared' | 'valueAsDeclared' | 'headers'>;
 export type Scalar = string | number | boolean | null;
 
 /**
@@ -15,8 +23,13 @@ export type Scalar = string | number | boolean | null;
 const MAX_JSON_LENGTH = 2 * 1024 * 1024;
 const ESCAPE = /\\u([0-9a-fA-F]{4})/g;
 
-export function contentOf({ key, value, headers }: Pick<ConsumedMessage, 'key' | 'value' | 'headers'>): Content {
-  const content: [...Content] = [key?.toString() ?? null, value?.toString() ?? null];
+export function contentOf({ key, value, keyAsDeclared, valueAsDeclared, headers }: SearchedParts): Content {
+  const content: [...Content] = [
+    key?.toString() ?? null,
+    value?.toString() ?? null,
+    keyAsDeclared ?? null,
+    valueAsDeclared ?? null,
+  ];
   for (const header of headers) content.push(header.key, header.value?.toString() ?? null);
   return content;
 }
@@ -28,16 +41,36 @@ export class SearchedMessage {
   #lowerTexts: string[] | undefined;
   #json: unknown;
   #isParsed = false;
+  #isTooLarge = false;
+  #exact: SearchedMessage | undefined;
 
   constructor(content: Content) {
     this.#content = content;
   }
 
+  /** Whether `field` has met JSON that is too large to parse. */
+  get isTooLarge(): boolean {
+    const exact = this.#exact ?? this;
+    return this.#isTooLarge || exact.#isTooLarge;
+  }
+
+  /** A view whose fields have strings in place of the numbers that parsing rounds. It is this one if there are none. */
+  get exact(): SearchedMessage {
+    if (this.#exact !== undefined) return this.#exact;
+    const [key, value, ...others] = this.#content;
+    const exactKey = isJsonContainer(key) ? quoteLongNumbers(key) : key;
+    const exactValue = isJsonContainer(value) ? quoteLongNumbers(value) : value;
+    const isSame = exactKey === key && exactValue === value;
+    this.#exact = isSame ? this : new SearchedMessage([exactKey, exactValue, ...others]);
+    return this.#exact;
+  }
+
   /** The strings to search: the message's value, its key, and the names and values of its headers. */
   get texts(): readonly string[] {
     if (this.#texts !== undefined) return this.#texts;
-    const [key, value, ...headers] = this.#content;
-    this.#texts = [...[value, key].filter((each) => each !== null), ...headers.map((each) => each ?? '')];
+    const [key, value, keyAsDeclared, valueAsDeclared, ...headers] = this.#content;
+    const parts = [value, key, valueAsDeclared, keyAsDeclared].filter((each) => typeof each === 'string');
+    this.#texts = [...parts, ...headers.map((each) => each ?? '')];
     // Also search the unescaped text, because many JSON serializers escape all non-ASCII characters.
     for (const text of this.#texts.filter(hasEscapes)) this.#texts.push(text.replace(ESCAPE, letterOf));
     return this.#texts;
@@ -53,18 +86,35 @@ export class SearchedMessage {
    * selected by `key`, `value`, `key.…`, `value.…` or `header.…`.
    */
   *field(path: string): Generator<Scalar, void> {
-    const [key, value, ...headers] = this.#content;
+    const [key, value, keyAsDeclared, valueAsDeclared, ...headers] = this.#content;
     if (!this.#isParsed) {
-      this.#json = jsonOf(value);
+      this.#json = this.#parse(value, valueAsDeclared);
       this.#isParsed = true;
     }
     yield* scalarsAt(this.#json, path);
     if (path === 'key') yield key;
     else if (path === 'value') yield value;
-    else if (path.startsWith('key.')) yield* scalarsAt(jsonOf(key), path.slice('key.'.length));
+    else if (path.startsWith('key.')) yield* scalarsAt(this.#parse(key, keyAsDeclared), path.slice('key.'.length));
     else if (path.startsWith('value.')) yield* scalarsAt(this.#json, path.slice('value.'.length));
     for (let at = 0; at < headers.length; at += 2) {
       if (path === headers[at] || path === `header.${headers[at]}`) yield headers[at + 1] ?? null;
+    }
+  }
+
+  /** Parses the text if it is a JSON object or array within the size limits. Otherwise returns undefined. */
+  #parse(text: string | null, asDeclared: string | null = null): unknown {
+    if (!isJsonContainer(text)) return undefined;
+    if (text.length > MAX_JSON_LENGTH || (text.length > MAX_RECORD_VALUES && countValues(text) > MAX_RECORD_VALUES)) {
+      this.#isTooLarge = true;
+      return undefined;
+    }
+
+    try {
+      const json = parseUntrustedJson(text);
+      if (asDeclared !== null) addDeclaredNames(json, parseUntrustedJson(asDeclared));
+      return json;
+    } catch {
+      return undefined;
     }
   }
 }
@@ -77,14 +127,21 @@ function letterOf(_escape: string, code: string): string {
   return String.fromCharCode(Number.parseInt(code, 16));
 }
 
-/** Parses the text if it is a JSON object or array with at most `MAX_RECORD_VALUES` values. Otherwise returns undefined. */
-function jsonOf(text: string | null): unknown {
-  if (text === null || text.length > MAX_JSON_LENGTH) return undefined;
-  if (!/^\s*[[{]/.test(text)) return undefined;
-  try {
-    return parseRecordJson(text);
-  } catch {
-    return undefined;
+function isJsonContainer(text: string | null): text is string {
+  return text !== null && /^\s*[[{]/.test(text);
+}
+
+/**
+ * Makes each property of `json` also available under its name in `declared`, which has the same structure. The added
+ * properties are not enumerable, so that a walk of the whole tree visits each value once.
+ */
+function addDeclaredNames(json: unknown, declared: unknown): void {
+  if (typeof json !== 'object' || json === null || typeof declared !== 'object' || declared === null) return;
+
+  const values = Object.values(json);
+  for (const [at, [name, inner]] of Object.entries(declared).entries()) {
+    if (!Object.hasOwn(json, name)) Object.defineProperty(json, name, { value: values[at] });
+    addDeclaredNames(values[at], inner);
   }
 }
 

@@ -6,7 +6,7 @@
 export type Wanted =
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'pattern'; readonly source: string; readonly ignoresCase: boolean }
-  | { readonly kind: 'comparison'; readonly operator: string; readonly number: number };
+  | { readonly kind: 'comparison'; readonly operator: string; readonly number: string };
 
 export interface Term {
   /** Whether the term is negated, so that matching messages are excluded. */
@@ -44,10 +44,8 @@ export function parseTerms(search: string): Term[] {
 function wantedOf({ phrase, pattern, flag, word = '' }: Partial<Record<string, string>>, isOfField: boolean): Wanted {
   if (phrase !== undefined) return { kind: 'text', text: unquoted(phrase) };
   if (pattern !== undefined) return { kind: 'pattern', source: pattern, ignoresCase: flag !== undefined };
-  const [, operator, number] = (isOfField && COMPARISON.exec(word)) || [];
-  return operator === undefined
-    ? { kind: 'text', text: word }
-    : { kind: 'comparison', operator, number: Number(number) };
+  const [, operator, number = ''] = (isOfField && COMPARISON.exec(word)) || [];
+  return operator === undefined ? { kind: 'text', text: word } : { kind: 'comparison', operator, number };
 }
 
 function unquoted(text: string): string {

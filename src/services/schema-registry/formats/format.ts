@@ -40,6 +40,11 @@ export interface ParsedSchema {
    */
   decode(bytes: Buffer, maxLength: number): string;
   /**
+   * Protobuf only: like `decode`, but with the fields' declared names, such as `customer_id`, instead of their JSON
+   * names. Returns undefined if these are the same throughout the schema.
+   */
+  decodeWithDeclaredNames?(bytes: Buffer, maxLength: number): string | undefined;
+  /**
    * The inverse of `decode`. Never rounds or drops anything: throws `RegistryError` with the path of the mismatch, or
    * `SyntaxError` if the text is not JSON.
    * @param message the Protobuf message type; default: the first in the schema

@@ -1,6 +1,7 @@
 /**
  * Converts Protobuf's binary encoding to its JSON mapping (https://protobuf.dev/programming-guides/json/). Unknown
- * fields are kept. Throws for values that JSON cannot represent losslessly (ADR 0074).
+ * fields are kept, and fields without presence are printed even if they have their default value. Throws for values
+ * that JSON cannot represent losslessly (ADR 0074).
  */
 import protobuf from 'protobufjs';
 import { invalidValue } from '../../errors.ts';
@@ -12,7 +13,6 @@ import {
   fieldsOf,
   INTEGERS,
   isInteger,
-  jsonNameOf,
   MAX_MESSAGE_DEPTH,
   typeOfUrl,
   UNKNOWN_FIELDS,
@@ -37,8 +37,10 @@ const EMPTY = Buffer.alloc(0);
 /** The encoded form of a zero or empty value, indexed by wire type. */
 const ZEROS = [Buffer.alloc(1), Buffer.alloc(8), EMPTY, EMPTY, EMPTY, Buffer.alloc(4)];
 
-export function decodeProtobuf(type: protobuf.Type, bytes: Buffer, maxLength: number): string {
-  return new Decoder(new TextLimit(maxLength)).message(type, bytes, 0);
+type NameOf = (field: protobuf.Field) => string;
+
+export function decodeProtobuf(type: protobuf.Type, bytes: Buffer, maxLength: number, nameOf: NameOf): string {
+  return new Decoder(new TextLimit(maxLength), nameOf).message(type, bytes, 0);
 }
 
 /** Splits an encoded message into its fields. Throws if the bytes are not valid Protobuf wire format. */
@@ -67,9 +69,11 @@ type Occurrences = Map<protobuf.Field, WireField[]>;
 class Decoder {
   /** Limits the length of the output, which can be much larger than the input because the JSON includes field names. */
   readonly #limit: TextLimit;
+  readonly #nameOf: NameOf;
 
-  constructor(limit: TextLimit) {
+  constructor(limit: TextLimit, nameOf: NameOf) {
     this.#limit = limit;
+    this.#nameOf = nameOf;
   }
 
   message(type: protobuf.Type, bytes: Buffer, depth: number): string {
@@ -79,10 +83,16 @@ class Decoder {
       if (unknown.length > 0) throw invalidValue(`a ${type.name} has unknown fields`);
       return this.#wellKnown(type, known, depth);
     }
-    const missing = fieldsOf(type).required.find((field) => !known.has(field));
+
+    const { required, withoutPresence } = fieldsOf(type);
+    const missing = required.find((field) => !known.has(field));
     if (missing !== undefined) throw invalidValue(`the required field ${missing.name} is missing`);
+
+    const fields = [...known.keys(), ...withoutPresence.filter((field) => !known.has(field))];
     const parts: string[] = [];
-    for (const [field, all] of known) parts.push(`${this.#text(jsonNameOf(field))}:${this.#field(field, all, depth)}`);
+    for (const field of fields.sort((a, b) => a.id - b.id)) {
+      parts.push(`${this.#text(this.#nameOf(field))}:${this.#field(field, known.get(field) ?? [], depth)}`);
+    }
     if (unknown.length > 0) parts.push(`"${UNKNOWN_FIELDS}":${this.#text(Buffer.concat(unknown).toString('base64'))}`);
     return `{${parts.join()}}`;
   }

@@ -52,10 +52,17 @@ export function jsonNameOf(field: protobuf.Field): string {
   return field.declaringField === null ? field.jsonName : `[${field.declaringField.fullName.slice(1)}]`;
 }
 
+/** The name in the `.proto` file. An extension has its JSON name, because its declared name need not be unique. */
+export function declaredNameOf(field: protobuf.Field): string {
+  return field.declaringField === null ? field.name : jsonNameOf(field);
+}
+
 interface Fields {
   /** The message's fields. Each one can be looked up by either its JSON name or its declared name. */
   readonly byName: ReadonlyMap<string, protobuf.Field>;
   readonly required: readonly protobuf.Field[];
+  /** The fields that serializers omit if they have their default value, including repeated fields and maps. */
+  readonly withoutPresence: readonly protobuf.Field[];
 }
 
 const cache = new WeakMap<protobuf.Type, Fields>();
@@ -71,8 +78,16 @@ export function fieldsOf(type: protobuf.Type): Fields {
       throw invalidValue(`the JSON names of the fields of ${type.name} are not distinct`);
     }
     const byName = new Map([...all.map((field) => [field.name, field] as const), ...byJsonName]);
-    return { byName, required: all.filter((field) => field.required) };
+    const required = all.filter((field) => field.required);
+    const withoutPresence = all.filter((field) => field.declaringField === null && !hasPresence(field));
+    return { byName, required, withoutPresence };
   });
+}
+
+/** A singular message field always has presence, which protobufjs does not report for proto3. */
+function hasPresence(field: protobuf.Field): boolean {
+  const isSingular = !field.repeated && !field.map;
+  return field.hasPresence || (isSingular && field.resolvedType instanceof protobuf.Type);
 }
 
 /** Looks up a field of a well-known type. Throws if it is missing, which happens if a schema redefines the type. */

@@ -4,8 +4,9 @@ import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
 import { parseValue } from '../json-tree.ts';
 import { protobufProblems } from './compatibility.ts';
 import { decodeProtobuf } from './decode.ts';
-import { type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
+import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
 import { encodeProtobuf } from './encode.ts';
+import { declaredNameOf, jsonNameOf } from './fields.ts';
 import { Linker } from './link.ts';
 import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
@@ -61,6 +62,7 @@ class ProtobufSchema implements ParsedSchema {
   readonly #missingImports: ReadonlySet<string>;
   readonly #skippedOptions: readonly string[];
   readonly #root: protobuf.Root;
+  #hasRenamedFields: boolean | undefined;
 
   constructor(text: string, file: FileDescriptor, linker: Linker, skippedOptions: readonly string[], identity: string) {
     const { declarations, root, missing } = linker;
@@ -126,7 +128,15 @@ class ProtobufSchema implements ParsedSchema {
 
   decode(bytes: Buffer, maxLength: number): string {
     const { name, data } = this.#split(bytes);
-    return decodeProtobuf(this.#type(name), data, maxLength);
+    return decodeProtobuf(this.#type(name), data, maxLength, jsonNameOf);
+  }
+
+  decodeWithDeclaredNames(bytes: Buffer, maxLength: number): string | undefined {
+    const { name, data } = this.#split(bytes);
+    this.#hasRenamedFields ??= [...this.declarations.values()].some(({ message }) =>
+      message?.field?.some(({ name = '', jsonName }) => (jsonName ?? camelCase(name)) !== name),
+    );
+    return this.#hasRenamedFields ? decodeProtobuf(this.#type(name), data, maxLength, declaredNameOf) : undefined;
   }
 
   encode(text: string, given?: string): Buffer {

@@ -1,0 +1,55 @@
+/** Implements `--search`. As in the console, messages with a schema are searched as JSON. */
+import type { ConsumedMessage } from '../../client/messages.ts';
+import { count } from '../../common/collections/wording.ts';
+import { filterOf, messageFilterOf } from '../../services/http/search/filter.ts';
+import { contentOf } from '../../services/http/search/searched-message.ts';
+import { isUndecoded } from '../../services/schema-registry/wire.ts';
+import { Schemas } from './schemas.ts';
+import type { Session } from './session.ts';
+
+interface SearchFlags {
+  readonly decode?: boolean;
+  readonly schemasTopic?: string;
+}
+
+interface Search {
+  /** Returns the messages that match. */
+  select(messages: readonly ConsumedMessage[]): Promise<readonly ConsumedMessage[]>;
+  /** Prints a warning if any messages could not be decoded. */
+  reportUndecoded(): void;
+}
+
+/** @throws INVALID_REQUEST if the search is too large or has an invalid regular expression */
+export function startSearch({ cluster, stderr }: Session, text: string, flags: SearchFlags): Search {
+  const { decode = true, schemasTopic } = flags;
+  const schemas = new Schemas(cluster, schemasTopic);
+  let undecoded = 0;
+  let isTooLarge = false;
+  const mayMatch = messageFilterOf(text);
+  const matches = filterOf(text, () => {
+    isTooLarge = true;
+  });
+
+  return {
+    async select(messages) {
+      const isMatch: boolean[] = [];
+      for await (const chunk of decode ? schemas.decode(messages, { isSearch: true }) : [messages]) {
+        for (const message of chunk) {
+          const content = contentOf(message);
+          isTooLarge = false;
+          isMatch.push(mayMatch(content) && matches(content));
+          if (isTooLarge || (decode && isUndecoded(message))) undecoded++;
+        }
+      }
+      return messages.filter((_, at) => isMatch[at]);
+    },
+
+    reportUndecoded() {
+      if (undecoded === 0) return;
+      stderr.write(
+        `samsa: ${count(undecoded, 'message')} could not be decoded, so the search results may be incomplete. ` +
+          'A message may be too large, or its schema missing, unreadable or not the right one.\n',
+      );
+    },
+  };
+}
