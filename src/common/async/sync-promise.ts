@@ -1,6 +1,6 @@
 /**
  * A promise that runs its callback synchronously in `resolve` or `reject`, not in a microtask (ADR 0023). It supports
- * only one callback. `await` works as with any promise.
+ * only one callback at a time: a second `then` throws while it is pending. `await` works as with any promise.
  */
 export class SyncPromise<T> implements PromiseLike<T> {
   #state: 'pending' | 'resolved' | 'rejected' = 'pending';
@@ -31,6 +31,10 @@ export class SyncPromise<T> implements PromiseLike<T> {
     onResolved?: ((value: T) => A | PromiseLike<A>) | null,
     onRejected?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): SyncPromise<A | B> {
+    if (this.#state === 'pending' && this.#onSettled !== undefined) {
+      throw new Error('this SyncPromise already has a subscriber; use a native promise for several');
+    }
+
     const next = new SyncPromise<A | B>();
     // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0150).
     const onSettled = (): void => {

@@ -32,6 +32,14 @@ describe('a synchronous promise', () => {
     expect(callsOf(rejected)).toEqual(['error x']);
   });
 
+  test('rejects a second subscriber, and still notifies the first', () => {
+    const promise = new SyncPromise<string>();
+    const calls = callsOf(promise);
+    expect(() => callsOf(promise)).toThrow('already has a subscriber');
+    promise.resolve('a');
+    expect(calls).toEqual(['value a']);
+  });
+
   test('settles only once', () => {
     const promise = new SyncPromise<string>();
     const calls = callsOf(promise);
