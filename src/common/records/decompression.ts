@@ -42,9 +42,11 @@ export interface Decompression<Input extends WithRecords, Output> {
   readonly job: Job<{ readonly input: Input; readonly maxBytes: number }, Output | null>;
 }
 
+/** @param buffersOf see `Job.buffersOf` */
 export function decompression<Input extends WithRecords, Output>(
   name: string,
   run: (input: Input, maxBytes?: number) => Output,
+  buffersOf: (output: Output) => readonly unknown[] = (output) => [output],
 ): Decompression<Input, Output> {
   return {
     run,
@@ -59,6 +61,7 @@ export function decompression<Input extends WithRecords, Output>(
           throw error;
         }
       },
+      buffersOf: (output) => (output === null ? [] : buffersOf(output)),
       copy({ input, maxBytes }) {
         const records = new Uint8Array(input.records);
         return { input: { input: { ...input, records }, maxBytes }, transfer: [records.buffer] };

@@ -17,7 +17,7 @@ async function converted(sent: Buffer, compressionType: (typeof CODECS)[number],
   const config = { ...defaultLogConfig, compressionType, maxMessageBytes };
   const input = { records: sent, origin: 'client', config, nowMs: NOW, name: 'orders-0' } as const;
   const made = await executor.run(preparation.job, { input, maxBytes: 1e6 });
-  return made === 'unchanged' ? sent : Buffer.from(made!);
+  return made === 'unchanged' ? sent : Buffer.from(made!.records);
 }
 
 describe('the built worker', () => {

@@ -14,7 +14,7 @@ import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
 import type { Preparation } from './preparation.ts';
-import { checkInPlace, prepare } from './prepare.ts';
+import { checkInPlace, type Prepared, prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
 import { WaitingAppends } from './waiting-appends.ts';
 
@@ -270,21 +270,18 @@ export class Appender {
     pending.listener.checkOrder?.();
 
     const rules = { origin, config, nowMs, name };
-    let { records } = pending;
-    if (pending.preparation !== undefined) records = pending.preparation.outcome(sent, rules);
+    let prepared: Prepared = { records: pending.records };
+    if (pending.preparation !== undefined) prepared = pending.preparation.outcome(sent, rules);
     else if (!sent.every((batch) => checkInPlace(batch, rules))) {
       // Only validation reveals the scheduled records of an uncompressed batch.
-      pending.preparation = this.#prepareLate(records, origin, pending.listener);
+      pending.preparation = this.#prepareLate(pending.records, origin, pending.listener);
       if (pending.preparation?.done !== undefined) return 'wait';
-      records = pending.preparation?.outcome(sent, rules) ?? prepare(records, sent, rules);
+      prepared = pending.preparation?.outcome(sent, rules) ?? prepare(pending.records, sent, rules);
     }
 
-    const scheduled = origin === 'client' && records !== pending.records ? allBatches(records)[1] : undefined;
-    if (scheduled !== undefined) {
-      if (pending.listener.scheduled === undefined) {
-        throw new KafkaError('INVALID_RECORD', `only a Produce request can schedule records for ${name}`);
-      }
-      records = Buffer.from(records.subarray(0, scheduled.start));
+    const { records, scheduled } = prepared;
+    if (scheduled !== undefined && pending.listener.scheduled === undefined) {
+      throw new KafkaError('INVALID_RECORD', `only a Produce request can schedule records for ${name}`);
     }
 
     // A duplicate batch is not written again; the producer receives the offsets of the original append.
@@ -292,7 +289,7 @@ export class Appender {
     for (const batch of sent) {
       const repeated = this.#log.producers.check(batch, leader, baseOffset);
       if (repeated === undefined) continue;
-      if (scheduled !== undefined) pending.listener.scheduled?.(scheduled.bytes(), true, pending.preparation?.lease);
+      if (scheduled !== undefined) pending.listener.scheduled?.(scheduled, true, pending.preparation?.lease);
       const { lastOffset, offsetDelta, timestamp } = repeated;
       const info = {
         baseOffset: lastOffset - offsetDelta,
@@ -304,7 +301,7 @@ export class Appender {
       return { pending, info, bytes: null };
     }
 
-    if (scheduled !== undefined) pending.listener.scheduled?.(scheduled.bytes(), false, pending.preparation?.lease);
+    if (scheduled !== undefined) pending.listener.scheduled?.(scheduled, false, pending.preparation?.lease);
 
     const found = records === pending.records ? sent : allBatches(records);
     const isStamped = config.messageTimestampType === 'LogAppendTime';

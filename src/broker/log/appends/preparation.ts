@@ -15,7 +15,7 @@ import {
   tryOnEventLoop,
 } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
-import { type PrepareRules, prepare, workOn } from './prepare.ts';
+import { type Prepared, type PrepareRules, prepare, workOn } from './prepare.ts';
 
 export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
@@ -25,9 +25,13 @@ export interface PreparationInput extends PrepareRules {
  * The result of preparing a batch. Most batches are not modified, so the worker returns 'unchanged' instead of a copy
  * that the main thread would have to garbage-collect.
  */
-type Prepared = Uint8Array | 'unchanged';
+type Output = Prepared<Uint8Array> | 'unchanged';
 
-export const preparation = decompression('preparation', (input: PreparationInput, maxBytes): Prepared => {
+export const preparation = decompression('preparation', prepareInput, (output) =>
+  output === 'unchanged' ? [] : [output.records, output.scheduled],
+);
+
+function prepareInput(input: PreparationInput, maxBytes?: number): Output {
   const buffer = bufferOf(input.records);
   const found = allBatches(buffer);
   // Leave corrupt batches untouched, because correcting the header would give them a valid checksum.
@@ -37,8 +41,8 @@ export const preparation = decompression('preparation', (input: PreparationInput
   const headers = found.map((batch) => Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES)));
   const prepared = prepare(buffer, found, input, maxBytes);
   const isSame = found.every(({ start }, at) => headers[at]!.compare(buffer, start, start + headers[at]!.length) === 0);
-  return prepared === buffer && isSame ? 'unchanged' : prepared;
-});
+  return prepared.records === buffer && isSame ? 'unchanged' : prepared;
+}
 
 /**
  * Compressing is several times slower than decompressing, so only batches below these sizes are converted on the event
@@ -88,7 +92,7 @@ export class Preparation {
   /** The client's memory for the result. */
   lease: Lease | undefined;
   readonly #sent: Buffer;
-  #records: Buffer | undefined;
+  #prepared: Prepared | undefined;
   #failure: unknown;
   #job: AbortController | undefined;
 
@@ -145,7 +149,7 @@ export class Preparation {
         ? await memory.acquire(client, SHARED_THREAD_BYTES, signal)
         : memory?.lease(client, SHARED_THREAD_BYTES);
 
-      let prepared: Prepared | undefined;
+      let prepared: Output | undefined;
       if (place === 'event-loop') {
         prepared = await timeBudget.call(client, () => {
           // Once the append has been rejected, its buffer may hold another request.
@@ -162,15 +166,21 @@ export class Preparation {
     }
   }
 
-  #keep(made: Prepared): void {
-    this.#records = made === 'unchanged' ? this.#sent : bufferOf(made);
-    this.lease?.resize(Math.max(0, this.#records.length - this.#sent.length));
+  #keep(output: Output): void {
+    if (output === 'unchanged') {
+      this.#prepared = { records: this.#sent };
+      this.lease?.resize(0);
+      return;
+    }
+
+    const { records, scheduled } = output;
+    this.#prepared = { records: bufferOf(records), scheduled: scheduled && bufferOf(scheduled) };
+    this.lease?.resize(Math.max(0, records.length + (scheduled?.length ?? 0) - this.#sent.length));
   }
 
   /** Releases the memory after the append, unless the listener has taken it over with the scheduled records. */
   appended(): void {
-    const records = this.#records ?? this.#sent;
-    if (records === this.#sent || allBatches(records).length === 1) this.lease?.release();
+    if (this.#prepared?.scheduled === undefined) this.lease?.release();
   }
 
   /** Cancels the job and releases the memory, because the append has been rejected. */
@@ -180,9 +190,9 @@ export class Preparation {
   }
 
   /** Returns the result of `prepare`, or throws its error. Does the work now if the executor was closed. */
-  outcome(found: readonly BatchView[], rules: PrepareRules): Buffer {
+  outcome(found: readonly BatchView[], rules: PrepareRules): Prepared {
     if (this.#failure !== undefined) throw this.#failure;
-    return this.#records ?? prepare(this.#sent, found, rules);
+    return this.#prepared ?? prepare(this.#sent, found, rules);
   }
 }
 

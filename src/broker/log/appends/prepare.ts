@@ -18,6 +18,13 @@ export interface PrepareRules extends RecordRules {
   readonly origin: BatchOrigin;
 }
 
+export interface Prepared<Bytes extends Uint8Array = Buffer> {
+  /** The batches to write to the log. */
+  readonly records: Bytes;
+  /** An uncompressed batch with the scheduled records that were removed from a client's batch (ADR 0098). */
+  readonly scheduled?: Bytes | undefined;
+}
+
 /**
  * The highest compression levels for records above a size, largest size first. They keep a conversion to about three
  * seconds. At level 22, zstd would also need 700 MB for its tables.
@@ -28,9 +35,8 @@ const MAX_LEVELS: readonly { readonly aboveBytes: number; readonly gzip: number;
 ];
 
 /**
- * Returns the batches to write: the same buffer, or a new one if a batch had to be recompressed. May correct max
- * timestamps in place. A client batch with scheduled records is split into two batches, the first with the ordinary
- * records and the second with the scheduled ones.
+ * Returns the batches to write: the same buffer, or a new one if a batch had to be recompressed or had scheduled
+ * records. May correct max timestamps in place.
  * @param maxBytes the limit on the decompressed size of each batch
  * @throws INVALID_RECORD, INVALID_TIMESTAMP, `DecompressedTooLargeError`, and MESSAGE_TOO_LARGE if a converted batch
  * exceeds `max.message.bytes`
@@ -40,11 +46,12 @@ export function prepare(
   found: readonly BatchView[],
   rules: PrepareRules,
   maxBytes = rules.config.maxDecompressedBatchBytes,
-): Buffer {
-  const converted = found.map((batch) => prepareBatch(batch, rules, maxBytes));
-  if (converted.every((bytes) => bytes === undefined)) return buffer;
-  if (converted.length === 1) return converted[0]!;
-  return Buffer.concat(found.map((batch, at) => converted[at] ?? batch.bytes()));
+): Prepared {
+  const changed = found.map((batch) => prepareBatch(batch, rules, maxBytes));
+  if (changed.every((each) => each === undefined)) return { records: buffer };
+  if (changed.length === 1) return changed[0]!;
+  // Only clients schedule records, and `validateForLeader` rejects a client append with several batches.
+  return { records: Buffer.concat(found.map((batch, at) => changed[at]?.records ?? batch.bytes())) };
 }
 
 /**
@@ -65,8 +72,8 @@ export function workOn(batch: BatchView, rules: PrepareRules): 'nothing' | 'chec
   return rules.origin === 'client' && mustCheck(batch, rules) ? 'check' : 'nothing';
 }
 
-/** Prepares one batch. Returns the converted batch if its codec had to change, and undefined otherwise. */
-function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number): Buffer | undefined {
+/** Prepares one batch. Returns `undefined` if it can be written as it is. */
+function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number): Prepared | undefined {
   const work = workOn(batch, rules);
   if (work === 'nothing') return undefined;
 
@@ -87,7 +94,7 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number): 
       throw expansionError(`converted to the compression.type of ${rules.name}, the batch`, limit);
     }
     if (body.length > maxBytes) throw new DecompressedTooLargeError(target, maxBytes);
-    return convert(batch, target, body, rules);
+    return { records: convert(batch, target, body, rules) };
   });
 }
 

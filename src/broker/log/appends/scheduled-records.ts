@@ -52,8 +52,9 @@ function checkSchedulingBytes(batch: BatchView, bodyBytes: number, { maxMessageB
 }
 
 /**
- * Returns the result of `encodeRest`, followed by an uncompressed batch with the scheduled records. They are copied at
- * most once, because the garbage of large ones adds up. The result may share memory with an uncompressed `batch`.
+ * Returns the result of `encodeRest` as `records`, and an uncompressed batch with the `scheduled` records. Those are
+ * copied at most once, because the garbage of large ones adds up. They share memory with an uncompressed `batch` only
+ * if `records` is empty.
  * @param body the decompressed records of a batch that `checkRecords` has accepted
  * @param encodeRest receives an uncompressed batch with the records that are not scheduled. Like a compacted batch, it
  * keeps its original offset range and sequence numbers, even if no records remain.
@@ -64,7 +65,7 @@ export function splitScheduled(
   body: Buffer,
   { config, nowMs }: { readonly config: LogConfig; readonly nowMs: number },
   encodeRest: (rest: BatchView) => Buffer,
-): Buffer {
+): { readonly records: Buffer; readonly scheduled: Buffer } {
   const { maxMessageBytes } = config;
   checkSchedulingBytes(batch, body.length, config);
 
@@ -119,12 +120,10 @@ export function splitScheduled(
   const rest = new BatchView(sealed(Buffer.concat([headerOf(batch, batch.count - count), ...kept])));
   // An empty batch keeps its original max timestamp, because that determines when its producer's state expires.
   if (rest.count > 0) rest.setMaxTimestamp('CreateTime', keptMaxTimestamp);
-  const first = encodeRest(rest);
-  if (first.length === 0 && rest.count === 0 && batch.compression === 'none') return batch.bytes();
-
-  const both = Buffer.concat([first, headerOf(batch, count), ...taken]);
-  sealed(both.subarray(first.length));
-  return both;
+  const records = encodeRest(rest);
+  const isUnchanged = records.length === 0 && rest.count === 0 && batch.compression === 'none';
+  const scheduled = isUnchanged ? batch.bytes() : sealed(Buffer.concat([headerOf(batch, count), ...taken]));
+  return { records, scheduled };
 }
 
 /** A copy of the batch's header, for `count` uncompressed records. */

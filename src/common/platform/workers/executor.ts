@@ -31,6 +31,8 @@ export interface Job<Input, Output> {
    * It is not called until the job starts, so queued jobs do not hold copies.
    */
   readonly copy?: (input: Input) => { readonly input: Input; readonly transfer: readonly ArrayBuffer[] };
+  /** The parts of the output whose memory a worker thread transfers instead of copying. Default: the output itself. */
+  buffersOf?(output: Output): readonly unknown[];
 }
 
 /** Runs a job to completion without yielding. */

@@ -22,16 +22,19 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec, dropCache
 
   async function serve({ job, input, transfer }: JobMessage): Promise<void> {
     let outcome: OutcomeMessage;
+    let memory: ArrayBuffer[] = [];
     try {
       const found = byName.get(job);
       if (found === undefined) throw new Error(`unknown worker job ${job}`);
-      outcome = { output: await runJob(found, input, garbage) };
+      const output = await runJob(found, input, garbage);
+      memory = (found.buffersOf?.(output) ?? [output]).flatMap(memoryOf);
+      outcome = { output };
     } catch (error) {
       outcome = { error: errors.encode(error) };
     }
     // The next large job may start as soon as the outcome has arrived.
     await garbage.check();
-    port.postMessage(outcome, 'output' in outcome ? memoryOf(outcome.output) : []);
+    port.postMessage(outcome, memory);
     for (const buffer of transfer) freeMemory({ buffer });
   }
 
@@ -61,7 +64,7 @@ function lowerPriority(): void {
 }
 
 /**
- * Returns the memory to transfer with a job's output. If the output is a view that spans its whole ArrayBuffer, that
+ * Returns the memory to transfer with a part of a job's output. If it is a view that spans its whole ArrayBuffer, that
  * buffer is transferred instead of being copied.
  */
 function memoryOf(output: unknown): ArrayBuffer[] {
