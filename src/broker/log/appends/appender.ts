@@ -99,6 +99,11 @@ interface StagedAppend {
   readonly bytes: Buffer | null;
 }
 
+/** An append that cannot be staged until a new segment has been started at `rollOffset`. */
+interface Roll {
+  readonly rollOffset: number;
+}
+
 const MAX_WRITE_BYTES = 1024 ** 2;
 /**
  * Appends that span more offsets than this are not cached. A read from the cache can cross segment boundaries, but a
@@ -119,7 +124,6 @@ export class Appender {
   readonly #diskSpace: DiskSpace | undefined;
   readonly #prepareLate: PrepareLate;
   readonly #queue: Queue;
-  #rollOffset = 0;
   /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
   #onAppended: (bytes: number, messages: number) => void = () => {};
@@ -192,15 +196,16 @@ export class Appender {
       }
 
       const result = this.#stage(pending, nowMs);
-      if (result === 'roll') {
-        const rest = appends.slice(from);
-        return this.#write(staged, stagedBytes)?.then(() => this.#rollFor(rest)) ?? this.#rollFor(rest);
-      }
       if (result === 'wait') {
         // A client's batch has only now turned out to need preparation, and an executor without threads has already
         // done that work in this turn. A coordinator relies on the order of its appends and tasks, so the queue waits.
         const pause = pending.source.origin === 'client' ? nextTurn(this.#clock) : pending.preparation?.done;
         return Promise.all([this.#write(staged, stagedBytes), pause]).then(() => this.appendAll(appends.slice(from)));
+      }
+      if (result !== undefined && 'rollOffset' in result) {
+        const rest = appends.slice(from);
+        const roll = () => this.#roll(result, rest);
+        return this.#write(staged, stagedBytes)?.then(roll) ?? roll();
       }
 
       from++;
@@ -219,10 +224,10 @@ export class Appender {
   }
 
   /**
-   * Validates an append, assigns its offsets and updates the log state. Returns `roll` if a new segment must be started
-   * first, `wait` if its preparation must finish first, or `undefined` if the append was rejected.
+   * Validates an append, assigns its offsets and updates the log state. Returns a `Roll` if a new segment must be
+   * started first, `wait` if its preparation must finish first, or `undefined` if it was rejected.
    */
-  #stage(pending: PendingAppend, nowMs: number): StagedAppend | 'roll' | 'wait' | undefined {
+  #stage(pending: PendingAppend, nowMs: number): StagedAppend | Roll | 'wait' | undefined {
     try {
       const { source } = pending;
       this.#checkEpoch(pending);
@@ -248,7 +253,7 @@ export class Appender {
     );
   }
 
-  #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | 'roll' | 'wait' {
+  #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | Roll | 'wait' {
     const { name } = this.#log;
     const config = pending.preparation?.config ?? this.#log.config;
     const { origin } = leader;
@@ -305,7 +310,8 @@ export class Appender {
 
     const found = records === pending.records ? sent : allBatches(records);
     const isStamped = config.messageTimestampType === 'LogAppendTime';
-    if (this.#needsRoll(found, records.length, baseOffset, isStamped, nowMs)) return 'roll';
+    const roll = this.#neededRoll(found, records.length, baseOffset, isStamped, nowMs);
+    if (roll !== undefined) return roll;
 
     const { leaderEpoch } = leader;
     this.#log.epochs.assign(leaderEpoch, baseOffset);
@@ -352,7 +358,7 @@ export class Appender {
     return batch.isTransactional && batch.producerId >= 0 && !this.#log.producers.isVerified(batch);
   }
 
-  #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | 'roll' {
+  #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | Roll {
     const found = untilEpoch(validateForFollower(pending.records, this.#log.name), leaderEpoch);
     const first = found[0];
     const last = found.at(-1);
@@ -373,7 +379,8 @@ export class Appender {
     }
 
     const end = last.start + last.sizeInBytes;
-    if (this.#needsRoll(found, end, undefined, false, nowMs)) return 'roll';
+    const roll = this.#neededRoll(found, end, undefined, false, nowMs);
+    if (roll !== undefined) return roll;
 
     const { epochs } = this.#log;
     for (const batch of found) {
@@ -396,14 +403,15 @@ export class Appender {
     };
   }
 
-  #stageMirror(pending: PendingAppend, { leaderEpoch, operation }: MirrorAppend, nowMs: number): StagedAppend | 'roll' {
+  #stageMirror(pending: PendingAppend, { leaderEpoch, operation }: MirrorAppend, nowMs: number): StagedAppend | Roll {
     const { nextOffset: baseOffset, logStartOffset } = this.#log;
     const found = mirrorBatches(this.#log, operation, pending.records, nowMs);
     const last = found.at(-1);
     const lastOffset = last?.lastOffset ?? baseOffset - 1;
     const info = { baseOffset, lastOffset, logAppendTimeMs: -1, logStartOffset, isDuplicate: false };
     if (last === undefined) return { pending, info, bytes: null };
-    if (this.#needsRoll(found, last.buffer.length, undefined, false, nowMs)) return 'roll';
+    const roll = this.#neededRoll(found, last.buffer.length, undefined, false, nowMs);
+    if (roll !== undefined) return roll;
     this.#log.epochs.assign(leaderEpoch, baseOffset);
     for (const batch of found) {
       if (operation === 'append') adoptBatch(batch, leaderEpoch);
@@ -421,14 +429,14 @@ export class Appender {
     if (aborted !== undefined) this.#log.active.stageAborted(aborted);
   }
 
-  /** Whether these batches need a new segment. Also stores the new segment's base offset in `#rollOffset`. */
-  #needsRoll(
+  /** Returns `undefined` if these batches belong in the active segment. */
+  #neededRoll(
     found: readonly BatchView[],
     bytes: number,
     assignedBase: number | undefined,
     isStamped: boolean,
     nowMs: number,
-  ): boolean {
+  ): Roll | undefined {
     let lastOffset: number;
     if (assignedBase === undefined) {
       ({ lastOffset } = found.at(-1)!);
@@ -441,14 +449,15 @@ export class Appender {
       for (const batch of found) maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
     }
     const { active, config, minSegmentBytes } = this.#log;
-    const isNeeded = active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, config, minSegmentBytes);
+    if (!active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, config, minSegmentBytes)) return undefined;
+
     // If compaction has left a gap in the offsets, a follower places the gap at the start of the new segment. If the
     // gap were at the end of the old segment, recovery and the background integrity check would mistake it for lost
     // data, because this replica may never have run compaction itself (ADR 0087).
     const { nextOffset } = this.#log;
     const isTooFar = lastOffset - nextOffset > MAX_RELATIVE_OFFSET;
-    this.#rollOffset = assignedBase ?? (isTooFar ? Math.max(found[0]!.baseOffset, nextOffset) : nextOffset);
-    return isNeeded && this.#rollOffset > active.baseOffset;
+    const rollOffset = assignedBase ?? (isTooFar ? Math.max(found[0]!.baseOffset, nextOffset) : nextOffset);
+    return rollOffset > active.baseOffset ? { rollOffset } : undefined;
   }
 
   #write(staged: StagedAppend[], stagedBytes: number): Promise<void> | undefined {
@@ -535,9 +544,9 @@ export class Appender {
     }
   }
 
-  #rollFor(rest: PendingAppend[]): Promise<void> | undefined {
+  #roll({ rollOffset }: Roll, rest: PendingAppend[]): Promise<void> | undefined {
     return this.#queue.afterChange(() =>
-      this.#log.life === 'open' ? this.#after(this.#log.roll(this.#rollOffset), rest) : this.appendAll(rest),
+      this.#log.life === 'open' ? this.#after(this.#log.roll(rollOffset), rest) : this.appendAll(rest),
     );
   }
 
