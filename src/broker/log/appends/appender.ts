@@ -1,7 +1,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, BatchView } from '../../../../protocol/records/batch.ts';
 import { BATCH_HEADER_BYTES, PRODUCER_ID } from '../../../../protocol/records/layout.ts';
-import { type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/samsa/mirror.ts';
+import type { MirrorOperation } from '../../../../protocol/samsa/mirror.ts';
 import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
 import { nextTurn } from '../../../common/async/sleep.ts';
@@ -12,9 +12,9 @@ import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
 import type { WorkQueue } from '../work-queue.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
-import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
+import { adoptBatch, checkNotMirror, mirrorBatches } from './mirror-batches.ts';
 import type { Preparation } from './preparation.ts';
-import { checkInPlace, type Prepared, prepare } from './prepare.ts';
+import { checkInPlace, type Prepared, type PrepareRules, prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
 import { WaitingAppends } from './waiting-appends.ts';
 
@@ -90,6 +90,17 @@ function producerIdOf({ records }: PendingAppend): number | undefined {
 type PrepareLate = (records: Buffer, origin: AppendOrigin, sender: AppendListener) => Preparation | undefined;
 
 type Queue = Pick<WorkQueue<PendingAppend>, 'push' | 'afterChange'>;
+
+type LeaderRules = PrepareRules & { readonly origin: AppendOrigin };
+
+interface ValidatedAppend extends Prepared {
+  /** The batches as they arrived. */
+  readonly sent: readonly BatchView[];
+  /** The batches in `records`. */
+  readonly found: readonly BatchView[];
+  /** Whether the topic uses LogAppendTime. */
+  readonly isStamped: boolean;
+}
 
 /** An append that has been validated and assigned offsets, and is waiting to be written. */
 interface StagedAppend {
@@ -253,68 +264,85 @@ export class Appender {
     );
   }
 
+  /** Follows the steps of Kafka's `UnifiedLog.append`: validate, deduplicate, roll, assign offsets. */
   #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | Roll | 'wait' {
-    const { name } = this.#log;
-    const config = pending.preparation?.config ?? this.#log.config;
-    const { origin } = leader;
+    const validated = this.#validate(pending, leader.origin, nowMs);
+    if (validated === 'wait') return 'wait';
+    const { records, scheduled, found, isStamped } = validated;
 
-    if (this.#log.config.mirror !== null) {
-      const { mirror } = this.#log.config.mirror;
-      const until =
-        mirror === RESTORE_MIRROR
-          ? 'samsa restore has finished'
-          : `its mirror is promoted: samsa mirror promote ${mirror}`;
-      throw new KafkaError('POLICY_VIOLATION', `${name} is read-only until ${until}`);
-    }
+    // A duplicate batch is not written again; the producer receives the offsets of the original append.
+    const original = this.#findDuplicate(validated.sent, leader);
+    const isDuplicate = original !== undefined;
+    if (scheduled !== undefined) pending.listener.scheduled?.(scheduled, isDuplicate, pending.preparation?.lease);
+    if (isDuplicate) return { pending, info: original, bytes: null };
+
+    const roll = this.#neededRoll(found, records.length, this.#log.nextOffset, isStamped, nowMs);
+    if (roll !== undefined) return roll;
+
+    const info = this.#assignOffsets(validated, leader, nowMs);
+    if (leader.origin === 'coordinator' && found[0]?.isControl === true) this.#rejectOvertaken(pending);
+    return { pending, info, bytes: records };
+  }
+
+  /** Throws unless the log can accept the batches. Returns `wait` if their preparation must finish first. */
+  #validate(pending: PendingAppend, origin: AppendOrigin, nowMs: number): ValidatedAppend | 'wait' {
+    const { name } = this.#log;
+    checkNotMirror(this.#log);
     if (pending.isOvertaken) {
       throw new KafkaError('REQUEST_TIMED_OUT', `the producer's transaction ended in ${name} while the batch waited`);
     }
     if (pending.preparation?.done !== undefined) return 'wait';
 
+    const config = pending.preparation?.config ?? this.#log.config;
     const sent = validateForLeader(pending.records, origin, config, name);
     pending.listener.checkOrder?.();
 
-    const rules = { origin, config, nowMs, name };
-    let prepared: Prepared = { records: pending.records };
-    if (pending.preparation !== undefined) prepared = pending.preparation.outcome(sent, rules);
-    else if (!sent.every((batch) => checkInPlace(batch, rules))) {
-      // Only validation reveals the scheduled records of an uncompressed batch.
-      pending.preparation = this.#prepareLate(pending.records, origin, pending.listener);
-      if (pending.preparation?.done !== undefined) return 'wait';
-      prepared = pending.preparation?.outcome(sent, rules) ?? prepare(pending.records, sent, rules);
-    }
-
+    const prepared = this.#prepare(pending, sent, { origin, config, nowMs, name });
+    if (prepared === 'wait') return 'wait';
     const { records, scheduled } = prepared;
     if (scheduled !== undefined && pending.listener.scheduled === undefined) {
       throw new KafkaError('INVALID_RECORD', `only a Produce request can schedule records for ${name}`);
     }
 
-    // A duplicate batch is not written again; the producer receives the offsets of the original append.
-    const baseOffset = this.#log.nextOffset;
+    const found = records === pending.records ? sent : allBatches(records);
+    return { records, scheduled, sent, found, isStamped: config.messageTimestampType === 'LogAppendTime' };
+  }
+
+  /** Validates the records, unless a preparation has done so. Returns `wait` if it has had to start one. */
+  #prepare(pending: PendingAppend, sent: BatchView[], rules: LeaderRules): Prepared | 'wait' {
+    const { records, listener } = pending;
+    if (pending.preparation !== undefined) return pending.preparation.outcome(sent, rules);
+    if (sent.every((batch) => checkInPlace(batch, rules))) return { records };
+
+    // Only validation reveals the scheduled records of an uncompressed batch.
+    pending.preparation = this.#prepareLate(records, rules.origin, listener);
+    if (pending.preparation?.done !== undefined) return 'wait';
+    return pending.preparation?.outcome(sent, rules) ?? prepare(records, sent, rules);
+  }
+
+  /** Checks the producers' epochs, sequences and transactions. For a duplicate, returns the original append's result. */
+  #findDuplicate(sent: readonly BatchView[], leader: LeaderAppend): AppendInfo | undefined {
     for (const batch of sent) {
-      const repeated = this.#log.producers.check(batch, leader, baseOffset);
-      if (repeated === undefined) continue;
-      if (scheduled !== undefined) pending.listener.scheduled?.(scheduled, true, pending.preparation?.lease);
-      const { lastOffset, offsetDelta, timestamp } = repeated;
-      const info = {
+      const original = this.#log.producers.check(batch, leader, this.#log.nextOffset);
+      if (original === undefined) continue;
+      const { lastOffset, offsetDelta, timestamp } = original;
+      return {
         baseOffset: lastOffset - offsetDelta,
         lastOffset,
         logAppendTimeMs: timestamp,
         logStartOffset: this.#log.logStartOffset,
         isDuplicate: true,
       };
-      return { pending, info, bytes: null };
     }
+    return undefined;
+  }
 
-    if (scheduled !== undefined) pending.listener.scheduled?.(scheduled, false, pending.preparation?.lease);
-
-    const found = records === pending.records ? sent : allBatches(records);
-    const isStamped = config.messageTimestampType === 'LogAppendTime';
-    const roll = this.#neededRoll(found, records.length, baseOffset, isStamped, nowMs);
-    if (roll !== undefined) return roll;
-
+  /** Writes the offsets, the leader epoch and any append time into the batches, and stages them. */
+  #assignOffsets({ found, isStamped }: ValidatedAppend, leader: LeaderAppend, nowMs: number): AppendInfo {
     const { leaderEpoch } = leader;
+    const baseOffset = this.#log.nextOffset;
     this.#log.epochs.assign(leaderEpoch, baseOffset);
+
     let nextOffset = baseOffset;
     for (const batch of found) {
       batch.setBaseOffset(nextOffset);
@@ -324,18 +352,13 @@ export class Appender {
       this.#stageBatch(batch, leader.transactionVersion);
     }
     this.#log.stageUntil(nextOffset);
-    if (origin === 'coordinator' && found[0]?.isControl === true) this.#rejectOvertaken(pending);
 
     return {
-      pending,
-      info: {
-        baseOffset,
-        lastOffset: nextOffset - 1,
-        logAppendTimeMs: isStamped ? nowMs : -1,
-        logStartOffset: this.#log.logStartOffset,
-        isDuplicate: false,
-      },
-      bytes: records,
+      baseOffset,
+      lastOffset: nextOffset - 1,
+      logAppendTimeMs: isStamped ? nowMs : -1,
+      logStartOffset: this.#log.logStartOffset,
+      isDuplicate: false,
     };
   }
 

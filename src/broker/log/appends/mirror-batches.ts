@@ -2,7 +2,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
-import { MAX_APPEND_OFFSETS, type MirrorOperation } from '../../../../protocol/samsa/mirror.ts';
+import { MAX_APPEND_OFFSETS, type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/samsa/mirror.ts';
 import { mirroredProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { LogState } from '../log-state.ts';
 import { validateForFollower } from './batch-validator.ts';
@@ -13,6 +13,15 @@ import type { ProducerState } from './producer-state.ts';
 const MARKERS_PER_STEP = 500;
 /** Steps get larger beyond this number, because each append may roll a segment and write a producer snapshot. */
 const MAX_STEPS = 50;
+
+/** @throws POLICY_VIOLATION if the log belongs to a mirror topic, which accepts only mirror operations */
+export function checkNotMirror({ name, config }: LogState): void {
+  if (config.mirror === null) return;
+  const { mirror } = config.mirror;
+  const until =
+    mirror === RESTORE_MIRROR ? 'samsa restore has finished' : `its mirror is promoted: samsa mirror promote ${mirror}`;
+  throw new KafkaError('POLICY_VIOLATION', `${name} is read-only until ${until}`);
+}
 
 /**
  * Returns the batches to append for a mirror operation, all in one buffer. They start at the log end offset and have no
