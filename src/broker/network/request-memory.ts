@@ -78,7 +78,11 @@ export class RequestMemory {
   release(client: string, bytes: number, overdraftBytes: number): void {
     this.#pool.release(client, bytes);
     this.#overdraftBytes -= overdraftBytes;
-    if (this.#waiting.size > 0) this.#grant();
+    if (this.#waiting.size === 0 || this.#isGrantScheduled) return;
+
+    // Granting checks every waiting connection, so all further releases in this turn share one check.
+    this.#grant();
+    if (this.#waiting.size > 0) this.#grantLater();
   }
 
   /** Queues `waiter` until `memoryGranted` or `forget` is called. */

@@ -1,5 +1,6 @@
 import { FairPool, SHARE_OF_FREE } from '../collections/fair-pool.ts';
 import { getOrInsert } from '../collections/get-or-insert.ts';
+import { Heap } from '../collections/heap.ts';
 import { WaitQueue } from './wait-queue.ts';
 
 /** Memory that a client holds in a `BytePool`. */
@@ -8,6 +9,12 @@ export interface Lease {
   resize(bytes: number): void;
   /** Calling this more than once is harmless. */
   release(): void;
+}
+
+/** A waiting client, which is below its share once more than `neededBytes` of the pool are free. */
+interface Candidate {
+  readonly client: string;
+  readonly neededBytes: number;
 }
 
 /**
@@ -23,6 +30,11 @@ export class BytePool {
   readonly #excess = new Map<string, number>();
   /** Only clients that are waiting for a lease. */
   readonly #waiting = new Map<string, WaitQueue>();
+  /**
+   * The waiting clients, ordered so that a release need not check all of them. A client gets a new entry whenever its
+   * usage changes, and outdated entries are skipped.
+   */
+  readonly #candidates = new Heap<Candidate>((one, other) => one.neededBytes < other.neededBytes);
   #heldBytes = 0;
 
   constructor(limitBytes: number) {
@@ -45,6 +57,7 @@ export class BytePool {
       const movedBytes = Math.min(excessBytes, this.#headroom(client));
       this.#pool.take(client, movedBytes);
       this.#addExcess(client, -movedBytes);
+      if (movedBytes > 0) this.#rank(client);
     }
     return this.#headroom(client);
   }
@@ -64,7 +77,10 @@ export class BytePool {
     };
     try {
       const waiting = queue.enter(tryAcquire, signal);
-      if (waiting !== undefined) await waiting;
+      if (waiting !== undefined) {
+        this.#rank(client);
+        await waiting;
+      }
       return lease!;
     } finally {
       if (this.#waiting.get(client)?.isEmpty) this.#waiting.delete(client);
@@ -96,6 +112,7 @@ export class BytePool {
     const sharedBytes = Math.min(bytes, this.available(client));
     this.#pool.take(client, sharedBytes);
     if (sharedBytes < bytes) this.#addExcess(client, bytes - sharedBytes);
+    this.#rank(client);
   }
 
   release(client: string, bytes: number): void {
@@ -104,7 +121,40 @@ export class BytePool {
     const excessBytes = Math.min(bytes, this.#excess.get(client) ?? 0);
     if (excessBytes > 0) this.#addExcess(client, -excessBytes);
     this.#pool.release(client, bytes - excessBytes);
-    if (this.#waiting.size > 0) for (const queue of this.#waiting.values()) queue.wake();
+    this.#rank(client);
+    this.#wake();
+  }
+
+  /** Resumes waiting clients, starting with the one that needs the least free memory, until one has to keep waiting. */
+  #wake(): void {
+    for (let next = this.#candidates.first; next !== undefined; next = this.#candidates.first) {
+      const { client, neededBytes } = next;
+      const queue = this.#waiting.get(client);
+      if (queue === undefined || queue.isEmpty || neededBytes !== this.#neededBytes(client)) {
+        this.#candidates.removeFirst();
+        continue;
+      }
+      if (!this.#isBelowShare(client)) return;
+      queue.wake();
+    }
+  }
+
+  /** Updates a waiting client's place in `#candidates`. */
+  #rank(client: string): void {
+    if (this.#waiting.size === 0 || this.#waiting.get(client)?.isEmpty !== false) return;
+    const add = (each: string): void => this.#candidates.add({ client: each, neededBytes: this.#neededBytes(each) });
+    add(client);
+
+    // Start afresh once most entries are outdated.
+    if (this.#candidates.size <= 2 * this.#waiting.size) return;
+    this.#candidates.filter(() => false);
+    for (const each of this.#waiting.keys()) add(each);
+  }
+
+  /** The free memory at which the client's `#headroom` equals its excess. */
+  #neededBytes(client: string): number {
+    const excessBytes = this.#excess.get(client) ?? 0;
+    return (this.#pool.heldBy(client) + excessBytes * (SHARE_OF_FREE + 1)) / SHARE_OF_FREE;
   }
 
   #isBelowShare(client: string): boolean {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { READ_BYTES, RequestMemory } from '../../../src/broker/network/request-memory.ts';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -19,6 +19,26 @@ test('connections that are waiting for request memory are eventually served, eve
   expect(granted).toEqual([0, 1, 2]);
   await nextTurn();
   expect(granted).toEqual([0, 1, 2, 3, 4]);
+});
+
+test('many releases in one turn do not each check every waiting connection', async () => {
+  const memory = new RequestMemory({ limitBytes: 1000, overdraftLimitBytes: 1000, clock: new SystemClock() });
+  const memoryGranted = vi.fn();
+  const missingBytes = vi.fn(() => 0);
+  memory.take('a', 2000);
+  memory.wait({
+    client: 'a',
+    get missingBytes() {
+      return missingBytes();
+    },
+    memoryGranted,
+  });
+
+  missingBytes.mockClear();
+  for (let count = 0; count < 100; count++) memory.release('a', 20, 0);
+  expect(missingBytes).toHaveBeenCalledOnce();
+  await nextTurn();
+  expect(memoryGranted).toHaveBeenCalledOnce();
 });
 
 test.each([
