@@ -82,6 +82,11 @@ export class TimeBudget {
     return this.#spentMs >= BUDGET_MS;
   }
 
+  /** Whether `run` would call a step of this client immediately. */
+  hasTime(client: string): boolean {
+    return !this.isSpent && !this.#deferred.has(client);
+  }
+
   /** Runs `work` and charges its duration, even if it throws. Returns `undefined` instead if the budget is spent. */
   try<T>(work: () => T): T | undefined {
     if (this.isSpent) return undefined;

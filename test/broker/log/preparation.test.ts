@@ -1,13 +1,15 @@
 import { setImmediate } from 'node:timers/promises';
 import crc32c from 'crc-32/crc32c.js';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { DELAY_HEADER } from '../../../protocol/samsa/scheduling.ts';
 import { Preparation } from '../../../src/broker/log/appends/preparation.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import { BytePool } from '../../../src/common/async/byte-pool.ts';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
 import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { append, openLog } from './fixture.ts';
 
@@ -15,13 +17,16 @@ const rules = { origin: 'client', config: defaultLogConfig, nowMs: 0, name: 'a-0
 const zeros = () => buildBatch([{ timestamp: 0, key: null, value: Buffer.alloc(200_000) }], { compression: 'gzip' });
 
 /** A broker on which each piece of inline work takes 4 ms, and whose workers never finish. */
-function slowBroker() {
+function slowBroker(memory?: BytePool) {
   const due: (() => void)[] = [];
   let nowMs = 0;
   const clock = { monotonic: () => (nowMs += 4), nextTurn: (callback) => void due.push(callback) } as Clock;
-  const executor = { run: () => new Promise(() => {}) } as never;
-  const options = { executor, timeBudget: new TimeBudget(clock) };
+  const runJob = vi.fn(() => new Promise(() => {}));
+  const options = { executor: { run: runJob } as never, timeBudget: new TimeBudget(clock), memory };
   return {
+    runJob,
+    beginOne: (records: Buffer, config = defaultLogConfig) =>
+      Preparation.begin({ ...rules, config, records }, { ...options, client: 'c0' })!,
     /** Begins a batch from each of 40 clients. */
     begin: (records: Buffer) =>
       Array.from(
@@ -33,6 +38,19 @@ function slowBroker() {
       await setImmediate();
     },
   };
+}
+
+/** A gzip batch with one ordinary record and one delayed record. */
+function withDelayed(value: Buffer): Buffer {
+  const ordinary = { timestamp: 0, key: null, value };
+  const delayed = { ...ordinary, value: null, headers: [{ key: DELAY_HEADER, value: Buffer.from('1000') }] };
+  return buildBatch([ordinary, delayed], { compression: 'gzip' });
+}
+
+/** Random text of two letters, which is the slowest input for gzip. */
+function noise(bytes: number): Buffer {
+  const random = seededRandom(1);
+  return Buffer.from(Array.from({ length: bytes }, () => (random.float() < 0.5 ? 97 : 98)));
 }
 
 const finished = (preparations: Preparation[]) => preparations.filter(({ done }) => done === undefined);
@@ -83,3 +101,47 @@ test("batches that grow wait for their client's memory, and are all appended in 
   expect(mostBytes).toBeLessThan(400_000 + 2 * 1024 ** 2);
   expect([mostBytes > 0, memory.heldBytes]).toEqual([true, 0]);
 });
+
+test('batches that wait for time on the event loop hold no memory', async () => {
+  const memory = new BytePool(64 * 1024 ** 2);
+  const { begin, endTurn } = slowBroker(memory);
+  const preparations = begin(zeros());
+  while (finished(preparations).length < preparations.length) {
+    expect(memory.heldBytes).toBe(0);
+    await endTurn();
+  }
+});
+
+test("a small batch that does not grow does not wait for its client's memory", () => {
+  const memory = new BytePool(1000);
+  memory.take('c0', 1000);
+  const { beginOne } = slowBroker(memory);
+  expect(beginOne(zeros()).done).toBeUndefined();
+  expect(beginOne(withDelayed(Buffer.alloc(100))).done).toBeDefined();
+});
+
+// The later batch could not be appended, and so would never release the memory that the earlier one waits for.
+test('a large batch does not take the memory ahead of a small one that waits for time', async () => {
+  const { begin, beginOne, endTurn } = slowBroker(new BytePool(1000));
+  const others = begin(zeros());
+  const small = beginOne(withDelayed(Buffer.alloc(100)));
+  beginOne(withDelayed(noise(300_000)));
+  for (const _ of others) await endTurn();
+  expect(small.done).toBeUndefined();
+});
+
+test.each([
+  { valueBytes: 100, jobs: 0 },
+  { valueBytes: 20_000, jobs: 1 },
+  { valueBytes: 190_000, jobs: 1 },
+])(
+  'removing a delayed record from beside $valueBytes bytes of noise takes $jobs worker jobs',
+  ({ valueBytes, jobs }) => {
+    const { beginOne, runJob } = slowBroker();
+    const records = withDelayed(noise(valueBytes));
+    expect(records.length).toBeLessThan(32 * 1024);
+    const preparation = beginOne(records);
+    expect(runJob).toHaveBeenCalledTimes(jobs);
+    expect(finished([preparation])).toHaveLength(1 - jobs);
+  },
+);

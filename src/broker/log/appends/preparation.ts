@@ -15,7 +15,7 @@ import {
   tryOnEventLoop,
 } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
-import { type Prepared, type PrepareRules, prepare, workOn } from './prepare.ts';
+import { checkDecompressed, type Prepared, type PrepareRules, prepare, workOn } from './prepare.ts';
 
 export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
@@ -43,6 +43,14 @@ function prepareInput(input: PreparationInput, maxBytes?: number): Output {
   const isSame = found.every(({ start }, at) => headers[at]!.compare(buffer, start, start + headers[at]!.length) === 0);
   return prepared.records === buffer && isSame ? 'unchanged' : prepared;
 }
+
+/** Validates batches without converting them. Returns whether they can be written as they are. */
+const check = decompression('check', (input: PreparationInput, maxBytes): boolean => {
+  const found = allBatches(bufferOf(input.records));
+  // The append rejects corrupt batches. See `prepareInput`.
+  if (!found.every((batch) => batch.isValid())) return true;
+  return found.every((batch) => workOn(batch, input) === 'nothing' || checkDecompressed(batch, input, maxBytes));
+});
 
 /**
  * Compressing is several times slower than decompressing, so only batches below these sizes are converted on the event
@@ -94,6 +102,7 @@ export class Preparation {
   readonly #sent: Buffer;
   #prepared: Prepared | undefined;
   #failure: unknown;
+  #isAborted = false;
   #job: AbortController | undefined;
 
   /**
@@ -102,42 +111,62 @@ export class Preparation {
    * @param isLate whether the append has found scheduled records in an uncompressed batch
    */
   static begin(input: PreparationInput, options: PreparationOptions, isLate = false): Preparation | undefined {
-    const place = placeOf(input) ?? (isLate ? 'event-loop' : undefined);
-    if (place === undefined) return undefined;
+    const plan = planOf(input) ?? (isLate ? 'event-loop' : undefined);
+    if (plan === undefined) return undefined;
     // A late batch does not grow. It must not wait for memory, which the batches behind it may hold.
-    return new Preparation(input, place, isLate ? { ...options, memory: undefined } : options);
+    return new Preparation(input, plan, isLate ? { ...options, memory: undefined } : options);
   }
 
-  private constructor(input: PreparationInput, place: Place, options: PreparationOptions) {
-    const { timeBudget, memory, client } = options;
+  private constructor(input: PreparationInput, plan: Plan, options: PreparationOptions) {
+    const { timeBudget, client } = options;
     this.config = input.config;
     this.#sent = bufferOf(input.records);
 
-    // The ordinary batch is prepared at once, without the cost of promises.
-    let nextPlace = place;
-    if (place === 'event-loop' && !timeBudget.isSpent && memory?.hasRoom(client) !== false) {
-      if (this.#prepareNow(input, options)) return;
-      nextPlace = 'worker';
-    }
-
-    this.#job = new AbortController();
-    this.done = this.#prepareLater(input, nextPlace, options, this.#job.signal).then(() => {
+    // Even a batch for a worker starts through the time budget, which keeps each client's batches in order. If a later
+    // batch got memory first, it could not be appended, and so would hold that memory forever (ADR 0126).
+    const start = () => this.#start(input, plan, options);
+    const running = timeBudget.hasTime(client) ? timeBudget.try(start) : timeBudget.call(client, start);
+    this.done = running?.then(() => {
       this.done = undefined;
       this.#job = undefined;
     });
   }
 
-  /** Returns false if the batch turns out to be too large for the event loop. */
-  #prepareNow(input: PreparationInput, { timeBudget, memory, client }: PreparationOptions): boolean {
+  /** Does what is possible on the event loop. Returns a promise if the batch must wait for memory or a worker. */
+  #start(input: PreparationInput, plan: Plan, options: PreparationOptions): Promise<void> | undefined {
+    // Once the append has been rejected, its buffer may hold another request.
+    if (this.#isAborted) return undefined;
+
+    const { memory, client } = options;
     try {
-      const prepared = timeBudget.try(() => tryOnEventLoop(preparation, input));
-      if (prepared === undefined) return false;
-      if (prepared !== 'unchanged') this.lease = memory?.lease(client, 0);
-      this.#keep(prepared);
+      let place = plan === 'check' ? this.#check(input) : plan;
+      if (place === undefined) return undefined;
+
+      if (place === 'event-loop' && memory?.hasRoom(client) !== false) {
+        const output = tryOnEventLoop(preparation, input);
+        if (output !== undefined) {
+          this.lease = memory?.lease(client, 0);
+          this.#keep(output);
+          return undefined;
+        }
+        place = 'worker';
+      }
+
+      this.#job = new AbortController();
+      return this.#prepareLater(input, place, options, this.#job.signal);
     } catch (error) {
       this.#failure = error;
+      return undefined;
     }
-    return true;
+  }
+
+  /** Validates the batches, which needs no lease. If work remains, returns where to do it. */
+  #check(input: PreparationInput): Place | undefined {
+    const isReady = tryOnEventLoop(check, input);
+    if (isReady === undefined) return 'worker';
+    if (!isReady) return this.#sent.length < LOOP_RECOMPRESSION_BYTES ? 'event-loop' : 'worker';
+    this.#keep('unchanged');
+    return undefined;
   }
 
   /** Waits for the client's memory, and then for time on the event loop or for a worker thread. */
@@ -185,6 +214,7 @@ export class Preparation {
 
   /** Cancels the job and releases the memory, because the append has been rejected. */
   abort(reason: unknown): void {
+    this.#isAborted = true;
     this.#job?.abort(reason);
     this.lease?.release();
   }
@@ -198,9 +228,12 @@ export class Preparation {
 
 type Place = 'event-loop' | 'worker';
 
+/** `check` stands for validation on the event loop, which is all that a batch without scheduled records needs. */
+type Plan = Place | 'check';
+
 /** Decides where to prepare the batches. Returns `undefined` if the append itself should do it. */
-function placeOf(input: PreparationInput): Place | undefined {
-  let place: Place | undefined;
+function planOf(input: PreparationInput): Plan | undefined {
+  let plan: Plan | undefined;
   try {
     for (const batch of allBatches(bufferOf(input.records))) {
       const work = workOn(batch, input);
@@ -213,13 +246,13 @@ function placeOf(input: PreparationInput): Place | undefined {
       }
       const conversionBytes = isCompressed ? LOOP_RECOMPRESSION_BYTES : LOOP_COMPRESSION_BYTES;
       if (batch.sizeInBytes >= (work === 'convert' ? conversionBytes : COMPRESSED_LOOP_BYTES)) return 'worker';
-      place = 'event-loop';
+      plan = work === 'convert' ? 'event-loop' : (plan ?? 'check');
     }
   } catch {
     // Ignore the error here, because the append validates the batches again and will report it.
     return undefined;
   }
-  return place;
+  return plan;
 }
 
 /**

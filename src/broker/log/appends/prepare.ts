@@ -64,6 +64,18 @@ export function checkInPlace(batch: BatchView, rules: PrepareRules): boolean {
 }
 
 /**
+ * Like `checkInPlace`, for a batch whose work is `check` and which may be compressed. Returns false if it has scheduled
+ * records, because removing them means compressing the others again.
+ * @throws INVALID_RECORD, INVALID_TIMESTAMP, `DecompressedTooLargeError`
+ */
+export function checkDecompressed(batch: BatchView, rules: PrepareRules, maxBytes: number | undefined): boolean {
+  return withRecordBytes(batch, maxBytes, (body) => {
+    checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
+    return !checkRecords(batch, rules, body);
+  });
+}
+
+/**
  * Determines whether a batch must be validated, converted to another codec, or left alone. Converting a client batch
  * also validates it.
  */
