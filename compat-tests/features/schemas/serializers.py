@@ -122,7 +122,23 @@ def protobuf():
     assert latest(value, SerializationContext("python-text", MessageField.VALUE))[0] == 0
 
 
+EDITION = """name: "edition.proto" package: "edition" syntax: "editions" edition: EDITION_2023
+    message_type { name: "Stock" reserved_name: "old"
+      field { name: "count" number: 1 label: LABEL_OPTIONAL type: TYPE_INT32 options { features { field_presence: IMPLICIT } } }
+      field { name: "limit" number: 2 label: LABEL_OPTIONAL type: TYPE_INT32 } }
+    enum_type { name: "State" reserved_name: "GONE" value { name: "NEW" number: 0 } }"""
+
+
+def protobuf_edition():
+    pool = descriptor_pool.Default()
+    pool.AddSerializedFile(text_format.Parse(EDITION, descriptor_pb2.FileDescriptorProto()).SerializeToString())
+    stock = message_factory.GetMessageClass(pool.FindMessageTypeByName("edition.Stock"))
+    shown = json_format.MessageToDict(stock(), always_print_fields_with_no_presence=True)
+    there_and_back("python-edition", ProtobufSerializer(stock, registry()), ProtobufDeserializer(stock, {}, registry()), stock(), shown)
+
+
 avro()
 json_schema()
 protobuf()
+protobuf_edition()
 consumer.close()
