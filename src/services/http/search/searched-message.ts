@@ -21,6 +21,8 @@ export type Scalar = string | number | boolean | null;
  * searched as plain text only.
  */
 const MAX_JSON_LENGTH = 2 * 1024 * 1024;
+/** The index of the first header name in `Content`. */
+const FIRST_HEADER = 4;
 const ESCAPE = /\\u([0-9a-fA-F]{4})/g;
 
 export function contentOf({ key, value, keyAsDeclared, valueAsDeclared, headers }: SearchedParts): Content {
@@ -68,9 +70,11 @@ export class SearchedMessage {
   /** The strings to search: the message's value, its key, and the names and values of its headers. */
   get texts(): readonly string[] {
     if (this.#texts !== undefined) return this.#texts;
-    const [key, value, keyAsDeclared, valueAsDeclared, ...headers] = this.#content;
-    const parts = [value, key, valueAsDeclared, keyAsDeclared].filter((each) => typeof each === 'string');
-    this.#texts = [...parts, ...headers.map((each) => each ?? '')];
+    this.#texts = [];
+    for (const [at, text] of this.#content.entries()) {
+      // A null header value counts as empty text, but a null key or value has none.
+      if (typeof text === 'string' || at >= FIRST_HEADER) this.#texts.push(text ?? '');
+    }
     // Also search the unescaped text, because many JSON serializers escape all non-ASCII characters.
     for (const text of this.#texts.filter(hasEscapes)) this.#texts.push(text.replace(ESCAPE, letterOf));
     return this.#texts;
