@@ -4,7 +4,7 @@ import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/erro
 import { requestError } from '../../client/errors.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
-import type { problemSchema } from './open-api/schemas.ts';
+import type { problemSchema, writtenOffsets } from './open-api/schemas.ts';
 
 export const PROBLEM_TYPE = 'application/problem+json';
 
@@ -12,7 +12,8 @@ export const PROBLEM_TYPE = 'application/problem+json';
 export const RETRY_AFTER_S = '1';
 
 /** A problem details object. Its `type` is `urn:kafka:error:` followed by the Kafka error name. */
-export type Problem = FromSchema<typeof problemSchema> & { readonly error: ErrorName };
+export type Problem = FromSchema<typeof problemSchema> &
+  Partial<FromSchema<typeof writtenOffsets>> & { readonly error: ErrorName };
 
 /** Maps Kafka errors to HTTP status codes. Errors that are not listed map to 500. */
 const STATUS: Readonly<Partial<Record<ErrorName, number>>> = {
@@ -85,7 +86,19 @@ const NAME_OF_STATUS: Readonly<Record<number, ErrorName>> = {
   503: 'BROKER_NOT_AVAILABLE',
 };
 
+/** A failure whose problem details do not follow from its Kafka error alone. */
+export class ProblemError extends Error {
+  override readonly name = 'ProblemError';
+  readonly problem: Problem;
+
+  constructor(problem: Problem, options?: ErrorOptions) {
+    super(problem.detail, options);
+    this.problem = problem;
+  }
+}
+
 export function problemOf(failure: unknown): Problem {
+  if (failure instanceof ProblemError) return failure.problem;
   if (isHttpError(failure)) {
     const status = failure.statusCode;
     const error = NAME_OF_STATUS[status] ?? (status < 500 ? 'INVALID_REQUEST' : 'UNKNOWN_SERVER_ERROR');

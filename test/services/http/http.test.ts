@@ -32,7 +32,7 @@ describe('produce and consume', () => {
     const produced = await call('POST', '/produce', { topic: 'greetings', ...record });
     expect([produced.status, produced.body]).toEqual([
       200,
-      { offsets: [{ partition: 0, offset: 0, timestamp: 1_700_000_000_000 }] },
+      { offsets: [{ partition: 0, outcome: 'written', offset: 0, timestamp: 1_700_000_000_000 }] },
     ]);
 
     const consumed = await call('GET', '/consume?topic=greetings&partition=0&offset=0');

@@ -1,7 +1,6 @@
 /** Converts between JSON and messages. The other HTTP APIs map their field names to the native ones used here. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage, Message } from '../../../client/messages.ts';
-import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import { stringify } from '../json/json-text.ts';
@@ -98,10 +97,4 @@ export function messageBytes({ key, value, headers }: ConsumedMessage): number {
   let bytes = (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
   return bytes;
-}
-
-export function toJsonOutcome({ partition, offset, timestamp, id, error }: ProduceOutcome) {
-  if (id !== undefined) return { partition, scheduleId: id };
-  if (error === null) return { partition, offset, timestamp };
-  return { partition, error: error.error, errorCode: error.errorCode, detail: error.message };
 }

@@ -155,6 +155,31 @@ export const scheduleId = {
   description: 'Identifies a delayed record',
 } as const;
 
+export const written = {
+  type: 'object',
+  properties: {
+    partition,
+    outcome: {
+      type: 'string',
+      enum: ['written', 'rejected', 'unknown'],
+      description:
+        'A `rejected` record was not written. An `unknown` one may have been: repeat the request with the same `Idempotency-Key`',
+    },
+    offset: {
+      ...offset,
+      description: 'The offset of a written record. Absent if the record is scheduled for later delivery',
+    },
+    scheduleId,
+    timestamp,
+    error: { type: 'string', description: 'The Kafka error, unless the outcome is `written`' },
+    errorCode: { type: 'integer' },
+    detail: { type: 'string' },
+  },
+  required: ['partition', 'outcome'],
+} as const;
+
+export const writtenOffsets = objectOf({ offsets: { type: 'array', items: written } });
+
 export const problemSchema = {
   ...objectOf({
     type: { type: 'string' },
@@ -167,24 +192,11 @@ export const problemSchema = {
   description: 'An RFC 9457 problem details object that includes the Kafka error name and code',
 } as const;
 
-export const written = {
-  type: 'object',
-  properties: {
-    partition,
-    offset: {
-      ...offset,
-      description: 'The offset of the record. Absent if the record was not written or is scheduled for later delivery',
-    },
-    scheduleId,
-    timestamp,
-    error: { type: 'string', description: 'The Kafka error, if the record was not written' },
-    errorCode: { type: 'integer' },
-    detail: { type: 'string' },
-  },
-  required: ['partition'],
+/** The problem details of `POST /produce`. */
+export const produceProblem = {
+  ...problemSchema,
+  properties: { ...problemSchema.properties, ...writtenOffsets.properties },
 } as const;
-
-export const writtenOffsets = objectOf({ offsets: { type: 'array', items: written } });
 
 export const plainMessage = objectOf({
   topic: topicName,
@@ -205,15 +217,19 @@ export const message = {
   required: ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'],
 } as const;
 
-const problem = { 'application/problem+json': { schema: problemSchema } };
+/** Describes the error responses of an operation. */
+export function failuresWith<const Schema extends object>(schema: Schema) {
+  const content = { 'application/problem+json': { schema } };
+  return {
+    '4XX': { description: 'A client error, as problem details', content },
+    '5XX': { description: 'A server error, as problem details', content },
+  } as const;
+}
 
 /** Errors that every operation may return. */
-export const failures = {
-  '4XX': { description: 'A client error, as problem details', content: problem },
-  '5XX': { description: 'A server error, as problem details', content: problem },
-} as const;
+export const failures = failuresWith(problemSchema);
 
-/** Builds the options for a documented route, adding the standard error responses. */
+/** Builds the options for a documented route, adding the standard error responses unless it has its own. */
 export function documented<const Schema extends { readonly response: object }>(schema: Schema) {
-  return { schema: { ...schema, response: { ...schema.response, ...failures } } };
+  return { schema: { ...schema, response: { ...failures, ...schema.response } } };
 }

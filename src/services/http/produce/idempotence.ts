@@ -70,6 +70,12 @@ export class Idempotence<Unfinished = never> {
     return this.#bytes;
   }
 
+  /** Whether a request with this key would be treated as a retry. */
+  has(key: string): boolean {
+    this.#forgetOld();
+    return this.#entries.has(key);
+  }
+
   /**
    * Runs `work`, or returns the cached response for this key, waiting if the original request is still in flight. If
    * the original was incomplete, `work` resumes from its state. Other failures are not cached, so a retry runs `work`

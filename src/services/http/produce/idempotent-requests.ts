@@ -17,7 +17,9 @@ export const idempotencyHeaders = {
       type: 'string',
       minLength: 1,
       maxLength: 256,
-      description: 'A retry with the same key receives the original response, and no record is written twice',
+      description:
+        'A retry with the same key receives the original response, or continues with the records whose outcome was unknown. ' +
+        'No record is written twice. The response has the header `Idempotency-Recognized` if the broker remembered the key',
     },
   },
 } as const;
@@ -36,6 +38,8 @@ export async function respondOnce(
   // Prefix the key with the user's principal, so that different users' keys cannot collide. A newline is a safe
   // separator, because a header cannot contain one.
   const owned = `${principalName(context.loginOf(request).principal)}\n${key}`;
+  if (context.idempotence.has(owned)) reply.header('idempotency-recognized', 'true');
+
   // Keep running if the client disconnects: some records may already be written, and the client will retry.
   const response = await context.idempotence.once(
     owned,

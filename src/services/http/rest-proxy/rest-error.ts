@@ -20,6 +20,8 @@ export class RestError extends Error {
   }
 }
 
+export const RETRIABLE_KAFKA_ERROR = 50_003;
+
 /** The error codes that differ between API versions. */
 export interface RestCodes {
   /** The error code for a number that the Kafka protocol cannot encode. */
@@ -47,7 +49,8 @@ export function toRestError(failure: unknown, { impossibleNumber, errors }: Rest
     return new RestError(failure.statusCode, failure.message, { cause: failure });
   }
   const error = toKafkaError(failure);
-  const code = errors[error.error] ?? COMMON[error.error] ?? (isRetriable(error.error) ? 50_003 : 50_002);
+  const code =
+    errors[error.error] ?? COMMON[error.error] ?? (isRetriable(error.error) ? RETRIABLE_KAFKA_ERROR : 50_002);
   return new RestError(code, error.message, { cause: error });
 }
 

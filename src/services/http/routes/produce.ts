@@ -2,16 +2,17 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
-import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import { PARTITIONER_NAMES } from '../../../client/produce/partitioner.ts';
 import { cancelScheduled } from '../../../client/samsa/scheduling.ts';
 import type { HttpContext } from '../context.ts';
-import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages/messages.ts';
+import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../messages/messages.ts';
 import { encoded, holdingShare } from '../messages/schema-messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   documented,
+  failuresWith,
   objectOf,
+  produceProblem,
   record,
   requestBody,
   scheduleId,
@@ -19,8 +20,9 @@ import {
   topicName,
   writtenOffsets,
 } from '../open-api/schemas.ts';
-import type { CachedResponse, Outcome } from '../produce/idempotence.ts';
+import type { Outcome } from '../produce/idempotence.ts';
 import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../produce/idempotent-requests.ts';
+import { responseOf } from '../produce/outcomes.ts';
 import { Producers, type UnfinishedProduce } from '../produce/producers.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
@@ -35,13 +37,15 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       operationId: 'produce',
       summary: 'Append records to a topic',
       description:
-        'Send one record, or several in `records`. The response has one entry per record, in the same order. The status is 200 ' +
-        'if all records were written, or 207 if only some were (the other entries contain an error). If none were written, the response is an error.',
+        'Send one record, or several in `records`. `offsets` has the outcome of each record, in the same order. The status is 200 ' +
+        'if all records were written, or 207 if only some were. Otherwise the response is an error, which also has `offsets` if ' +
+        'the records were sent: 4xx if nothing was written, and 5xx if any outcome is unknown.',
       body: bodySchema(context.config.httpProduceMaxRecords),
       headers: idempotencyHeaders,
       response: {
         200: { description: 'All records were written', ...writtenOffsets },
         207: { description: 'Some records were written', ...writtenOffsets },
+        ...failuresWith(produceProblem),
       },
     }),
     async (request, reply) => {
@@ -113,13 +117,6 @@ function messagesOf(
 ): Message[] | Promise<Message[]> {
   if (records !== undefined) refuseBoth(single);
   return records === undefined ? [toMessage(single)] : toMessages(records, timeBudget);
-}
-
-/** Builds the response, or returns the first error if no record was written. */
-function responseOf(outcomes: readonly ProduceOutcome[]): CachedResponse | KafkaError {
-  const failures = outcomes.flatMap(({ error }) => error ?? []);
-  if (failures.length === outcomes.length) return failures[0]!;
-  return { status: failures.length === 0 ? 200 : 207, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
 }
 
 /**

@@ -10,7 +10,7 @@ import { Transactions } from '../../../client/transactions/transactions.ts';
 import { parseMember } from '../consume/group-member-name.ts';
 import { parseOffsets } from '../consume/offset-vector.ts';
 import type { HttpContext } from '../context.ts';
-import { toJsonOutcome, toMessages } from '../messages/messages.ts';
+import { toMessages } from '../messages/messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   closedObject,
@@ -25,6 +25,7 @@ import {
 import { problemOf } from '../problem.ts';
 import type { CachedResponse } from '../produce/idempotence.ts';
 import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../produce/idempotent-requests.ts';
+import { toJsonOutcome } from '../produce/outcomes.ts';
 
 type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
 /** A group's position in a topic: the `next` value from `/consume`, plus the group and topic names. */
@@ -45,7 +46,8 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       summary: 'Append records to several topics atomically',
       description:
         'Also commits the group offsets in `consumed`, if any. The response has the offset of each record, in the same ' +
-        'order. If anything fails, the response is an error, and consumers see none of the records.',
+        'order. If anything fails, the response is an error, and consumers see none of the records, unless ' +
+        'the error says that it is unknown whether the transaction was committed.',
       body: bodySchema(maxItems),
       headers: idempotencyHeaders,
       response: { 200: { description: 'The transaction is committed', ...writtenOffsets } },

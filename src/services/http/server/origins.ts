@@ -7,7 +7,7 @@ import { isLocalName } from './local-names.ts';
 const ANY_ORIGIN = '*';
 const METHODS = 'GET, POST, PUT, PATCH, DELETE';
 /** Response headers that cross-origin pages may read, in addition to the CORS-safelisted ones. */
-const READABLE_HEADERS = 'idempotency-replayed, location, retry-after, x-request-id';
+const READABLE_HEADERS = 'idempotency-recognized, idempotency-replayed, location, retry-after, x-request-id';
 const PREFLIGHT_MAX_AGE_S = 600;
 
 /**

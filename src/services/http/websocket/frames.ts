@@ -10,9 +10,10 @@ import { isJsonValue, type ValueFormat } from '../json/json-values.ts';
 import { InvalidJsonRequest, parseRequestJson } from '../json/request-json.ts';
 import { Schemas } from '../json/schemas.ts';
 import { converted, messageText } from '../messages/message-texts.ts';
-import { type JsonRecord, toJsonOutcome, toMessage } from '../messages/messages.ts';
+import { type JsonRecord, toMessage } from '../messages/messages.ts';
 import { record } from '../open-api/schemas.ts';
 import { problemOf } from '../problem.ts';
+import { toJsonOutcome } from '../produce/outcomes.ts';
 
 /**
  * The maximum number of outstanding permits per client. Each permit that the client grants allows the broker to deliver

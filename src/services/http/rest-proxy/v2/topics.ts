@@ -10,6 +10,7 @@ import { Schemas } from '../../json/schemas.ts';
 import { toMessages } from '../../messages/messages.ts';
 import { holdingShare } from '../../messages/schema-messages.ts';
 import { partition } from '../../open-api/schemas.ts';
+import { detailOf } from '../../produce/outcomes.ts';
 import { RestError } from '../rest-error.ts';
 import { formatOf, toJsonValue } from './formats.ts';
 import { RestCode, restError } from './rest-error.ts';
@@ -142,10 +143,11 @@ async function produce(
   }));
   const outcomes = await client.produce(topic, await toMessages(given, timeBudget));
   return {
-    offsets: outcomes.map(({ partition, offset, error }) => {
+    offsets: outcomes.map((outcome) => {
+      const { partition, offset, error } = outcome;
       if (error === null) return { partition, offset, error_code: null, error: null };
       const code = isRetriable(error.error) ? RETRIABLE : NON_RETRIABLE;
-      return { partition, offset: null, error_code: code, error: error.message };
+      return { partition, offset: null, error_code: code, error: detailOf(error, outcome) };
     }),
     key_schema_id: null,
     value_schema_id: null,

@@ -8,6 +8,7 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { parseInstant } from '../../../../client/consume/iso-time.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
+import type { ProduceOutcome } from '../../../../client/produce/delivery.ts';
 import type { Login } from '../../../../common/security/sasl-mechanism.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser } from '../../json/json-bodies.ts';
@@ -19,10 +20,11 @@ import { mapInSlices } from '../../json/sliced-json.ts';
 import { toMessage } from '../../messages/messages.ts';
 import { holdingShare } from '../../messages/schema-messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
+import { detailOf } from '../../produce/outcomes.ts';
 import { produceEach } from '../../produce/produce-each.ts';
 import type { Admitted } from '../../server/admission.ts';
 import { loginEnded } from '../../server/authentication.ts';
-import { RestError } from '../rest-error.ts';
+import { RETRIABLE_KAFKA_ERROR, RestError } from '../rest-error.ts';
 import { JsonStream, JsonStreamError } from './json-stream.ts';
 import type { Json } from './resource.ts';
 import { badRequest, restV3Error } from './rest-error.ts';
@@ -181,6 +183,15 @@ async function* reportsOf(
   }
 }
 
+/** A client error would imply that the record was not written. */
+function recordError(error: KafkaError, outcome: ProduceOutcome): RestError {
+  const { status, errorCode } = restV3Error(error);
+  return new RestError(
+    outcome.mayBeWritten && status < 500 ? RETRIABLE_KAFKA_ERROR : errorCode,
+    detailOf(error, outcome),
+  );
+}
+
 type Report = Json & { readonly error_code: number };
 
 async function produce(
@@ -192,7 +203,7 @@ async function produce(
   const results = await produceEach(client, topic, messages, { allowAutoTopicCreation: false });
   return results.map((result, at) => {
     if (result instanceof Error) return failed(restV3Error(result));
-    if (result.error !== null) return failed(restV3Error(result.error));
+    if (result.error !== null) return failed(recordError(result.error, result));
     const { partition, offset, timestamp } = result;
     return {
       error_code: 200,
