@@ -414,6 +414,11 @@ const features: Suites = {
     tier: 'nightly',
     files: ['features/console/cluster.test.ts'],
   },
+  'console-failover': {
+    does: "the console's redrive in Chromium, while a partition leader is killed",
+    tier: 'nightly',
+    files: ['features/console/failover.test.ts'],
+  },
   shells: {
     does: 'each kind of command with a terminal, a pipe, a file, /dev/null or nothing as each standard stream',
     tier: 'nightly',

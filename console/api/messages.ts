@@ -3,7 +3,7 @@ import type { consumeQuery, page } from '../../src/services/http/open-api/consum
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
 import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
 import { fromBase64 } from '../format/hex.ts';
-import { ApiError, get, post } from './request.ts';
+import { ApiError, apiErrorOf, get, post, postWithKey } from './request.ts';
 import { describeTopic } from './topics.ts';
 
 /** Removes the `{"json": …}` variant from a type, since the console reads and writes only text and bytes. */
@@ -38,7 +38,7 @@ export function headersOf({ headers }: Message): Header[] {
 /** Where a message listing starts, and whether it runs from oldest to newest or the reverse. */
 export type Position = Partial<Pick<Query, 'order' | 'partition' | 'since' | 'until'> & Page['next']>;
 
-type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions' | 'isolation' | 'raw'>>;
+export type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions' | 'isolation' | 'raw'>>;
 
 export function readMessages(topic: string, request: PageRequest, signal?: AbortSignal): Promise<Page> {
   return get('consume', { query: { topic, decode: true, ...request }, signal });
@@ -61,7 +61,7 @@ export async function readMessage(topic: string, id: string, signal: AbortSignal
 
 export type SchemaChoice = FromSchema<typeof schemaChoice>;
 type NewMessage = FromSchema<typeof record> & Partial<Record<'keySchema' | 'valueSchema', SchemaChoice | undefined>>;
-type Written = FromSchema<typeof writtenOffsets>['offsets'][number];
+export type Written = FromSchema<typeof writtenOffsets>['offsets'][number];
 
 /**
  * Produces a message, and resolves once it has been written. Checks first that the topic exists, because the broker
@@ -86,14 +86,26 @@ type Partitioner = (typeof PARTITIONERS)[number]['value'];
 /** How a copy gets its partition: from a partitioner, its dead-letter headers, or the partition that it is in. */
 export type Placement = Partitioner | 'original' | 'same';
 
-/** Produces copies of raw messages, with new timestamps. Each partition stops at its first failed message. */
-export async function produceCopies(
-  topic: string,
-  messages: readonly Message[],
-  placement: Placement,
-): Promise<readonly Written[]> {
-  await describeTopic(topic);
+export interface CopyRequest {
+  readonly target: string;
+  readonly messages: readonly Message[];
+  readonly placement: Placement;
+  readonly idempotencyKey: string;
+}
 
+interface CopyResponse {
+  /** The outcome of each message. */
+  readonly offsets: readonly Written[];
+  /** Whether the broker remembered an earlier attempt with the same key. */
+  readonly isRecognized: boolean;
+}
+
+/**
+ * Produces copies of raw messages, with new timestamps. Each partition stops at its first failed message. Rejects only
+ * if the response has no outcomes.
+ */
+export async function produceCopies(request: CopyRequest): Promise<CopyResponse> {
+  const { target: topic, messages, placement, idempotencyKey } = request;
   const partitioner = PARTITIONERS.find(({ value }) => value === placement)?.value;
   const records = messages.map((message) => {
     const { key, value, headers } = message;
@@ -103,8 +115,12 @@ export async function produceCopies(
     const partition = placement === 'same' ? message.partition : originalPartitionOf(message, topic);
     return { key, value, headers, partition };
   });
-  return (await post<FromSchema<typeof writtenOffsets>>('produce', { topic, records, partitioner, ordered: true }))
-    .offsets;
+
+  const response = await postWithKey('produce', { topic, records, partitioner, ordered: true }, idempotencyKey);
+  const body = response.clone().json();
+  const { offsets } = (await body.catch(() => ({}))) as Partial<FromSchema<typeof writtenOffsets>>;
+  if (offsets === undefined) throw await apiErrorOf(response);
+  return { offsets, isRecognized: response.headers.has('idempotency-recognized') };
 }
 
 export function messageOrigins(message: Message): Origin[] {

@@ -32,10 +32,17 @@ export const post = withBody('POST');
 export const put = withBody('PUT');
 export const patch = withBody('PATCH');
 
+const JSON_BODY = { 'content-type': 'application/json' };
+
 function withBody(method: string) {
-  const headers = { 'content-type': 'application/json' };
   return <Result>(path: string, body: object, { signal }: Options = {}): Promise<Result> =>
-    send(path, { method, headers, body: JSON.stringify(body), signal: signal ?? null });
+    send(path, { method, headers: JSON_BODY, body: JSON.stringify(body), signal: signal ?? null });
+}
+
+/** Posts with an `Idempotency-Key`. Resolves with the response, whatever its status. */
+export function postWithKey(path: string, body: object, key: string): Promise<Response> {
+  const headers = { ...JSON_BODY, 'idempotency-key': key };
+  return fetchOrThrow(path, { method: 'POST', headers, body: JSON.stringify(body) });
 }
 
 export function remove(path: string): Promise<void> {
@@ -55,9 +62,12 @@ async function send<Result>(path: string, init: RequestInit): Promise<Result> {
   return response.status === 204 ? (undefined as Result) : (response.json() as Promise<Result>);
 }
 
+/** Also receives the body, so that a connection that breaks in the middle of it is reported like any other. */
 async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
   try {
-    return await fetch(path, init);
+    const response = await fetch(path, init);
+    await response.clone().arrayBuffer();
+    return response;
   } catch (failure) {
     if (init.signal?.aborted) throw failure;
     throw new ApiError(0, 'DISCONNECTED', 'The broker is not responding. Is it still running?');
@@ -65,7 +75,7 @@ async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> 
 }
 
 /** Parses a problem document (RFC 9457) or a schema registry error. A proxy may respond with a different body. */
-async function apiErrorOf(response: Response): Promise<ApiError> {
+export async function apiErrorOf(response: Response): Promise<ApiError> {
   const problem = (await response.json().catch(() => ({}))) as { detail?: string; message?: string; error?: string };
   const sentence = problem.detail ?? problem.message ?? `The broker responded with status ${response.status}.`;
   return new ApiError(response.status, problem.error ?? '', sentence);

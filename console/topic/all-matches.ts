@@ -1,12 +1,17 @@
 /** Reads all messages of a view in offset order, one page at a time, for an export or a redrive (ADR 0261). */
-import { type Message, readMessages } from '../api/messages.ts';
+import { type Message, type PageRequest, readMessages } from '../api/messages.ts';
 import { ApiError } from '../api/request.ts';
+import { type RetryOptions, retrying } from '../api/retry.ts';
 import { describeTopic, type Partition } from '../api/topics.ts';
 import { count } from '../format/numbers.ts';
 import { type Offsets, parseOffsets } from '../format/offsets.ts';
-import type { View } from './message-list.ts';
 
 const PAGE = 1000;
+
+/** The part of a view that selects its messages. */
+type Selection = Pick<PageRequest, 'search' | 'partition' | 'since' | 'until'> & {
+  readonly offset?: number | undefined;
+};
 
 interface Page {
   readonly messages: readonly Message[];
@@ -19,11 +24,12 @@ interface Page {
 interface Matches {
   /** The partitions of the view, as they were when the end offsets were fixed. */
   readonly partitions: readonly Partition[];
-  readonly read: (form: 'raw' | 'decoded', signal: AbortSignal) => AsyncGenerator<Page>;
+  /** Retries transient failures, such as a leader change. */
+  readonly read: (form: 'raw' | 'decoded', options: RetryOptions) => AsyncGenerator<Page>;
 }
 
 /** Fixes the end offsets, so that no read includes later messages, such as dead letters that have failed again. */
-export async function allMatches(topic: string, view: View): Promise<Matches> {
+export async function allMatches(topic: string, view: Selection): Promise<Matches> {
   const { search, until, offset = 0 } = view;
   const details = await describeTopic(topic);
   const partitions = details.partitions.filter(({ partition }) => partition === (view.partition ?? partition));
@@ -38,14 +44,14 @@ export async function allMatches(topic: string, view: View): Promise<Matches> {
     .map((range) => ({ ...range, start: starts.get(range.partition) ?? range.start }))
     .filter(({ start, end }) => start < end);
 
-  const read: Matches['read'] = async function* (form, signal) {
+  const read: Matches['read'] = async function* (form, options) {
     for (const [done, { partition, start, end }] of ranges.entries()) {
       for (let next = start; next < end; ) {
         const request = { offset: next, partition, search, until, max: PAGE, raw: form === 'raw' };
         let messages: readonly Message[] = [];
         let deleted: string | undefined;
         try {
-          const page = await readMessages(topic, request, signal);
+          const page = await retrying(() => readPage(topic, request, end, options.signal), options);
           messages = page.messages.filter((message) => message.offset < end);
           next = page.more ? Math.min(end, Number(page.next.offset)) : end;
         } catch (failure) {
@@ -61,8 +67,19 @@ export async function allMatches(topic: string, view: View): Promise<Matches> {
   return { partitions, read };
 }
 
+/** Fails if the partition ends too early, because a new leader's high watermark can briefly lag behind the old one's. */
+async function readPage(topic: string, request: PageRequest, end: number, signal: AbortSignal) {
+  const page = await readMessages(topic, request, signal);
+  const reached = Number(page.next.offset);
+  if (!page.more && request.until === undefined && reached < end) {
+    const sentence = `Partition ${request.partition} now ends at offset ${count(reached)} instead of ${count(end)}.`;
+    throw new ApiError(503, 'OFFSET_NOT_AVAILABLE', sentence);
+  }
+  return page;
+}
+
 /** Returns the offsets at which the view's time range starts, by reading an empty range. */
-async function offsetsSince(topic: string, { since, partition }: View): Promise<Offsets> {
+async function offsetsSince(topic: string, { since, partition }: Selection): Promise<Offsets> {
   if (since === undefined) {
     return new Map();
   }

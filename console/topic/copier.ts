@@ -1,16 +1,17 @@
 import { HELD_BACK, isRejection } from '../../src/client/produce/rejections.ts';
-import { idOf, type Message, type Placement, produceCopies } from '../api/messages.ts';
+import { type CopyRequest, idOf, type Message, type Placement, produceCopies, type Written } from '../api/messages.ts';
 import { ApiError } from '../api/request.ts';
-import { count } from '../format/numbers.ts';
+import { type RetryOptions, retrying } from '../api/retry.ts';
+import { describeTopic } from '../api/topics.ts';
+import { hex } from '../format/hex.ts';
 
 /** At up to three bytes per character, a request stays below the default `http.request.max.bytes`. */
 const REQUEST_CHARACTERS = 1_000_000;
 
-interface CopyOptions {
+export interface CopyOptions extends RetryOptions {
   readonly target: string;
   readonly placement: Placement;
   readonly skipsRejected: boolean;
-  readonly signal: AbortSignal;
 }
 
 /** A failure at a particular message. No later message for the same partition has been acknowledged. */
@@ -24,18 +25,33 @@ export class CopyError extends Error {
   }
 }
 
-/** Sends copies of messages in order, and remembers their IDs, so that another attempt sends only the rest. */
+/**
+ * Sends copies of messages in order, and remembers their IDs, so that another attempt sends only the rest. A request
+ * with an unknown outcome is repeated unchanged, with its idempotency key, before anything else is sent (ADR 0261).
+ */
 export class Copier {
   readonly sent = new Set<string>();
   readonly skipped = new Set<string>();
+  /** The messages that were sent again after the broker had forgotten their key, as it does when it restarts. */
+  readonly possibleDuplicates = new Set<string>();
+  #unconfirmed: CopyRequest | undefined;
+
+  /** The number of messages that are not in `sent`, but may have been written. */
+  get unconfirmed(): number {
+    return this.#remaining(this.#unconfirmed?.messages ?? []).length;
+  }
 
   async copy(messages: readonly Message[], options: CopyOptions): Promise<void> {
+    if (this.#unconfirmed !== undefined) {
+      await this.#send(this.#unconfirmed, options);
+    }
+
+    const { target, placement } = options;
     for (let rest = this.#remaining(messages); rest.length > 0; rest = this.#remaining(rest)) {
-      options.signal.throwIfAborted();
       if (rest.length > 1 && JSON.stringify(rest).length > REQUEST_CHARACTERS) {
         await this.#copyHalves(rest, options);
       } else {
-        await this.#send(rest, options);
+        await this.#send({ target, messages: rest, placement, idempotencyKey: newKey() }, options);
       }
     }
   }
@@ -50,33 +66,56 @@ export class Copier {
     await this.copy(messages.slice(middle), options);
   }
 
-  async #send(batch: readonly Message[], options: CopyOptions): Promise<void> {
-    const results = await produceCopies(options.target, batch, options.placement).catch((cause: Error) => cause);
+  async #send(request: CopyRequest, options: CopyOptions): Promise<void> {
+    const results = await retrying(() => this.#attempt(request), options).catch((cause: Error) => cause);
     if (results instanceof Error) {
-      return this.#onRequestFailed(batch, results, options);
+      return this.#onRequestFailed(this.#remaining(request.messages), results, options);
     }
 
-    const outcomes = results.map(({ error, detail = '' }, at) => ({ message: batch[at]!, error, detail }));
-    for (const { message } of outcomes.filter(({ error }) => error === undefined)) {
-      this.sent.add(idOf(message));
-    }
-
-    const failed = outcomes.filter(({ error }) => error !== undefined && error !== HELD_BACK);
-    const unconfirmed = failed.filter(({ error }) => !isRejection(error));
-    const [first] = unconfirmed;
-    if (first !== undefined) {
-      throw new CopyError(first.message, unconfirmedSentence(unconfirmed.length, first.detail));
-    }
-    for (const { message, detail } of failed) {
-      this.#onRejected(message, detail, options);
+    for (const [at, { error, detail = '' }] of results.entries()) {
+      const message = request.messages[at]!;
+      if (isRejection(error)) {
+        this.#onRejected(message, detail, options);
+      } else if (error !== undefined && error !== HELD_BACK) {
+        throw new CopyError(message, detail);
+      }
     }
   }
 
-  async #onRequestFailed(batch: readonly Message[], cause: Error, options: CopyOptions): Promise<void> {
-    const isRejected = cause instanceof ApiError && (isRejection(cause.error) || cause.status === 413);
-    if (!isRejected) {
-      throw new CopyError(batch[0]!, unconfirmedSentence(batch.length, cause.message), { cause });
+  /** Resolves only if each message is known to be either written or not written. */
+  async #attempt(request: CopyRequest): Promise<readonly Written[]> {
+    // The broker would create a missing topic automatically.
+    await describeTopic(request.target);
+
+    const isRepeat = this.#unconfirmed !== undefined;
+    const { offsets, isRecognized } = await produceCopies(request).catch((failure: unknown) => {
+      if (mayHaveRun(failure)) this.#unconfirmed = request;
+      throw failure;
+    });
+
+    for (const [at, { outcome }] of offsets.entries()) {
+      const id = idOf(request.messages[at]!);
+      if (outcome === 'written') this.sent.add(id);
+      if (outcome !== 'rejected' && isRepeat && !isRecognized) this.possibleDuplicates.add(id);
     }
+
+    const unknown = offsets.find(({ outcome }) => outcome === 'unknown');
+    this.#unconfirmed = unknown === undefined ? undefined : request;
+    if (unknown !== undefined) {
+      throw new ApiError(503, unknown.error ?? '', unknown.detail ?? '');
+    }
+    return offsets;
+  }
+
+  async #onRequestFailed(batch: readonly Message[], cause: Error, options: CopyOptions): Promise<void> {
+    const isRejected =
+      cause instanceof ApiError && cause.status < 500 && (isRejection(cause.error) || cause.status === 413);
+    if (!isRejected) {
+      throw new CopyError(batch[0]!, cause.message, { cause });
+    }
+
+    // Earlier attempts had the same body, so they were rejected too.
+    this.#unconfirmed = undefined;
 
     // The error does not name a message, and the request as a whole may have been too large.
     if (batch.length > 1) {
@@ -95,6 +134,15 @@ export class Copier {
   }
 }
 
-function unconfirmedSentence(messages: number, reason: string): string {
-  return `Up to ${count(messages)} more may have been written. ${reason}`;
+/** `crypto.randomUUID` is not available on pages that are served over plain HTTP. */
+function newKey(): string {
+  return hex(crypto.getRandomValues(new Uint8Array(16)));
+}
+
+/** Whether a request that failed without outcomes may have written records. A proxy's errors have no Kafka name. */
+function mayHaveRun(failure: unknown): boolean {
+  if (!(failure instanceof ApiError) || failure.status === 0) {
+    return true;
+  }
+  return failure.status >= 500 && ['', 'UNKNOWN_SERVER_ERROR'].includes(failure.error);
 }

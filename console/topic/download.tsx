@@ -39,7 +39,9 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
       const parts: Blob[] = [];
       const gaps: string[] = [];
       let found = 0;
-      for await (const { messages, percent, deleted } of read(extension === 'csv' ? 'decoded' : 'raw', signal)) {
+      const onRetry = ({ message }: Error): void => setProgress(`Retrying: ${message}`);
+      const pages = read(extension === 'csv' ? 'decoded' : 'raw', { signal, onRetry });
+      for await (const { messages, percent, deleted } of pages) {
         parts.push(new Blob([extension === 'csv' ? csv(messages, parts.length === 0) : jsonLines(messages)]));
         found += messages.length;
         if (deleted !== undefined) {
@@ -60,15 +62,15 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
     <>
       <div className="download">
         <span className="muted" aria-live="polite">
-          {progress ?? 'Export all'}
+          {progress}
         </span>
         {progress === undefined ? (
           <>
             <Button variant="default" disabled={isEmpty} onClick={() => download('jsonl')}>
-              JSON lines
+              Export JSON lines
             </Button>
             <Button variant="default" disabled={isEmpty} onClick={() => download('csv')}>
-              CSV
+              Export CSV
             </Button>
             {canWrite && (
               <Button variant="default" disabled={isEmpty} onClick={() => setRedriven(view)}>

@@ -77,20 +77,29 @@ test("a redrive sends all matches to their original topic, with the same bytes i
     await page.getByRole('dialog').locator('option[value=visits]:checked').waitFor({ state: 'attached' });
   }));
 
-test('an interrupted redrive says how far it got, and can be continued', async () => {
+test('an interrupted redrive says how far it got, and can be continued without duplicates', async () => {
   const work = async (page: Page) => {
     let requests = 0;
-    await page.route('**/produce', (route) => (++requests === 2 ? route.abort() : route.continue()));
+    let isOffline = true;
+    // From the second request on, the broker handles each request, but its response is lost.
+    await page.route('**/produce', async (route) => {
+      if (++requests === 1 || !isOffline) return route.continue();
+      await route.fetch();
+      await route.abort();
+    });
     await page.getByRole('button', { name: 'Send to a topic' }).click();
     await page.getByRole('combobox', { name: 'Topic', exact: true }).selectOption('resumed');
     await page.getByRole('button', { name: 'Send 1,201 messages' }).click();
+    await page.getByText(/Retrying: The broker is not responding/).waitFor();
+    await page.getByRole('button', { name: 'Cancel' }).click();
+
     const report = await page.getByText(/The redrive stopped/).innerText();
-    assert.match(
-      report,
-      new RegExp(`after ${(await historyOf('resumed')).length} of 1,201 messages, at partition \\d, offset \\d`),
-    );
+    const [, sent, unconfirmed] = /after (\d+) of 1,201 messages.*Up to (\d+) more may have been/.exec(report)!;
+    assert.equal(Number(sent) + Number(unconfirmed), (await historyOf('resumed')).length);
+
+    isOffline = false;
     await page.getByRole('button', { name: 'Send the remaining' }).click();
-    await page.getByText('Sent 1,201 messages to resumed').waitFor();
+    await page.getByText('Sent 1,201 messages to resumed', { exact: true }).waitFor();
     await assertHasMatches('resumed');
   };
   await onPage(MATCHES, work, { permits: (fault) => fault.includes('ERR_FAILED') });

@@ -1,0 +1,82 @@
+/** What a redrive would send, and how its copies can be placed in the target's partitions. */
+import { getOrInsert, groupBy } from '../../src/common/collections/get-or-insert.ts';
+import { type Message, messageOrigins, originalTopicOf, PARTITIONERS, type Placement } from '../api/messages.ts';
+import { count, counted } from '../format/numbers.ts';
+import { allMatches } from './all-matches.ts';
+import type { View } from './message-list.ts';
+import { openTransactionNote } from './open-transactions.ts';
+
+/** Reads all matches once, to count them and to find where they came from. */
+export async function countMatches(topic: string, view: View, signal: AbortSignal, report: (status: string) => void) {
+  const { read, partitions } = await allMatches(topic, view);
+  const origins = new Set<string>();
+  const returning = new Map<string, Returning>();
+  let highestPartition = 0;
+  let total = 0;
+  const onRetry = ({ message }: Error): void => report(`Retrying: ${message}`);
+  for await (const { messages, percent } of read('raw', { signal, onRetry })) {
+    total += messages.length;
+    for (const origin of messages.map(originalTopicOf)) if (origin !== undefined) origins.add(origin);
+    for (const message of messages) {
+      highestPartition = Math.max(highestPartition, message.partition);
+      countOrigins(message, returning);
+    }
+    report(`Counting: ${counted(total, 'message')}, ${percent}%`);
+  }
+  report(
+    `${counted(total, 'message')} will be copied with the same keys, values and headers, and also stay in ${topic}.`,
+  );
+
+  // Headers that name the source topic are left over from an earlier redrive.
+  returning.delete(topic);
+  const endNote = openTransactionNote('The redrive', partitions);
+  return { read, total, origins: [...origins], returning, highestPartition, endNote };
+}
+
+/** The messages whose headers name a partition of one topic. */
+interface Returning {
+  messages: number;
+  highestPartition: number;
+}
+
+function countOrigins(message: Message, byTopic: Map<string, Returning>): void {
+  for (const [topic, [first]] of groupBy(messageOrigins(message), (origin) => origin.topic)) {
+    if (first?.partition !== undefined) {
+      const returning = getOrInsert(byTopic, topic, () => ({ messages: 0, highestPartition: 0 }));
+      returning.messages += 1;
+      returning.highestPartition = Math.max(returning.highestPartition, first.partition);
+    }
+  }
+}
+
+export type CountedMatches = Awaited<ReturnType<typeof countMatches>>;
+
+interface PlacementOption {
+  readonly value: Placement;
+  readonly label: string;
+  readonly disabled?: boolean;
+}
+
+/** Lists the placements, best first. Those that need more partitions than the target has are disabled. */
+export function placementsFor(
+  matches: CountedMatches | undefined,
+  target: string,
+  numPartitions: number,
+): PlacementOption[] {
+  const { total = 0, highestPartition = 0 } = matches ?? {};
+  const options: PlacementOption[] = [
+    ...PARTITIONERS,
+    { value: 'same', label: 'The same partition number', disabled: highestPartition >= numPartitions },
+  ];
+
+  const returning = matches?.returning.get(target);
+  if (returning !== undefined) {
+    const others = total - returning.messages;
+    const label =
+      others === 0
+        ? 'The original partition, from the header'
+        : `From the header; ${count(others)} without one as the Java client`;
+    options.unshift({ value: 'original', label, disabled: returning.highestPartition >= numPartitions });
+  }
+  return options;
+}

@@ -1,0 +1,104 @@
+import { someOf } from '../../src/common/collections/wording.ts';
+import { count, counted } from '../format/numbers.ts';
+import { Copier, CopyError, type CopyOptions } from './copier.ts';
+import type { CountedMatches } from './redrive-plan.ts';
+
+const MAX_LISTED_IDS = 100;
+
+export type RedriveChoices = Pick<CopyOptions, 'target' | 'placement' | 'skipsRejected'>;
+
+export interface RedriveReport {
+  readonly sentence: string;
+  /** Describes the messages that were left out or may have been duplicated. */
+  readonly warnings: readonly string[];
+}
+
+/** Sends the counted matches to a topic. After a failure or a cancellation, `send` continues where it stopped. */
+export class RedriveRun {
+  readonly #matches: CountedMatches;
+  readonly #copier = new Copier();
+  #sending: AbortController | undefined;
+
+  constructor(matches: CountedMatches) {
+    this.#matches = matches;
+  }
+
+  get isSending(): boolean {
+    return this.#sending !== undefined;
+  }
+
+  /** Whether messages may have been written, so that the target and the placement must not change. */
+  get hasStarted(): boolean {
+    return this.#copier.sent.size + this.#copier.unconfirmed > 0;
+  }
+
+  get remaining(): number {
+    const { sent, skipped } = this.#copier;
+    return Math.max(0, this.#matches.total - sent.size - skipped.size);
+  }
+
+  /** Rejects with an error that tells the user how far the redrive got. */
+  async send(choices: RedriveChoices, onStatus: (status: string) => void): Promise<RedriveReport> {
+    this.#sending = new AbortController();
+    const showProgress = (): void => onStatus(`Sending: ${this.#progress}`);
+    const onRetry = ({ message }: Error): void => onStatus(`Sent ${this.#progress}. Retrying: ${message}`);
+    const options = { ...choices, signal: this.#sending.signal, onRetry };
+
+    try {
+      showProgress();
+      for await (const { messages } of this.#matches.read('raw', options)) {
+        await this.#copier.copy(messages, options);
+        showProgress();
+      }
+    } catch (cause) {
+      onStatus(`Sent ${this.#progress}.`);
+      throw new Error(this.#stopReport(cause), { cause });
+    } finally {
+      this.#sending = undefined;
+    }
+
+    const sentence = `Sent ${counted(this.#copier.sent.size, 'message')} to ${choices.target}`;
+    return { sentence, warnings: [...this.#omissions(), ...this.#duplicates()] };
+  }
+
+  /** Stops after the request that is in flight. */
+  stop(reason: string): void {
+    this.#sending?.abort(new Error(reason));
+  }
+
+  get #progress(): string {
+    return `${count(this.#copier.sent.size)} of ${counted(this.#matches.total, 'message')}`;
+  }
+
+  #stopReport(cause: unknown): string {
+    const position =
+      cause instanceof CopyError ? `, at partition ${cause.stoppedAt.partition}, offset ${cause.stoppedAt.offset}` : '';
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const sentences = [`The redrive stopped after ${this.#progress}${position}.`, reason.replace(/[^.?]$/, '$&.')];
+
+    const { unconfirmed } = this.#copier;
+    if (unconfirmed > 0) {
+      sentences.push(`Up to ${count(unconfirmed)} more may have been written, which a new redrive would repeat.`);
+    }
+    return [...sentences, ...this.#duplicates()].join(' ');
+  }
+
+  #omissions(): string[] {
+    const { skipped } = this.#copier;
+    const sentences: string[] = [];
+    if (skipped.size > 0) {
+      const ids = someOf(skipped, MAX_LISTED_IDS);
+      sentences.push(`Skipped ${counted(skipped.size, 'rejected message')} (partition:offset): ${ids}.`);
+    }
+    if (this.remaining > 0) {
+      sentences.push(`${counted(this.remaining, 'message')} had been deleted in the meantime.`);
+    }
+    return sentences;
+  }
+
+  #duplicates(): string[] {
+    const { size } = this.#copier.possibleDuplicates;
+    const reason = 'a request was repeated, and the broker had not received it or had forgotten it';
+    return size === 0 ? [] : [`Up to ${counted(size, 'message')} may have been written twice: ${reason}.`];
+  }
+}
