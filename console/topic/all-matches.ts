@@ -3,7 +3,7 @@ import { type Message, type PageRequest, readMessages } from '../api/messages.ts
 import { ApiError } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
 import { describeTopic, type Partition } from '../api/topics.ts';
-import { count } from '../format/numbers.ts';
+import { count, counted } from '../format/numbers.ts';
 import { type Offsets, parseOffsets } from '../format/offsets.ts';
 
 const PAGE = 1000;
@@ -19,6 +19,8 @@ interface Page {
   readonly percent: number;
   /** Describes the offsets that were deleted before they could be read, if any. */
   readonly deleted: string | undefined;
+  /** The number of messages that the search could not decode. */
+  readonly undecoded: number;
 }
 
 interface Matches {
@@ -50,9 +52,11 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
         const request = { offset: next, partition, search, until, max: PAGE, raw: form === 'raw' };
         let messages: readonly Message[] = [];
         let deleted: string | undefined;
+        let undecoded = 0;
         try {
           const page = await retrying(() => readPage(topic, request, end, options.signal), options);
           messages = page.messages.filter((message) => message.offset < end);
+          undecoded = page.undecoded ?? 0;
           next = page.more ? Math.min(end, Number(page.next.offset)) : end;
         } catch (failure) {
           next = Math.min(end, await offsetAfterDeletion(failure, topic, partition, next));
@@ -60,11 +64,19 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
         }
 
         const fraction = (next - start) / (end - start);
-        yield { messages, deleted, percent: Math.floor((100 * (done + fraction)) / ranges.length) };
+        yield { messages, deleted, undecoded, percent: Math.floor((100 * (done + fraction)) / ranges.length) };
       }
     }
   };
   return { partitions, read };
+}
+
+/** Warns that the matches are unreliable, or returns undefined if the search could decode all messages. */
+export function undecodedNote(undecoded: number): string | undefined {
+  if (undecoded === 0) {
+    return undefined;
+  }
+  return `${counted(undecoded, 'message')} could not be decoded, so the search results may be incomplete.`;
 }
 
 /** Fails if the partition ends too early, because a new leader's high watermark can briefly lag behind the old one's. */

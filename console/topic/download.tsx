@@ -5,7 +5,7 @@ import { canWrite } from '../app/mode.ts';
 import { csv, jsonLines } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
-import { allMatches } from './all-matches.ts';
+import { allMatches, undecodedNote } from './all-matches.ts';
 import type { View } from './message-list.ts';
 import { openTransactionNote } from './open-transactions.ts';
 import { Redrive } from './redrive.tsx';
@@ -39,11 +39,13 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
       const parts: Blob[] = [];
       const gaps: string[] = [];
       let found = 0;
+      let totalUndecoded = 0;
       const onRetry = ({ message }: Error): void => setProgress(`Retrying: ${message}`);
       const pages = read(extension === 'csv' ? 'decoded' : 'raw', { signal, onRetry });
-      for await (const { messages, percent, deleted } of pages) {
+      for await (const { messages, percent, deleted, undecoded } of pages) {
         parts.push(new Blob([extension === 'csv' ? csv(messages, parts.length === 0) : jsonLines(messages)]));
         found += messages.length;
+        totalUndecoded += undecoded;
         if (deleted !== undefined) {
           gaps.push(deleted);
         }
@@ -52,7 +54,8 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
 
       save(`${topic}.${extension}`, parts);
       const gapNote = gaps.length > 0 && `Messages were deleted before the export reached them: ${someOf(gaps)}.`;
-      setNote([openTransactionNote('The export', partitions), gapNote].filter(Boolean).join(' '));
+      const notes = [openTransactionNote('The export', partitions), gapNote, undecodedNote(totalUndecoded)];
+      setNote(notes.filter(Boolean).join(' '));
     } catch (cause) {
       if (!signal.aborted && cause instanceof Error) setFailure(cause);
     }

@@ -2,7 +2,7 @@
 import { getOrInsert, groupBy } from '../../src/common/collections/get-or-insert.ts';
 import { type Message, messageOrigins, originalTopicOf, PARTITIONERS, type Placement } from '../api/messages.ts';
 import { count, counted } from '../format/numbers.ts';
-import { allMatches } from './all-matches.ts';
+import { allMatches, undecodedNote } from './all-matches.ts';
 import type { View } from './message-list.ts';
 import { openTransactionNote } from './open-transactions.ts';
 
@@ -13,9 +13,11 @@ export async function countMatches(topic: string, view: View, signal: AbortSigna
   const returning = new Map<string, Returning>();
   let highestPartition = 0;
   let total = 0;
+  let totalUndecoded = 0;
   const onRetry = ({ message }: Error): void => report(`Retrying: ${message}`);
-  for await (const { messages, percent } of read('raw', { signal, onRetry })) {
+  for await (const { messages, percent, undecoded } of read('raw', { signal, onRetry })) {
     total += messages.length;
+    totalUndecoded += undecoded;
     for (const origin of messages.map(originalTopicOf)) if (origin !== undefined) origins.add(origin);
     for (const message of messages) {
       highestPartition = Math.max(highestPartition, message.partition);
@@ -30,7 +32,15 @@ export async function countMatches(topic: string, view: View, signal: AbortSigna
   // Headers that name the source topic are left over from an earlier redrive.
   returning.delete(topic);
   const endNote = openTransactionNote('The redrive', partitions);
-  return { read, total, origins: [...origins], returning, highestPartition, endNote };
+  return {
+    read,
+    total,
+    origins: [...origins],
+    returning,
+    highestPartition,
+    endNote,
+    searchNote: undecodedNote(totalUndecoded),
+  };
 }
 
 /** The messages whose headers name a partition of one topic. */

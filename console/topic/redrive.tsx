@@ -60,6 +60,7 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
       >
         <p role="status">{status}</p>
         {matches?.endNote !== undefined && <p>{matches.endNote}</p>}
+        {matches?.searchNote !== undefined && <p>{matches.searchNote}</p>}
         {origins.length > 1 && (
           <p>They came from {origins.length} topics. Search for a topic’s name to send only its messages.</p>
         )}

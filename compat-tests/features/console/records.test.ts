@@ -258,6 +258,20 @@ test('an export continues after deleted messages, and names them', async () => {
   await onPage(pageOf('expiring'), work, { permits: (fault) => fault.includes('416') });
 });
 
+test('a search, its export and its redrive report the messages that could not be decoded', async () => {
+  const records = [visit('Linz'), visit('Li'), visit('Lin')].map((value) => ({ value }));
+  await post(`${broker.url}/produce`, { topic: 'truncated', records });
+
+  await onPage(`${pageOf('truncated')}?search=city:Linz`, async (page) => {
+    const note = '2 messages could not be decoded, so the search results may be incomplete.';
+    await page.getByText('1 message found, all searched, but 2 could not be decoded').waitFor();
+    await page.getByText('JSON lines').click();
+    await page.getByText(note).waitFor();
+    await page.getByRole('button', { name: 'Send to a topic' }).click();
+    await page.getByRole('dialog').getByText(note).waitFor();
+  });
+});
+
 test('export and redrive are on the screen above a long list', () =>
   onPage(MATCHES, async (page) => {
     await page.getByRole('row').nth(30).waitFor();
