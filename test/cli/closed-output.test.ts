@@ -1,11 +1,14 @@
 /**
- * Checks that commands exit when their output pipe is closed, by running `… | head -1` in a real shell.
+ * Checks that commands exit when their output pipe is closed, by running `… | head -1` in a real shell, and that they
+ * fail when their output cannot be written.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { isWindows } from '../support/platform.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { cli } from './commands/support.ts';
@@ -38,9 +41,30 @@ test.each([
   expect(await once(child, 'exit')).toEqual([code, null]);
 });
 
+// Only Linux has /dev/full. The file size limit cuts a write short, as a disk does when it fills up.
+test.runIf(process.platform === 'linux').each([
+  ['consume t -e -G g', '"$@" >/dev/full'],
+  ['consume t -e -G g', 'ulimit -f 1; "$@" >export'],
+  ['topic list', '"$@" >/dev/full'],
+])('samsa %s fails with one message in %s, and commits nothing', async (command, script) => {
+  const { port } = await startTestBroker();
+  const stdin = `${'x'.repeat(5000)}\n`;
+  await cli(port, ['produce', 't'], { stdin });
+  const cwd = mkdtempSync(join(tmpdir(), 'samsa-output-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+
+  const args = [process.execPath, MAIN, ...command.split(' '), '-b', `127.0.0.1:${port}`];
+  const shell = spawn('sh', ['-c', script, 'sh', ...args], { cwd });
+  const [stderr, [code]] = await Promise.all([text(shell.stderr), once(shell, 'close')]);
+
+  expect(stderr).toMatch(/^samsa: the output is incomplete, .*(ENOSPC|EFBIG).*\n$/);
+  expect(code).toBe(1);
+  expect((await cli(port, ['consume', 't', '-e', '-G', 'g'])).stdout).toBe(stdin);
+});
+
 // The pipeline needs a POSIX shell.
 describe.skipIf(isWindows)('when the pipe closes and no further record arrives', { tags: 'long' }, () => {
-  test.each(['consume t', 'consume t --json', 'consume t -G readers', 'tail t'])(
+  test.each(['consume t', 'consume t --json', 'consume t -c 2', 'consume t -G readers', 'tail t'])(
     'samsa %s exits with code 0',
     async (command) => {
       const { port } = await startTestBroker();

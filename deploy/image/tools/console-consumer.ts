@@ -1,6 +1,7 @@
 /** `kafka-console-consumer`. */
 import { randomInt } from 'node:crypto';
 import { clientProperties, type Session, UsageError } from '../../../src/cli/commands/session.ts';
+import { isInterrupted } from '../../../src/cli/commands/standard-output.ts';
 import { isTransientFailure } from '../../../src/client/cluster.ts';
 import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
 import { GroupConsumer } from '../../../src/client/groups/group-consumer.ts';
@@ -117,5 +118,8 @@ async function printMessages(
     }
     count += printed;
   }
+
+  const hasEnd = Number.isFinite(maxMessages) || Number.isFinite(timeoutMs);
+  if (hasEnd && count < maxMessages && isInterrupted(signal)) throw signal.reason;
   return count;
 }

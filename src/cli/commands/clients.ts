@@ -9,6 +9,7 @@ import { didYouMean } from '../../common/collections/closest-name.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { printableLine } from '../../common/platform/printable.ts';
 import { type Session, UsageError } from './session.ts';
+import { isInterrupted } from './standard-output.ts';
 
 const POLL_MS = 250;
 const MAX_PARTITIONS_SHOWN = 4;
@@ -64,7 +65,14 @@ export async function trace({ cluster, output, stderr, printSignal }: Session, f
   let { cursor } = await readTrace(cluster, filter);
   stderr.write(`samsa: tracing for ${flags.duration}; press Ctrl-C to stop\n`);
   for (let printed = 0; printed < count && clock.monotonic() < endMs; ) {
-    await sleep(clock, POLL_MS, signal);
+    try {
+      await sleep(clock, POLL_MS, signal);
+    } catch (failure) {
+      // Ctrl-C is the usual way to end a trace, unless it waits for a number of requests.
+      if (flags.count !== undefined && isInterrupted(signal)) throw failure;
+      return;
+    }
+
     const page = await readTrace(cluster, filter, cursor);
     cursor = page.cursor;
     if (page.hasGaps) stderr.write('samsa: some requests were left out; narrow the trace with a filter\n');

@@ -10,6 +10,7 @@ import { collect, DATA_DIR, FROM_ENV, PORT } from '../node-options.ts';
 import type * as Actions from './actions.ts';
 import type { RecoverFlags } from './cluster/recover.ts';
 import type { ClientEnvironment, ClientFlags, Session } from './session.ts';
+import { OutputEnded, standardOutput } from './standard-output.ts';
 
 const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;
 const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the schema registry topic (default: _schemas)'] as const;
@@ -476,7 +477,7 @@ function addProduceCommand(program: Command, run: Run): void {
     )
     .option('--acks <n>', 'all or 1', 'all')
     .option('--skip-rejected', 'report and skip messages that the topic rejects, instead of stopping')
-    .option('--resume <file>', 'continue a failed run with the same input; its error message names the file')
+    .option('--resume <file>', 'continue a stopped run with the same input; its error message names the file')
     .option('--delay <duration>', 'deliver the messages after this time, such as 90s or 2h, and print their IDs')
     .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
@@ -557,13 +558,8 @@ function withMessageOptions(command: Command): Command {
 export function processEnvironment(): ClientEnvironment {
   const controller = new AbortController();
   const stop = (): void => controller.abort();
-  // EPIPE is not a failure. It means that the program reading the output has closed the pipe, as in `samsa consume … |
-  // head`.
-  process.stdout.on('error', (failure: NodeJS.ErrnoException) => {
-    // EIO is not a failure either. It means that the terminal was closed.
-    if (failure.code !== 'EPIPE' && failure.code !== 'EIO') throw failure;
-    stop();
-  });
+  const endOutput = (): void => controller.abort(new OutputEnded('standard output was closed'));
+  const stdout = standardOutput(endOutput);
   const signal = (): AbortSignal => {
     for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, stop);
     // Keep this listener registered after the first signal, because a terminal sends SIGHUP more than once while it is
@@ -572,10 +568,10 @@ export function processEnvironment(): ClientEnvironment {
     return controller.signal;
   };
   const printSignal = (): AbortSignal => {
-    watchOutputReader(process.stdout.fd, stop);
+    watchOutputReader(process.stdout.fd, endOutput);
     return signal();
   };
-  const { env, stdin, stdout, stderr } = process;
+  const { env, stdin, stderr } = process;
   return { env, stdin, stdout, stderr, signal, printSignal };
 }
 

@@ -13,11 +13,13 @@ import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { ValueFormat } from '../../services/http/json/json-values.ts';
 import { toExportedMessage } from '../../services/http/messages/messages.ts';
+import { ExitCode } from '../exit-code.ts';
 import { messageFormat } from './message-format.ts';
 import { Schemas } from './schemas.ts';
-import { parseOffset, type Session, UsageError } from './session.ts';
+import { type ClientFlags, clientProperties, parseOffset, type Session, UsageError } from './session.ts';
+import { isInterrupted } from './standard-output.ts';
 
-export interface ConsumeFlags {
+export interface ConsumeFlags extends ClientFlags {
   readonly offset?: string;
   readonly partition?: readonly number[];
   readonly count?: number;
@@ -44,13 +46,32 @@ type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
 
 /**
  * Prints messages until it reaches the end of the partitions (`--exit-at-end`), has printed `--count` messages, or is
- * interrupted.
+ * interrupted. Resolves to the exit code.
  */
-export async function consume(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<void> {
+export async function consume(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<number> {
   const print = printer(session, flags);
   await reportRestores(session, topics, flags);
-  if (flags.group !== undefined) await consumeAsMember(session, topics, { ...flags, group: flags.group }, print);
-  else await consumePartitions(session, await partitionsOf(session, topics, flags), flags, print);
+  if (flags.group !== undefined) return consumeAsMember(session, topics, { ...flags, group: flags.group }, print);
+  return consumePartitions(session, await partitionsOf(session, topics, flags), flags, print);
+}
+
+function isolationOf({ env }: Session, flags: ConsumeFlags): Isolation {
+  const level = flags.isolation ?? clientProperties(flags, env).get('isolation.level') ?? DEFAULT_ISOLATION;
+  const isolation = level.trim().toLowerCase();
+  if (isolation === 'read_committed' || isolation === 'read_uncommitted') return isolation;
+  throw new UsageError(`isolation.level=${level} is invalid: expected read_committed or read_uncommitted`);
+}
+
+/** Whether only a signal or a closed pipe ends the command, so that neither leaves its output incomplete. */
+function isEndless(flags: ConsumeFlags): boolean {
+  return flags.exitAtEnd !== true && flags.count === undefined;
+}
+
+/** Returns the exit code of a command that was stopped before it reached its end or its count. */
+function reportStop({ stderr }: Session, flags: ConsumeFlags, signal: AbortSignal): number {
+  if (isEndless(flags) || !isInterrupted(signal)) return ExitCode.OK;
+  stderr.write('samsa: interrupted, so the output is incomplete\n');
+  return ExitCode.FAILED;
 }
 
 /** A topic returns no records until its restore is complete, so `--exit-at-end` would never reach its end. */
@@ -73,9 +94,9 @@ export interface TailFlags extends Omit<ConsumeFlags, 'offset' | 'group' | 'coun
 }
 
 /** Prints the last messages of each partition, then follows new messages. */
-export async function tail(session: Session, topics: readonly string[], flags: TailFlags): Promise<void> {
+export function tail(session: Session, topics: readonly string[], flags: TailFlags): Promise<number> {
   const options = { ...flags, offset: `-${flags.lines}`, exitAtEnd: !flags.follow };
-  await consume(session, topics, options);
+  return consume(session, topics, options);
 }
 
 async function partitionsOf(
@@ -102,12 +123,12 @@ async function consumePartitions(
   partitions: readonly TopicPartition[],
   flags: ConsumeFlags,
   print: Print,
-): Promise<void> {
+): Promise<number> {
   const { cluster } = session;
   const search =
     flags.search === undefined ? undefined : (await import('./search.ts')).startSearch(session, flags.search, flags);
   const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
-  const isolation = flags.isolation ?? DEFAULT_ISOLATION;
+  const isolation = isolationOf(session, flags);
   const offsets = await resolveOffsets(cluster, partitions, start, isolation);
   const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...timeoutOf(session, flags) });
   reader.assign(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each))! })));
@@ -115,7 +136,8 @@ async function consumePartitions(
   const signal = session.printSignal();
   const reportWait = transactionWaitReporter(session, flags);
   let left = flags.count ?? Number.POSITIVE_INFINITY;
-  while (!signal.aborted && left > 0 && reader.positions().length > 0) {
+  const hasMore = () => left > 0 && reader.positions().length > 0;
+  while (!signal.aborted && hasMore()) {
     for (const batch of await reader.poll()) {
       reportDeleted(session, batch, offsets.get(partitionName(batch))!);
       offsets.set(partitionName(batch), batch.nextOffset);
@@ -132,6 +154,7 @@ async function consumePartitions(
     }
   }
   search?.reportUndecoded();
+  return hasMore() ? reportStop(session, flags, signal) : ExitCode.OK;
 }
 
 /** The reader skips to the log start offset if retention overtakes it. */
@@ -177,7 +200,7 @@ async function consumeAsMember(
   topics: readonly string[],
   flags: ConsumeFlags & { readonly group: string },
   print: Print,
-): Promise<void> {
+): Promise<number> {
   const { cluster } = session;
   if (flags.partition !== undefined) {
     throw new UsageError('--partition cannot be used with --group: the group assigns the partitions');
@@ -197,7 +220,7 @@ async function consumeAsMember(
   // Fail fast if the topic does not exist; a group member would wait for it indefinitely.
   for (const topic of topics) await cluster.topic(topic);
 
-  const isolation = flags.isolation ?? DEFAULT_ISOLATION;
+  const isolation = isolationOf(session, flags);
   const consumer = new GroupConsumer(cluster, {
     groupId: flags.group,
     topics,
@@ -206,36 +229,57 @@ async function consumeAsMember(
     ...timeoutOf(session, flags),
   });
 
+  const code = await printAssigned(session, consumer, flags, print).catch(async (failure: unknown) => {
+    await consumer.close();
+    throw failure;
+  });
+
+  const { isCommitRefused } = await consumer.close();
+  if (!isCommitRefused) return code;
+
+  session.stderr.write(
+    `samsa: the last commit was refused, because group ${flags.group} has rebalanced without this consumer. ` +
+      'The group will read the messages since the previous commit again.\n',
+  );
+  return isEndless(flags) ? code : ExitCode.FAILED;
+}
+
+/** Prints the messages of the partitions that the group assigns. Resolves to the exit code. */
+async function printAssigned(
+  session: Session,
+  consumer: GroupConsumer,
+  flags: ConsumeFlags,
+  print: Print,
+): Promise<number> {
   const signal = session.printSignal();
   const reportWait = transactionWaitReporter(session, flags);
+  const atEnd = new Map<string, ReadBatch>();
   let left = flags.count ?? Number.POSITIVE_INFINITY;
-  try {
-    const atEnd = new Map<string, ReadBatch>();
-    while (!signal.aborted && left > 0) {
-      const batches = await consumer.poll().catch((failure: unknown) => {
-        // Without `--exit-at-end`, keep retrying until the cluster recovers. The error has already been printed.
-        if (flags.exitAtEnd === true || !isTransientFailure(failure)) throw failure;
-        return [];
-      });
+  while (left > 0) {
+    if (signal.aborted) return reportStop(session, flags, signal);
 
-      for (const batch of batches) {
-        left = await printBatch(batch, left, print, (offset) => consumer.seek(batch, offset));
-        reportWait(batch);
-        if (batch.nextOffset >= batch.endOffset) atEnd.set(partitionName(batch), batch);
-        else atEnd.delete(partitionName(batch));
-      }
+    const batches = await consumer.poll().catch((failure: unknown) => {
+      // Without `--exit-at-end`, keep retrying until the cluster recovers. The error has already been printed.
+      if (flags.exitAtEnd === true || !isTransientFailure(failure)) throw failure;
+      return [];
+    });
 
-      const mine = consumer.assignment();
-      if (flags.exitAtEnd === true && mine.length > 0 && mine.every((each) => atEnd.has(partitionName(each)))) {
-        for (const batch of atEnd.values()) {
-          reportOpenTransaction(session, batch);
-        }
-        break;
-      }
+    for (const batch of batches) {
+      left = await printBatch(batch, left, print, (offset) => consumer.seek(batch, offset));
+      reportWait(batch);
+      if (batch.nextOffset >= batch.endOffset) atEnd.set(partitionName(batch), batch);
+      else atEnd.delete(partitionName(batch));
     }
-  } finally {
-    await consumer.close();
+
+    const mine = consumer.assignment();
+    if (flags.exitAtEnd === true && mine.length > 0 && mine.every((each) => atEnd.has(partitionName(each)))) {
+      for (const batch of atEnd.values()) {
+        reportOpenTransaction(session, batch);
+      }
+      break;
+    }
   }
+  return ExitCode.OK;
 }
 
 /**

@@ -20,8 +20,18 @@ import { toMessage } from '../../services/http/messages/messages.ts';
 import { ExitCode } from '../exit-code.ts';
 import { ImportProgress } from './import-progress.ts';
 import { unescaped } from './message-format.ts';
+import { retentionWarning } from './retention-warning.ts';
 import { type SchemaFlags, Schemas } from './schemas.ts';
-import { type ClientFlags, clientProperties, explain, parseAssignment, type Session, UsageError } from './session.ts';
+import {
+  type ClientFlags,
+  clientProperties,
+  explain,
+  isAbort,
+  parseAssignment,
+  type Session,
+  UsageError,
+} from './session.ts';
+import { isInterrupted } from './standard-output.ts';
 
 export interface ProduceFlags extends SchemaFlags, ClientFlags {
   readonly partition?: number;
@@ -54,7 +64,8 @@ const PARTITIONER_NOTE =
 
 /**
  * Sends each line of standard input as a message. With `--json`, each line must be in the format that `samsa consume
- * --json` prints. Resolves to the exit code.
+ * --json` prints. Resolves to the exit code. A signal stops the command once the current batch has its outcomes, so that
+ * `--resume` repeats nothing.
  */
 export async function produce(session: Session, topic: string, flags: ProduceFlags): Promise<number> {
   const { cluster, output, stdin } = session;
@@ -78,9 +89,10 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
   const target = { topic, partitioner, numPartitions: partitions.length };
   const parse = flags.parseLine ?? (output.isJson ? jsonMessage(session, target, flags) : textMessage(flags));
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
+  const checkRetention = retentionWarning(session, topic);
   const batches = batchesOf(stdin, delimiter, cluster.ports.clock, session.signal(), flags.batchMessages);
 
-  const totals: Totals = { written: 0, skipped: 0, ids: [] };
+  const totals: Totals = { written: 0, skipped: 0, unconfirmed: 0, ids: [] };
   const isDone = ({ error, mayBeWritten }: ProduceOutcome) =>
     error === null || (skipRejected && isRejection(error.error) && mayBeWritten !== true);
   try {
@@ -89,6 +101,7 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
       const parsed = lines.map((line, at) => parse(line, numbers[at]!));
       const encoded = await encode(parsed, numbers);
       const messages = encoded.map((message) => Object.assign(message, schedule));
+      await checkRetention(messages, numbers);
       const outcomes = await producer.send(topic, messages);
 
       progress.record(batch, (at) => isDone(outcomes[at]!));
@@ -98,19 +111,19 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
         }
       });
       if (!outcomes.every(isDone)) {
+        totals.unconfirmed = outcomes.filter((outcome) => outcome.mayBeWritten).length;
         throw batchFailure(outcomes, numbers, isDone);
       }
     }
   } catch (failure) {
-    if (failure instanceof Error && failure.name === 'AbortError') {
-      throw failure;
-    }
-
     const { text, code } = explain(failure);
     session.stderr.write(`samsa: ${text}\nThis run wrote ${count(totals.written, 'message')}.\n`);
+    if (totals.unconfirmed > 0 || mayBeWritten(failure)) {
+      session.stderr.write('Unacknowledged messages may have been written too, and another run would repeat them.\n');
+    }
     // Typed input cannot be replayed, and `kafka-console-producer` lacks the flags.
     if (stdin.isTTY !== true && flags.parseLine === undefined) {
-      adviseOnFailure(session, failure, progress);
+      adviseOnFailure(session, failure, progress, flags);
     }
     return code;
   }
@@ -123,6 +136,8 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
 interface Totals {
   written: number;
   skipped: number;
+  /** The number of messages whose outcome is unknown. */
+  unconfirmed: number;
   /** The IDs of delayed messages. */
   readonly ids: string[];
 }
@@ -149,7 +164,7 @@ function batchFailure(
   numbers: readonly number[],
   isDone: (outcome: ProduceOutcome) => boolean,
 ): KafkaError {
-  const unknownAt = outcomes.findIndex(({ error }) => mayBeWritten(error));
+  const unknownAt = outcomes.findIndex((outcome) => outcome.mayBeWritten);
   const at = unknownAt >= 0 ? unknownAt : outcomes.findIndex((outcome) => !isDone(outcome));
   const cause = outcomes[at]!.error!;
   return new KafkaError(cause.error, `line ${numbers[at]}: ${cause.message}`, { cause });
@@ -160,16 +175,12 @@ function mayBeWritten(failure: unknown): boolean {
   return name === 'UNKNOWN_SERVER_ERROR' || (isTransientFailure(failure) && name !== 'UNKNOWN_TOPIC_OR_PARTITION');
 }
 
-function adviseOnFailure({ stderr }: Session, failure: unknown, progress: ImportProgress): void {
-  if (mayBeWritten(failure)) {
-    stderr.write('Unacknowledged messages may have been written too, and another run would repeat them.\n');
-  }
+function adviseOnFailure({ stderr }: Session, failure: unknown, progress: ImportProgress, flags: ProduceFlags): void {
   if (progress.hasBegun) {
-    stderr.write(
-      `To send the rest, fix the cause and repeat the command on the same input with --resume "${progress.save()}"\n`,
-    );
+    const fix = isAbort(failure) ? '' : 'fix the cause and ';
+    stderr.write(`To send the rest, ${fix}repeat the command on the same input with --resume "${progress.save()}"\n`);
   }
-  if (failure instanceof KafkaError && isRejection(failure.error)) {
+  if (flags.skipRejected !== true && failure instanceof KafkaError && isRejection(failure.error)) {
     stderr.write(
       `To leave out the lines that the topic rejects, ${progress.hasBegun ? 'also ' : ''}add --skip-rejected\n`,
     );
@@ -256,7 +267,8 @@ interface Target {
 
 /**
  * Returns a parser for JSON input lines. A line's `partition` refers to the topic that it was consumed from, so it
- * applies only with `--same-partition`. Unless the user has chosen otherwise, a dead letter returns to its partition.
+ * applies only with `--same-partition`. Unless the user has chosen otherwise, a dead letter returns to its partition,
+ * or is partitioned by key if the topic has no such partition.
  */
 function jsonMessage(
   { stderr }: Session,
@@ -271,6 +283,7 @@ function jsonMessage(
   }
 
   let needsNote = target.numPartitions > 1;
+  const originalPartition = originalPartitions({ stderr }, target);
   return (line, number) => {
     const where = `line ${number}`;
     const {
@@ -297,13 +310,31 @@ function jsonMessage(
 
     // In a copy of the original topic, the headers are left over from an earlier redrive.
     if (topic !== target.topic && message.headers.some(isOriginHeader)) {
-      message.partition = originsOf(message.headers).find((origin) => origin.topic === target.topic)?.partition;
+      message.partition = originalPartition(message.headers, where);
     }
     if (needsNote && sourcePartition !== undefined && message.key !== null && message.partition === undefined) {
       needsNote = false;
       stderr.write(PARTITIONER_NOTE);
     }
     return message;
+  };
+}
+
+/** Returns a function that finds the partition that a dead letter came from, if the target has that partition. */
+function originalPartitions({ stderr }: Pick<Session, 'stderr'>, { topic, numPartitions }: Target) {
+  let hasReported = false;
+  return (headers: Parameters<typeof originsOf>[0], where: string): number | undefined => {
+    const partition = originsOf(headers).find((origin) => origin.topic === topic)?.partition;
+    if (partition === undefined || partition < numPartitions) return partition;
+
+    if (!hasReported) {
+      hasReported = true;
+      stderr.write(
+        `samsa: the header of ${where} names partition ${partition}, but ${topic} has ${count(numPartitions, 'partition')}. ` +
+          'Such dead letters are partitioned by key, as in the Java client.\n',
+      );
+    }
+    return undefined;
   };
 }
 
@@ -326,7 +357,7 @@ function parseJson(line: Buffer, where: string) {
 
 /**
  * Splits the input at the delimiter and yields the complete messages received so far. The final message needs no
- * trailing delimiter.
+ * trailing delimiter. Throws an `AbortError` if the signal cuts the input short.
  */
 async function* batchesOf(
   stdin: NodeJS.ReadableStream,
@@ -341,7 +372,7 @@ async function* batchesOf(
   let rest: Buffer = Buffer.alloc(0);
   // A failure of standard input also fails the iteration, so the callback has nothing to do.
   for await (const chunk of pipeline(stdin, new PassThrough({ readableHighWaterMark: READ_AHEAD_BYTES }), () => {})) {
-    if (signal.aborted) return;
+    signal.throwIfAborted();
     rest = Buffer.concat([rest, chunk]);
 
     let lines: Buffer[] = [];
@@ -361,5 +392,8 @@ async function* batchesOf(
     if (lines.length > 0) yield lines;
     if (chunk.length < READ_AHEAD_BYTES) await sleep(clock, LINGER_MS);
   }
-  if (rest.length > 0 && !signal.aborted) yield [rest];
+
+  // Ctrl-C also stops the program that writes the input, so the end of the input does not show that it is complete.
+  if (isInterrupted(signal)) throw signal.reason;
+  if (rest.length > 0) yield [rest];
 }

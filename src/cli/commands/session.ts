@@ -36,7 +36,7 @@ export interface ClientEnvironment {
   readonly stderr: { readonly isTTY?: boolean | undefined; write(text: string): unknown };
   /**
    * Returns an abort signal triggered by SIGINT, SIGTERM and SIGHUP. Until a command calls this, those signals
-   * terminate the process.
+   * terminate the process. A command that it stops has failed, unless that is the only way in which the command ends.
    */
   readonly signal: () => AbortSignal;
   /**
@@ -87,8 +87,6 @@ export async function withCluster(
     const code = await work({ ...environment, stderr, cluster, output, progress });
     return typeof code === 'number' ? code : ExitCode.OK;
   } catch (failure) {
-    // The user interrupted the command.
-    if (failure instanceof Error && failure.name === 'AbortError') return ExitCode.OK;
     const { text, code } = explain(failure);
     stderr.write(`samsa: ${text}\n`);
     return code;
@@ -168,10 +166,17 @@ function likelyCause(failure: ConnectionError): string {
   return 'Is a broker running there?';
 }
 
+export function isAbort(failure: unknown): boolean {
+  return failure instanceof Error && failure.name === 'AbortError';
+}
+
 /** Returns the message and the exit code for a failed command. */
 export function explain(failure: unknown): { text: string; code: number } {
   if (failure instanceof UsageError || failure instanceof ClientConfigError) {
     return { text: failure.message, code: ExitCode.USAGE };
+  }
+  if (isAbort(failure)) {
+    return { text: 'interrupted before the command was complete', code: ExitCode.FAILED };
   }
   if (failure instanceof KafkaError) {
     const hint = isUnknownTopic(failure) ? '. List the topics with `samsa topic list`.' : '';

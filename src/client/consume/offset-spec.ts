@@ -47,22 +47,26 @@ export function parseTime(text: string, nowMs: number): number | undefined {
   return Number.isNaN(timestamp) ? undefined : Math.max(0, timestamp);
 }
 
-/** The offset for each `topic-partition`, clamped to the partition's start and end offsets for this isolation level. */
+/**
+ * The offset for each `topic-partition`, clamped to the partition's start and end offsets. `isolation` applies only to
+ * positions that are relative to the end, because an offset or a time may lie behind an open transaction.
+ */
 export async function resolveOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   spec: OffsetSpec,
   isolation?: Isolation,
 ): Promise<Map<string, number>> {
+  const isRelativeToEnd = spec.kind === 'latest' || spec.kind === 'fromEnd';
   const starts = await listOffsets(cluster, partitions, EARLIEST_TIMESTAMP);
-  const ends = await listOffsets(cluster, partitions, LATEST_TIMESTAMP, isolation);
+  const ends = await listOffsets(cluster, partitions, LATEST_TIMESTAMP, isRelativeToEnd ? isolation : undefined);
   const times = spec.kind === 'time' ? await listOffsets(cluster, partitions, spec.timestamp) : undefined;
   return new Map(
     partitions.map((each) => {
       const name = partitionName(each);
       const start = starts.get(name) ?? 0;
       const end = ends.get(name) ?? start;
-      return [name, Math.min(Math.max(offsetWithin(spec, start, end, times?.get(name) ?? -1), start), end)];
+      return [name, Math.max(offsetWithin(spec, start, end, times?.get(name) ?? -1), start)];
     }),
   );
 }
@@ -74,7 +78,7 @@ function offsetWithin(spec: OffsetSpec, start: number, end: number, atTime: numb
     case 'latest':
       return end;
     case 'offset':
-      return spec.offset;
+      return Math.min(spec.offset, end);
     case 'fromEnd':
       return end - spec.count;
     case 'time':

@@ -43,7 +43,7 @@ export class GroupConsumer {
   #joining: Promise<void> | undefined;
   /** The last join's error, kept until a poll reports it. */
   #joinFailure: { readonly reason: unknown } | undefined;
-  #commitBeforeJoin: Promise<void> | undefined;
+  #commitBeforeJoin: Promise<boolean> | undefined;
   #committedAtMs = 0;
   /** The number of consecutive periodic commits that have failed. */
   #failedCommits = 0;
@@ -122,26 +122,32 @@ export class GroupConsumer {
   /**
    * Commits the current positions if auto-commit is enabled. Errors caused by a rebalance are ignored, because the
    * partitions' new owner will resume from the previous commit.
+   * @returns false if a rebalance has prevented the commit
    */
-  async #autoCommit(options?: CommitOptions): Promise<void> {
-    if (this.#options.autoCommit === false || !this.#member.hasId) return;
+  async #autoCommit(options?: CommitOptions): Promise<boolean> {
+    if (this.#options.autoCommit === false) return true;
+    if (!this.#member.hasId) return this.assignment().length === 0;
     try {
       await this.commit(this.assignment(), { ignoresDeleted: true, ...options });
+      return true;
     } catch (failure) {
       if (!isMembershipLost(failure)) throw failure;
+      return false;
     }
   }
 
   /**
    * Commits the offsets, leaves the group and stops consuming. The connections of the underlying `Cluster` stay open.
+   * `isCommitRefused` is true if the group has rebalanced without this member, so that its last messages are read again.
    */
-  async close(): Promise<void> {
+  async close(): Promise<{ readonly isCommitRefused: boolean }> {
     // Wait for any join in progress, because its response may contain the member ID that is needed to leave the group.
     if (!this.#member.hasId) await this.#joinOrLate();
     const isJoining = this.#joining !== undefined;
     this.#member.stop();
     try {
-      await (isJoining ? this.#commitBeforeJoin : this.#autoCommit());
+      const isCommitted = await (isJoining ? this.#commitBeforeJoin : this.#autoCommit());
+      return { isCommitRefused: isCommitted === false };
     } finally {
       await this.#member.leave();
     }

@@ -155,11 +155,11 @@ describe('samsa produce and consume', () => {
     const stdin = new PassThrough();
     const stop = new AbortController();
     await cli(port, ['topic', 'create', 't']);
-    const produced = cli(port, ['produce', 't'], { stdin, signal: stop.signal });
+    const produced = cli(port, ['produce', 't'], { stdin: Object.assign(stdin, { isTTY: true }), signal: stop.signal });
     stdin.write('a\n');
     expect((await cli(port, ['consume', 't', '-c', '1'])).stdout).toBe('a\n');
     stop.abort();
-    expect((await produced).code).toBe(0);
+    expect(await produced).toMatchObject({ code: 1, stderr: expect.stringContaining('This run wrote 1 message.') });
   });
 
   test('tail prints the last messages of each partition, and then prints new messages as they arrive', async () => {

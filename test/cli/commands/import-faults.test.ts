@@ -11,6 +11,8 @@ import { cli } from './support.ts';
 
 /** One run each for a rejection, an interruption and the rest. */
 const MAX_RUNS = 3;
+/** Lines are padded, so that the command reads a short input in several batches, and an interruption cuts it short. */
+const LINE_BYTES = 64 * 1024;
 
 const broker = await startBroker();
 const progressDirectory = mkdtempSync(join(tmpdir(), 'samsa-import-'));
@@ -32,16 +34,16 @@ test('following the advice writes every valid record once and in order, and only
   let imports = 0;
   const property = fc.asyncProperty(importScenarios, fc.boolean(), async (scenario, skipsAtOnce) => {
     const topic = `import-${imports++}`;
-    const input = Buffer.from(scenario.records.map(({ key, value }) => `${JSON.stringify({ key, value })}\n`).join(''));
+    const lines = scenario.records.map(({ key, value }) => `${JSON.stringify({ key, value }).padEnd(LINE_BYTES)}\n`);
     let interruption = new AbortController();
-    await prepareImport(broker, topic, scenario, () => {});
+    await prepareImport(broker, topic, scenario, () => interruption.abort());
 
     const args = ['produce', topic, '--json', '-X', 'retry.backoff.max.ms=1'];
     if (skipsAtOnce) args.push('--skip-rejected');
     for (let run = 1; ; run++) {
       interruption = new AbortController();
       const { code, stderr } = await cli(broker.port, args, {
-        stdin: Readable.from([input]),
+        stdin: Readable.from(lines),
         signal: interruption.signal,
       });
 

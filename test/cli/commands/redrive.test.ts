@@ -145,6 +145,11 @@ test.each(['plain', 'grouped -G g'])('consume %s omits aborted records and repor
 
   await expect.poll(() => samsa(`consume ${topic} -e`)).toMatchObject({ stdout: 'committed\n', stderr: '' });
   expect((await samsa(`consume ${topic} -e --isolation read_uncommitted`)).stdout).toBe('committed\naborted\n');
+
+  const uncommitted = `consume ${topic} -e -X isolation.level=read_uncommitted`;
+  expect((await samsa(uncommitted)).stdout).toBe('committed\naborted\n');
+  expect((await samsa(`${uncommitted} --isolation read_committed`)).stdout).toBe('committed\n');
+  expect((await samsa(`consume ${args} -e -X isolation.level=dirty`)).code).toBe(2);
 });
 
 test.each(['held', 'held-group -G h'])('consume %s says that it waits for an open transaction', async (args) => {
@@ -178,4 +183,51 @@ test('consume reports records that are deleted before it reaches them', async ()
 
   expect(stdout).toBe('03');
   expect(stderr).toContain('offsets 1 to 2 of expiring-0 were deleted');
+});
+
+test('a dead letter whose partition the target lacks is partitioned by key', async () => {
+  await samsa('topic create shrunk --partitions 4');
+
+  // murmur2("21") is partition 0 of 12, and therefore of 4.
+  const letter = { topic: 'source', key: '21', value: '', headers: connect('shrunk') };
+  const { code, stderr } = await samsa('produce shrunk --json', jsonLines([letter, letter]));
+
+  expect(code).toBe(0);
+  expect(stderr.match(/names partition 10, but shrunk has 4 partitions/g)).toHaveLength(1);
+  expect(await broker.records('shrunk')).toMatchObject([{ partition: 0 }, { partition: 0 }]);
+});
+
+test.each([
+  { topic: 'daily', config: 'retention.ms=1d', warns: true },
+  { topic: 'monthly', config: 'retention.ms=30d', warns: false },
+  { topic: 'forever', config: 'retention.ms=-1', warns: false },
+  { topic: 'latest-values', config: 'cleanup.policy=compact', warns: false },
+  { topic: 'restamped', config: 'message.timestamp.type=LogAppendTime', warns: false },
+])('importing a ten-day-old record with $config warns: $warns', async ({ topic, config, warns }) => {
+  await samsa(`topic create ${topic} --config ${config}`);
+  const records = [0, 10].map((days) => ({ key: 'k', value: '', timestamp: Date.now() - days * 86_400_000 }));
+
+  const { code, stderr } = await samsa(`produce ${topic} --json`, jsonLines(records));
+
+  expect(code).toBe(0);
+  expect(stderr).toEqual(warns ? expect.stringContaining('line 2 is older than the retention of daily (1 day)') : '');
+});
+
+test.each(['offset', 'time'])('consume starts at the requested %s, even behind an open transaction', async (topic) => {
+  const timestamp = Date.now();
+  await broker.createTopic(topic);
+
+  const { consuming } = await broker.transaction(async (transaction) => {
+    await transaction.send(topic, { value: 'open', timestamp });
+    await broker.produce(topic, [
+      { value: 'early', timestamp },
+      { value: 'wanted', timestamp: timestamp + 1 },
+    ]);
+    const fetch = broker.faults.inject({ api: 'Fetch', topic, count: 1, delayMs: 0 });
+    const consuming = samsa(`consume ${topic} -c 1 -o ${topic === 'offset' ? 2 : `s@${timestamp + 1}`}`);
+    await fetch.whenFired();
+    return { consuming };
+  });
+
+  expect((await consuming).stdout).toBe('wanted\n');
 });
