@@ -110,8 +110,9 @@ export function withDecompressed<T>(
 
 function decode(type: CompressionType, data: Buffer, options: DecompressOptions, isTemporary: boolean): Buffer {
   if (type === 'none') return data;
-  if (isBorrowed)
+  if (isBorrowed) {
     throw new Error(`cannot decompress ${type} data while the result of another decompression is borrowed`);
+  }
 
   const { maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES } = options;
   switch (type) {

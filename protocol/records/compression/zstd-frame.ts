@@ -91,7 +91,10 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
     at += 3 + (type === RLE_BLOCK ? 1 : size);
   }
   if ((descriptor & CHECKSUM_FLAG) !== 0) at += 4;
-  return { start, end: at, bound: Math.min(bound, contentBytes ?? bound), contentBytes, windowBytes };
+
+  // The JavaScript decoder takes a declared size of 0 for an unknown size, so that size limits nothing.
+  if (contentBytes !== undefined && contentBytes > 0) bound = Math.min(bound, contentBytes);
+  return { start, end: at, bound, contentBytes, windowBytes };
 }
 
 /** Reads the `Frame_Content_Size` field. Returns undefined if its length is 0. */

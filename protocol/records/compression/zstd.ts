@@ -20,33 +20,47 @@ const MAX_LEVEL = 22;
 const MAX_STREAMED_BYTES = 2 * 1024 ** 2;
 
 let implementation: Zstd | undefined;
-/** Replaces the WebAssembly decoder in a bundle that is deployed without its package. */
-let substitute: Zstd['decompress'] | undefined;
 
 export function compressZstd(data: Buffer, level = DEFAULT_LEVEL): Buffer {
   if (!Number.isInteger(level) || level < MIN_LEVEL || level > MAX_LEVEL) {
     throw new KafkaError('INVALID_CONFIG', `zstd level ${level} is not an integer from ${MIN_LEVEL} to ${MAX_LEVEL}`);
   }
-  implementation ??= nodeZstd() ?? wasmZstd();
+  implementation ??= loadZstd();
   return implementation.compress(data, level);
 }
 
 export function decompressZstd(data: Buffer, maxBytes: number, isTemporary = false): Buffer {
-  if (substitute !== undefined) return substitute(data, maxBytes);
-  implementation ??= nodeZstd() ?? wasmZstd();
-  try {
-    return implementation.decompress(data, maxBytes, isTemporary);
-  } catch (failure) {
-    const isMissing = failure instanceof KafkaError && failure.error === 'UNSUPPORTED_COMPRESSION_TYPE';
-    if (isMissing) substitute = fallbackDecompressor();
-    if (substitute === undefined) throw failure;
-    return substitute(data, maxBytes);
-  }
+  implementation ??= loadZstd();
+  return implementation.decompress(data, maxBytes, isTemporary);
 }
 
 /** @internal Leaves the WebAssembly memory to the garbage collector if large data has made it grow. */
 export function trimZstd(): void {
   implementation?.trim();
+}
+
+function loadZstd(): Zstd {
+  const wasm = withFallback(wasmZstd());
+  return nodeZstd(wasm) ?? wasm;
+}
+
+/** Replaces the WebAssembly decoder in a bundle that is deployed without its package. */
+function withFallback(wasm: Zstd): Zstd {
+  let substitute: Zstd['decompress'] | undefined;
+
+  function decompress(data: Buffer, maxBytes: number, isTemporary?: boolean): Buffer {
+    if (substitute !== undefined) return substitute(data, maxBytes);
+    try {
+      return wasm.decompress(data, maxBytes, isTemporary);
+    } catch (failure) {
+      const isMissing = failure instanceof KafkaError && failure.error === 'UNSUPPORTED_COMPRESSION_TYPE';
+      if (isMissing) substitute = fallbackDecompressor();
+      if (substitute === undefined) throw failure;
+      return substitute(data, maxBytes);
+    }
+  }
+
+  return { ...wasm, decompress };
 }
 
 function fallbackDecompressor(): Zstd['decompress'] | undefined {

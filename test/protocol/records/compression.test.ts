@@ -315,6 +315,13 @@ describe('zstd', () => {
     for (const zstd of implementations) expect(() => zstd.decompress(liar, 1 << 20)).toThrowError(invalid);
   });
 
+  it('does not trust a declared content size of 0', () => {
+    // A single-segment frame that claims to be empty, and has one block that repeats a byte 1,000 times.
+    const liar = Buffer.from('28b52ffd2000431f0061', 'hex');
+    expect(zstdFrames(liar)).toMatchObject([{ bound: 1000 }]);
+    for (const zstd of implementations) expect(() => zstd.decompress(liar, 1 << 20)).toThrowError(invalid);
+  });
+
   it.each([-131073, 23, 1.5])('rejects the invalid compression level %d', (level) => {
     expect(() => compress('zstd', text, { level })).toThrowError(expect.objectContaining({ error: 'INVALID_CONFIG' }));
   });
