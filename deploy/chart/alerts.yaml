@@ -39,6 +39,12 @@ groups:
         annotations:
           summary: A log directory on {{ $labels.instance }} is offline.
           runbook_url: docs/guides/operating/cluster.md#replace-a-lost-disk
+      - alert: SamsaDiskStalled
+        expr: samsa_disk_stalled{job="samsa"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The disk of {{ $labels.logdirectory }} on {{ $labels.instance }} completes no writes.
+          runbook_url: docs/guides/operating/cluster.md#when-a-disk-stalls
       - alert: SamsaDiskFull
         expr: samsa_disk_usable_bytes{job="samsa"} / samsa_disk_total_bytes{job="samsa"} < 0.1
         for: 1m

@@ -13,6 +13,8 @@ export interface BrokerReports {
   readonly corruption: readonly Finding[];
   /** Findings about the partitions that the broker cannot serve. */
   readonly partitions: readonly Finding[];
+  /** A finding for each stalled log directory. */
+  readonly stalls: readonly Finding[];
   /** What `samsa cluster accept-loss` would give up. */
   readonly losses: readonly LossReport[];
   /** The replicas whose oldest segments are missing, each with the first offset that it still has. */

@@ -12,6 +12,7 @@ import type { BrokerConfig } from './config/broker-config.ts';
 import type { ConfigView } from './effective-config/config-view.ts';
 import type { StatusReports } from './health/status-reports.ts';
 import type { DiskSpace } from './log/directories/disk-space.ts';
+import type { DiskStalls } from './log/directories/disk-stalls.ts';
 import type { ExpiryClock } from './log/expiry-clock.ts';
 import type { NodeConnections } from './peers/node-connections.ts';
 
@@ -25,6 +26,7 @@ export interface BrokerPorts {
   readonly fs: FileSystem;
   /** The free space of each usable log directory and of the metadata log directory, by path. */
   readonly diskSpaces: ReadonlyMap<string, DiskSpace>;
+  readonly diskStalls: DiskStalls;
   readonly limits: Limits;
   readonly reports: StatusReports;
   readonly clock: Clock;

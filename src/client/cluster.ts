@@ -86,6 +86,8 @@ export class Cluster {
   /** The parent's set of child clients, which contains this one. */
   #siblings: Set<Cluster> | undefined;
   #responded: Address | undefined;
+  /** The brokers, as `host:port`, that have dropped a lookup. The one that did so most recently is the last. */
+  readonly #dropped = new Set<string>();
   #hasConnected = false;
   #isClosed = false;
 
@@ -113,12 +115,15 @@ export class Cluster {
 
   /**
    * Returns a connection to any broker. It tries the broker that responded most recently, then the bootstrap servers in
-   * order, then the other known brokers. Rejects if no broker responds.
+   * order, then the other known brokers. Brokers that have dropped a lookup come last. Rejects if no broker responds.
    */
   async any(): Promise<BrokerLink> {
     const failures: unknown[] = [];
     // Start with the broker that responded most recently, because trying an unresponsive broker takes a full timeout.
     const known = [...this.config.bootstrapServers, ...this.#brokers.values()];
+    const dropped = [...this.#dropped];
+    const rank = ({ host, port }: Address): number => dropped.indexOf(hostAndPort(host, port));
+    known.sort((a, b) => rank(a) - rank(b));
     for (const address of new Set([this.#responded ?? [], known].flat())) {
       try {
         const link = await this.at(address);
@@ -132,6 +137,30 @@ export class Cluster {
       }
     }
     throw failures[0];
+  }
+
+  /**
+   * Sends a lookup to any broker. If the connection is lost, the next attempt prefers another broker: one with a stalled
+   * disk accepts connections, but closes them instead of responding with stale metadata.
+   */
+  async #lookUp<Req extends Message, Res extends Message>(
+    api: Api<Req, Res>,
+    body: Encodable<Req>,
+    options?: SendOptions,
+  ): Promise<Decoded<Res>> {
+    const link = await this.any();
+    const address = this.#responded;
+    try {
+      return await link.send(api, body, options);
+    } catch (failure) {
+      if (link.isClosed && address !== undefined) {
+        const name = hostAndPort(address.host, address.port);
+        this.#dropped.delete(name);
+        this.#dropped.add(name);
+        this.#responded = undefined;
+      }
+      throw failure;
+    }
   }
 
   /** Returns the connection to an address, opening it first if necessary. */
@@ -191,12 +220,12 @@ export class Cluster {
     askedId?: number,
   ): Promise<ClusterMetadata> {
     const body = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation };
-    const response = await (await (askedId === undefined ? this.any() : this.broker(askedId))).send(METADATA, body);
+    const response =
+      askedId === undefined
+        ? await this.#lookUp(METADATA, body)
+        : await (await this.broker(askedId)).send(METADATA, body);
     throwIfFailed(response, 'Metadata');
-    const { clusterId } = response;
-    for (const { nodeId, host, port } of response.brokers) {
-      this.#brokers.set(nodeId, { host, port, ...(clusterId !== null && { expected: { clusterId, nodeId } }) });
-    }
+    this.addBrokers(response.clusterId, response.brokers);
     // Cache leaders only for the requested topics or, when listing all topics, for those that are already in use.
     const wanted = topics === null ? this.#leaders : new Set(topics);
     for (const { name, partitions } of response.topics) {
@@ -206,6 +235,13 @@ export class Cluster {
       this.#leaders.set(name ?? '', leaders);
     }
     return response;
+  }
+
+  /** Remembers the advertised addresses of brokers. */
+  addBrokers(clusterId: string | null, brokers: readonly (Address & { readonly nodeId: number })[]): void {
+    for (const { nodeId, host, port } of brokers) {
+      this.#brokers.set(nodeId, { host, port, ...(clusterId !== null && { expected: { clusterId, nodeId } }) });
+    }
   }
 
   /**
@@ -268,7 +304,7 @@ export class Cluster {
   async findCoordinator(key: string, kind: CoordinatorKind = 'group'): Promise<Address & { readonly nodeId: number }> {
     const body = { key, keyType: kind === 'group' ? CoordinatorType.GROUP : CoordinatorType.TRANSACTION };
     const options = { maxVersion: FIND_COORDINATOR_VERSION };
-    const response = await (await this.any()).send(FIND_COORDINATOR, body, options);
+    const response = await this.#lookUp(FIND_COORDINATOR, body, options);
     throwIfFailed(response, `FindCoordinator for ${kind} ${key}`);
     return response;
   }

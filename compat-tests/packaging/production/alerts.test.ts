@@ -45,6 +45,7 @@ const CASES: Case[] = [
   [['WritesRejected'], { [`${REPLICAS}_underminisrpartitioncount`]: 1 }],
   [['ReplicasBehind'], { [`${REPLICAS}_underreplicatedpartitions`]: 1 }],
   [['DiskFailed'], { kafka_log_logmanager_offlinelogdirectorycount: 1 }],
+  [['DiskStalled'], { samsa_disk_stalled: 1 }],
   [['DiskFilling'], disk(19)],
   [['DiskFilling', 'DiskFull'], disk(9)],
   [['RecordsLost'], { samsa_log_partitions_with_lost_records: 1 }],

@@ -22,6 +22,7 @@ import { MIN_ISR, partitionFindings } from './partition-health.ts';
 import { isSilent, quorumFindings } from './quorum-health.ts';
 import { reportedFindings, unlessSuperseded } from './reported-findings.ts';
 import { byRootCause, CAUSES } from './root-causes.ts';
+import { stallsOfFenced, withStalls } from './stalled-brokers.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 
@@ -65,18 +66,32 @@ export interface ClusterHealth {
 export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<ClusterHealth> {
   const link = await cluster.any();
   const response = await describeBrokers(link);
-  const { topics, brokers } = await cluster.metadata(null);
+  const { topics, brokers } = await cluster.metadata(null).catch((failure: unknown) => {
+    if (!link.isClosed) throw failure;
+    // A broker with a stalled disk refuses to serve metadata, and it may be the only bootstrap server.
+    const listed = response.brokers.filter(({ isFenced }) => !isFenced);
+    cluster.addBrokers(
+      response.clusterId,
+      listed.map(({ brokerId: nodeId, host, port }) => ({ nodeId, host, port })),
+    );
+    return cluster.metadata(null);
+  });
   const topicNames = topics.flatMap(({ name }) => name ?? []);
-  const minIsrs = await topicConfigs(link, topicNames, MIN_ISR);
+  const minIsrs = await topicConfigs(await cluster.any(), topicNames, MIN_ISR);
   const registered = new Set(response.brokers.map(({ brokerId }) => brokerId));
   // Use the same response as for the replicas. Otherwise a broker that has just stopped looks like one with a failed disk.
   const live = new Set(brokers.map(({ nodeId }) => nodeId));
 
+  const fenced = new Map(
+    response.brokers.flatMap(({ brokerId, host, port }) => (live.has(brokerId) ? [] : [[brokerId, { host, port }]])),
+  );
+
   // Use separate connections: the DescribeQuorum response may never come, and would block all later responses.
   const child = cluster.createChild();
-  const [quorum, { logDirs, unreachable }] = await Promise.all([
+  const [quorum, { logDirs, unreachable }, stalls] = await Promise.all([
     quorumOrReason(child, { registered, live }, timeoutMs).finally(() => child.close()),
     queryLogDirs(cluster, live, { timeoutMs, withSizes: true }),
+    stallsOfFenced(cluster, fenced, timeoutMs),
   ]);
 
   const isKnown = 'leaderId' in quorum;
@@ -117,7 +132,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ),
   );
 
-  const findings = byRootCause([
+  const found = [
     ...nodes.flatMap(unreachableFinding),
     ...(isKnown ? quorumFindings({ ...quorum, nodeCount: nodes.length }) : [quorum]),
     ...unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered }, control), reported!),
@@ -126,7 +141,8 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ...(await tierFindings(cluster, logDirs.keys())),
     ...(await mirrorFindings(cluster, logDirs.keys(), timeoutMs)),
     ...[balancing!, reported!, backups!].flat(),
-  ]);
+  ];
+  const findings = byRootCause(withStalls(found, stalls));
 
   return {
     clusterId: response.clusterId,

@@ -1,5 +1,10 @@
-/** Reports disk problems that affect a running node. The messages omit paths, because `/health` is unauthenticated. */
+/**
+ * Reports disk problems that affect a running node. Because `/health` is unauthenticated, the messages omit paths,
+ * except that of a stalled directory: tools that look at the disk itself would hang.
+ */
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { DiskSpace } from '../log/directories/disk-space.ts';
+import type { DiskStalls } from '../log/directories/disk-stalls.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 
 type DiskSpaces = ReadonlyMap<string, Pick<DiskSpace, 'isFull'>>;
@@ -19,6 +24,20 @@ export function controllerDiskProblems(diskSpaces: DiskSpaces): string[] {
   return isFull(diskSpaces)
     ? ['the disk is nearly full, so metadata changes will fail: free disk space, or enlarge the disk']
     : [];
+}
+
+export function stallProblems({ directories }: Pick<DiskStalls, 'directories'>): string[] {
+  return directories.map((path) => `log directory ${path} is stalled: check its disk, which completes no writes`);
+}
+
+export function stallFindings(nodeId: number, { directories }: Pick<DiskStalls, 'directories'>): Finding[] {
+  return directories.map((path) => ({
+    status: 'problem',
+    text: `log directory ${path} on broker ${nodeId} is stalled: its disk completes no writes`,
+    advice: 'Check the disk or volume. The broker resumes by itself when the disk responds.',
+    // The list marks this as a problem of partitions, which must then not be reported as healthy.
+    topics: [],
+  }));
 }
 
 function isFull(diskSpaces: DiskSpaces): boolean {

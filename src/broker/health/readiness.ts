@@ -5,15 +5,18 @@
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { count } from '../../common/collections/wording.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import type { DiskStalls } from '../log/directories/disk-stalls.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { KRaftNode } from '../raft/kraft-node.ts';
 import { voterWithId } from '../raft/voter-set.ts';
+import { stallProblems } from './disk-problems.ts';
 import { quorumProblems } from './quorum-problems.ts';
 
 /** Returns what the node is waiting for, or undefined if it is ready. */
-export function whyNotReady(config: BrokerConfig, metadata: MetadataNode): string | undefined {
+export function whyNotReady(config: BrokerConfig, metadata: MetadataNode, stalls: DiskStalls): string | undefined {
   return (
+    stallProblems(stalls)[0] ??
     quorumProblems(metadata.quorum)[0] ??
     (config.roles.controller ? missingVote(config, metadata.quorum) : undefined) ??
     (config.roles.broker ? missingReplicas(config.nodeId, metadata.image()) : undefined)

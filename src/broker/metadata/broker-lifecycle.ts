@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { type Random, randomUuid } from '../../common/platform/random.ts';
 import { NO_BROKER_EPOCH } from '../log/directories/clean-shutdown.ts';
+import type { Peer } from '../raft/messages.ts';
 import type { Controller } from './controller.ts';
 import type { BrokerHeartbeatReply, BrokerHeartbeatRequest, BrokerRegistrationRequest } from './controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion, supportedFeatures } from './features.ts';
@@ -23,6 +24,7 @@ export interface BrokerLifecycleOptions {
    */
   readonly controller: Pick<Controller, 'registerBroker'> & {
     brokerHeartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
+    heartbeatTo(voter: Peer, request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
   };
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatIntervalMs: number;
@@ -150,6 +152,24 @@ export class BrokerLifecycle {
     this.#wantFence = false;
     while ((await this.#heartbeatWithRetry()).isFenced) await sleep(this.#options.clock, FAST_HEARTBEAT_MS);
     await metadata.applied(({ brokers }) => brokers.get(metadata.nodeId)?.fenced !== true);
+  }
+
+  /**
+   * Asks one voter to fence this broker, and resolves to whether it has. All later heartbeats ask for the same, until
+   * `withdrawFencingRequest`. Rejects with NOT_CONTROLLER unless the voter is the active controller.
+   */
+  async requestFencing(voter: Peer): Promise<boolean> {
+    this.#wantFence = true;
+    this.#sessionEndMs = Number.NEGATIVE_INFINITY;
+    // Do not wait for an earlier heartbeat, which may be retrying at a controller that has resigned.
+    const { isFenced } = await this.#options.controller.heartbeatTo(voter, this.#heartbeatRequest());
+    return isFenced;
+  }
+
+  /** Lets the controller unfence this broker again. */
+  withdrawFencingRequest(): void {
+    this.#wantFence = false;
+    this.#beatLater(0);
   }
 
   /**
@@ -290,25 +310,30 @@ export class BrokerLifecycle {
     return Array.from(metadata.directoryIds).flatMap(([logDir, id]) => (isCordoned(logDir) ? [id] : []));
   }
 
-  async #send(): Promise<HeartbeatResult> {
-    const { metadata, controller, clock, sessionTimeoutMs } = this.#options;
+  #heartbeatRequest(): BrokerHeartbeatRequest {
+    const { metadata } = this.#options;
     const { offset, features } = metadata.appliedImage();
     const knowsCordons = (features.get(METADATA_VERSION) ?? 0) >= MetadataVersion.CORDONED_DIRECTORIES;
+    return {
+      brokerId: metadata.nodeId,
+      brokerEpoch: this.#epoch,
+      currentMetadataOffset: offset,
+      wantFence: this.#wantFence,
+      wantShutDown: this.#wantShutDown,
+      offlineLogDirs: this.#offlineDirectories,
+      cordonedDirectories: knowsCordons ? this.#cordonedDirectories() : null,
+      unreachableBrokers: this.unreachableBrokers(),
+      logEnds: this.#logEnds?.(),
+    };
+  }
+
+  async #send(): Promise<HeartbeatResult> {
+    const { controller, clock, sessionTimeoutMs } = this.#options;
     this.#timer?.cancel();
     const sentMs = clock.monotonic();
     try {
-      const response = await controller.brokerHeartbeat({
-        brokerId: metadata.nodeId,
-        brokerEpoch: this.#epoch,
-        currentMetadataOffset: offset,
-        wantFence: this.#wantFence,
-        wantShutDown: this.#wantShutDown,
-        offlineLogDirs: this.#offlineDirectories,
-        cordonedDirectories: knowsCordons ? this.#cordonedDirectories() : null,
-        unreachableBrokers: this.unreachableBrokers(),
-        logEnds: this.#logEnds?.(),
-      });
-      if (!response.isFenced) this.#sessionEndMs = sentMs + sessionTimeoutMs;
+      const response = await controller.brokerHeartbeat(this.#heartbeatRequest());
+      if (!response.isFenced && !this.#wantFence) this.#sessionEndMs = sentMs + sessionTimeoutMs;
       return response;
     } finally {
       this.#beatLater();

@@ -38,7 +38,7 @@ export async function nodeMetrics(parts: ObservedNode): Promise<MetricFamily[]> 
 }
 
 /** A failed disk has no samples. `kafka_log_logmanager_logdirectoryoffline` reports it. */
-async function diskMetrics({ config, fs }: ObservedNode): Promise<MetricFamily[]> {
+async function diskMetrics({ config, fs, diskStalls }: ObservedNode): Promise<MetricFamily[]> {
   const directories = [...new Set([...config.logDirs, config.metadataLogDir])];
   const spaces = await Promise.allSettled(directories.map((directory) => fs.space(directory)));
   const samples = (field: 'totalBytes' | 'usableBytes') =>
@@ -48,6 +48,14 @@ async function diskMetrics({ config, fs }: ObservedNode): Promise<MetricFamily[]
   return [
     gauge('samsa_disk_total_bytes', 'Size of the disk of a log directory', samples('totalBytes')),
     gauge('samsa_disk_usable_bytes', 'Free space on the disk of a log directory', samples('usableBytes')),
+    gauge(
+      'samsa_disk_stalled',
+      'Whether the disk of a log directory has completed no write or flush for broker.session.timeout.ms',
+      directories.map((path) => ({
+        labels: { logdirectory: path },
+        value: Number(diskStalls.directories.includes(path)),
+      })),
+    ),
   ];
 }
 

@@ -10,6 +10,7 @@ import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { RequestStats } from '../dispatch/request-stats.ts';
 import type { AuthenticationCounts } from '../dispatch/sasl-listener.ts';
+import type { DiskStalls } from '../log/directories/disk-stalls.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { ExpiryClock } from '../log/expiry-clock.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -34,6 +35,7 @@ import type { LoopHolds } from './loop-watch.ts';
 export interface ObservedNode {
   readonly config: BrokerConfig;
   readonly fs: Pick<FileSystem, 'space'>;
+  readonly diskStalls: Pick<DiskStalls, 'directories'>;
   /** Used to yield to the event loop while collecting metrics. */
   readonly slices: Slices;
   readonly stats: RequestStats;

@@ -178,6 +178,11 @@ export class SocketServer {
     this.#fronts.get(listener)?.update(tls);
   }
 
+  /** Closes the connections of all listeners but the controller's, without waiting for their pending responses. */
+  disconnectClients(reason: string): void {
+    for (const connection of this.#connections) if (!connection.isPrivileged) connection.close(reason);
+  }
+
   /**
    * Stops accepting connections and reading requests, waits up to `graceMs` for requests that were already received to
    * complete, and then closes the connections. By default, all listeners are stopped.

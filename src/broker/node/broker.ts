@@ -15,7 +15,7 @@ import type { Diagnostics } from '../diagnostics/diagnostics.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import { dataSafetyProblems } from '../health/data-safety.ts';
-import { brokerDiskProblems } from '../health/disk-problems.ts';
+import { brokerDiskProblems, stallProblems } from '../health/disk-problems.ts';
 import { partitionProblems } from '../health/partition-faults.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
 import { whyNotReady } from '../health/readiness.ts';
@@ -166,6 +166,7 @@ export class Broker {
     return brokerMetrics({
       ...parts,
       fs: node.ports.fs,
+      diskStalls: node.ports.diskStalls,
       limits: this.limits,
       stats,
       loopHolds,
@@ -180,6 +181,7 @@ export class Broker {
   problems(): string[] {
     const { node, parts } = this.#opened;
     return [
+      ...stallProblems(node.ports.diskStalls),
       ...quorumProblems(node.parts.metadata.quorum),
       ...brokerDiskProblems(node.ports.diskSpaces, parts.logs),
       ...partitionProblems(parts),
@@ -193,7 +195,7 @@ export class Broker {
   /** Why it is not safe to stop another node yet, or undefined if it is. */
   whyNotReady(): string | undefined {
     const { config, metadata } = this.#opened.parts;
-    return whyNotReady(config, metadata);
+    return whyNotReady(config, metadata, this.#opened.node.ports.diskStalls);
   }
 
   /** Returns the counters from which the broker's activity history is built. The first call enables request timing. */

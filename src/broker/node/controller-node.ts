@@ -9,7 +9,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { Reconfigurable } from '../config/reconfigurable.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
-import { controllerDiskProblems } from '../health/disk-problems.ts';
+import { controllerDiskProblems, stallProblems } from '../health/disk-problems.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
 import { whyNotReady } from '../health/readiness.ts';
 import { configResource } from '../metadata/image/image.ts';
@@ -98,6 +98,7 @@ export class ControllerNode {
     return nodeMetrics({
       ...parts,
       fs: ports.fs,
+      diskStalls: ports.diskStalls,
       stats,
       sockets,
       limits: this.#node.ports.limits,
@@ -113,6 +114,7 @@ export class ControllerNode {
   problems(): string[] {
     const { parts, ports } = this.#node;
     return [
+      ...stallProblems(ports.diskStalls),
       ...quorumProblems(parts.metadata.quorum),
       ...controllerDiskProblems(ports.diskSpaces),
       ...parts.certificates.problems(),
@@ -123,7 +125,7 @@ export class ControllerNode {
   /** Why it is not safe to stop another node yet, or undefined if it is. */
   whyNotReady(): string | undefined {
     const { config, metadata } = this.#node.parts;
-    return whyNotReady(config, metadata);
+    return whyNotReady(config, metadata, this.#node.ports.diskStalls);
   }
 
   /** Shuts down gracefully: hands over leadership, flushes and closes everything. Idempotent. */

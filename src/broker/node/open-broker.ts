@@ -44,6 +44,7 @@ import { brokerLife, type ClusterMember } from './open-metadata.ts';
 import { type NodeOptions, type OpenNode, openNode, STOP_GRACE_MS } from './open-node.ts';
 import { openScrub } from './open-scrub.ts';
 import { openShares } from './open-shares.ts';
+import { openStallHandover } from './open-stall-handover.ts';
 import { openStorage } from './open-storage.ts';
 import { followMetadata, openTier, type TierFactory } from './open-tier.ts';
 
@@ -96,7 +97,8 @@ export async function openBroker(
   running.add('partition leadership', () => handOverLeadership(parts, fetchers));
 
   await node.unlessAborted(parts.life.unfence());
-  startServing(node, parts, apis);
+  const serve = openStallHandover(node, parts, apis.serve, running);
+  startServing(node, parts, { ...apis, serve });
   parts.mirrorWatch.start(parts.reconfigurables, running);
   await watchAutoBalance(node.ports, parts.metadata, parts.reconfigurables, running);
 

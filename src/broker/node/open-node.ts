@@ -39,9 +39,12 @@ import {
   whereHttpIs,
 } from '../effective-config/component-options.ts';
 import { ConfigView } from '../effective-config/config-view.ts';
+import { stallFindings } from '../health/disk-problems.ts';
 import { StatusReports } from '../health/status-reports.ts';
 import { type LockedDirectories, lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskSpace } from '../log/directories/disk-space.ts';
+import { DiskStalls } from '../log/directories/disk-stalls.ts';
+import { WatchedFileSystem } from '../log/directories/watched-file-system.ts';
 import { ExpiryClock } from '../log/expiry-clock.ts';
 import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -183,6 +186,8 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
 
   const metadata = await joinQuorum(services, server, directories, boundListeners, signal);
   running.add('metadata log', () => metadata.close());
+  // Any stalled directory may block the metadata log, because all of them share the thread pool.
+  ports.diskStalls.onStall(() => metadata.quorum.stepDown());
 
   // Serve the controller APIs before waiting for the metadata, because electing a leader may need this node's vote.
   const { parts, authorizer } = createHandlerParts(services, quotas, metadata, () => isLoaded);
@@ -225,7 +230,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
 /** Creates the services that all later phases use. */
 function createServices(options: NodeOptions, hasPeers: () => boolean, running: RunningParts): Services {
   const { config, logger, onFatal, watchesLoop = false } = options;
-  const { fs, baseClock, baseLivenessClock, random, network, executor, sandbox, buffers } = platformOf(options);
+  const { baseFs, baseClock, baseLivenessClock, random, network, executor, sandbox, buffers } = platformOf(options);
   running.add('executor', () => executor.close());
   running.add('sandbox', () => sandbox.close());
 
@@ -235,11 +240,21 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
   const view = new ConfigView(config, loggers, logger);
 
+  const diskStalls = new DiskStalls({
+    directories: [...config.logDirs, config.metadataLogDir],
+    timeoutMs: config.brokerSessionTimeoutMs,
+    clock: livenessClock,
+    logger: loggers.named('samsa.log'),
+  });
+  running.add('disk stall checks', () => diskStalls.close());
+  const fs = new WatchedFileSystem(baseFs, diskStalls);
+
   const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
   running.add('certificate checks', () => certificates.close());
 
   const limits = createLimits();
   const reports = createStatusReports(config, certificates, limits);
+  reports.provide('stalls', () => stallFindings(config.nodeId, diskStalls));
 
   const nodeConnections = new NodeConnections({
     config,
@@ -281,6 +296,7 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
     sandbox,
     buffers,
     diskSpaces,
+    diskStalls,
     limits,
     reports,
     onFatal(failure) {
@@ -295,7 +311,7 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
 /** The platform implementations that the caller supplied, with defaults for the rest. */
 function platformOf({
   logger,
-  fs = new NodeFileSystem(),
+  fs: baseFs = new NodeFileSystem(),
   clock: baseClock = new SystemClock(),
   livenessClock: baseLivenessClock,
   random = systemRandom,
@@ -304,7 +320,7 @@ function platformOf({
   sandbox = executor instanceof InlineExecutor ? new InlineSandbox() : new DefaultSandbox(logger),
   buffers = new BufferPool(),
 }: NodeOptions) {
-  return { fs, baseClock, baseLivenessClock, random, network, executor, sandbox, buffers };
+  return { baseFs, baseClock, baseLivenessClock, random, network, executor, sandbox, buffers };
 }
 
 /** Creates the registry of resource limits, starting with the heap. Other components add their own limits. */

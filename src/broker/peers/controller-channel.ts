@@ -115,10 +115,16 @@ export class ControllerChannel {
     return this.#request('heartbeats', BROKER_REGISTRATION, request, this.#options.sessionTimeoutMs);
   }
 
-  brokerHeartbeat({ cordonedDirectories, logEnds, ...heartbeat }: BrokerHeartbeatRequest) {
-    const unknownTaggedFields = logEnds && encodeLogEnds(logEnds);
-    const request = { ...heartbeat, cordonedLogDirs: cordonedDirectories, unknownTaggedFields };
-    return this.#request('heartbeats', BROKER_HEARTBEAT, request, this.#options.sessionTimeoutMs);
+  brokerHeartbeat(heartbeat: BrokerHeartbeatRequest) {
+    return this.#request('heartbeats', BROKER_HEARTBEAT, heartbeatBody(heartbeat), this.#options.sessionTimeoutMs);
+  }
+
+  /** Sends a heartbeat to one voter, without retrying. Rejects with NOT_CONTROLLER unless it is the active controller. */
+  async heartbeatTo(voter: Peer, heartbeat: BrokerHeartbeatRequest) {
+    const response = await this.#options.nodes.send(voter, BROKER_HEARTBEAT, heartbeatBody(heartbeat), 'heartbeats');
+    const refused = refusal(response.errorCode, `node ${voter.id} rejected a heartbeat`);
+    if (refused !== null) throw refused;
+    return response;
   }
 
   async registerController({ endPoints, ...registration }: ControllerRegistrationRequest): Promise<void> {
@@ -231,6 +237,11 @@ export class ControllerChannel {
     if (refused !== null) throw refused;
     return response;
   }
+}
+
+function heartbeatBody({ cordonedDirectories, logEnds, ...heartbeat }: BrokerHeartbeatRequest) {
+  const unknownTaggedFields = logEnds && encodeLogEnds(logEnds);
+  return { ...heartbeat, cordonedLogDirs: cordonedDirectories, unknownTaggedFields };
 }
 
 function refusal(errorCode: number, message: string): KafkaError | null {

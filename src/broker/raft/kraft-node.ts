@@ -299,6 +299,15 @@ export class KRaftNode {
     this.#enqueue(nothing);
   }
 
+  /** Resigns as leader if there is another voter. Unlike after `resign`, this node may be elected again. */
+  stepDown(): void {
+    this.#enqueue(() => this.#stepDown());
+  }
+
+  #stepDown(): void {
+    if (this.#core.state.name === 'leader' && !this.#core.isOnlyVoter) this.#core.member.becomeResigned();
+  }
+
   /**
    * Resigns as leader if there is another voter, so that an election starts immediately. Resolves when the other voters
    * have acknowledged the resignation, or after the election timeout.
@@ -306,7 +315,7 @@ export class KRaftNode {
   async resign(): Promise<void> {
     await this.#alone(() => {
       this.#core.isShuttingDown = true;
-      if (this.#core.state.name === 'leader' && !this.#core.isOnlyVoter) this.#core.member.becomeResigned();
+      this.#stepDown();
     }).catch(() => {});
     while (this.#core.isResigning && this.#failure === undefined) await this.#settled();
   }

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { BrokerLifecycle } from '../../../src/broker/metadata/broker-lifecycle.ts';
+import { BrokerLifecycle, type BrokerLifecycleOptions } from '../../../src/broker/metadata/broker-lifecycle.ts';
 import type { ControllerConfig } from '../../../src/broker/metadata/controller-config.ts';
 import { MetadataNode, type MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
@@ -59,7 +59,11 @@ export async function startNode(options: MetadataNodeOptions): Promise<MetadataN
 /** Registers and unfences the node's broker with the node's own controller. */
 export async function startLife(metadata: MetadataNode, options: MetadataNodeOptions): Promise<BrokerLifecycle> {
   const { clock, random, logger, logDirs } = options;
-  const { controller } = metadata;
+  const controller: BrokerLifecycleOptions['controller'] = {
+    registerBroker: (request) => metadata.controller.registerBroker(request),
+    brokerHeartbeat: (request) => metadata.controller.brokerHeartbeat(request),
+    heartbeatTo: (_voter, request) => metadata.controller.brokerHeartbeat(request),
+  };
   const times = { heartbeatIntervalMs: 2000, sessionTimeoutMs: 9000, registrationTimeoutMs: 60_000 };
   const life = new BrokerLifecycle({ metadata, controller, isCordoned: () => false, ...times, clock, random, logger });
   await life.register({ endpoints, rack: null, logDirs });

@@ -179,7 +179,7 @@ export interface File {
   write(buffers: readonly Buffer[], position: number): Promise<void>;
   /**
    * Like `write`, but blocks the event loop. Use it only for small writes to a fast disk. If a rename has closed the
-   * descriptor, it writes nothing and returns `suspended`; `write` then reopens the file.
+   * descriptor, or the disk is slow to respond, it writes nothing and returns `suspended`. Use `write` then.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: files that are never suspended return nothing
   writeSync(buffers: readonly Buffer[], position: number): void | 'suspended';

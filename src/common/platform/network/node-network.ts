@@ -1,12 +1,15 @@
 /** The real network, backed by Node's `net` and `tls`. */
+import dns from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { connect, createServer, isIP, type Server } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { ConnectionOptions } from 'node:tls';
+import { SystemClock } from '../clock.ts';
 import { DESCRIPTORS_EXHAUSTED, lastDescriptors } from '../files/descriptors.ts';
 import { rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
 import type { ClientTls, ConnectOptions, ListeningPort, ListenOptions, Network, Socket } from './network.ts';
 import { onreadOptions } from './onread.ts';
+import { rememberingLookup } from './remembering-lookup.ts';
 
 /** The accept queue length. It is Linux's default maximum, because all clients reconnect at once after a restart. */
 const BACKLOG = 4096;
@@ -15,6 +18,8 @@ const BACKLOG = 4096;
  * minutes, and the next request would then wait for its timeout. The system's default is two hours.
  */
 const KEEP_ALIVE_MS = 15_000;
+
+const connectLookup = rememberingLookup((...request) => dns.lookup(...request), new SystemClock());
 
 export const nodeNetwork: Network = {
   async lookup(host) {
@@ -53,11 +58,12 @@ export const nodeNetwork: Network = {
 
   connect({ host, port, tls, receiver }: ConnectOptions, onConnect: () => void): Socket {
     const onread = receiver === undefined ? {} : onreadOptions(receiver);
+    const options = { lookup: connectLookup, ...onread };
     // Load TLS lazily, since most brokers make no outbound TLS connections.
     const socket =
       tls === undefined
-        ? connect({ host, port, ...onread }, onConnect)
-        : process.getBuiltinModule('node:tls').connect({ ...tlsOptions(host, port, tls), ...onread }, onConnect);
+        ? connect({ host, port, ...options }, onConnect)
+        : process.getBuiltinModule('node:tls').connect({ ...tlsOptions(host, port, tls), ...options }, onConnect);
     // Wait for the connection, because Node creates a new handle for each address that it tries.
     return socket.once('connect', () => socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS));
   },

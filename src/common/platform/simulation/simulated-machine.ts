@@ -28,6 +28,9 @@ export interface SimulatedMachineOptions {
   readonly tracksDurability?: boolean;
 }
 
+/** The operations that hang on a stalled disk. Only flushes do while the page cache can serve the others. */
+export type StalledOperations = 'flushes' | 'all';
+
 const FLUSHES: ReadonlySet<FileOperation> = new Set(['sync', 'syncDirectory']);
 
 /**
@@ -49,6 +52,8 @@ export class SimulatedMachine {
   readonly #options: SimulatedMachineOptions;
   readonly #host: SimulatedHost;
   #process: ProcessClock | undefined;
+  /** The operations that wait for the end of a stall; undefined if the disk is not stalled. */
+  #stall: { readonly holds: StalledOperations; readonly waiting: (() => void)[] } | undefined;
 
   constructor(options: SimulatedMachineOptions) {
     const { name, clock, random, network, tracksDurability = true } = options;
@@ -61,9 +66,15 @@ export class SimulatedMachine {
       takeTime: (operation, path) => {
         if (operation === 'sync' && this.hangingFlushes?.test(path) === true) return new Promise(() => {});
         const longestMs = this.diskSlowness * (FLUSHES.has(operation) ? flushMs : ordinaryMs);
+        const caller = this.#process;
         return new Promise((resolve) => {
-          if (longestMs > 0) this.#process?.after(random.float() * longestMs, resolve);
-          else if (this.isRunning) resolve();
+          const perform = (): void => {
+            if (longestMs > 0) caller?.after(random.float() * longestMs, resolve);
+            else if (caller !== undefined && caller === this.#process) resolve();
+          };
+          const stall = this.#stall;
+          if (stall !== undefined && (stall.holds === 'all' || FLUSHES.has(operation))) stall.waiting.push(perform);
+          else perform();
         });
       },
     });
@@ -82,6 +93,17 @@ export class SimulatedMachine {
     this.#process = new ProcessClock(clock, () => this.clockSkewMs);
     this.#host.powerOn();
     return { clock: this.#process, random, fs: this.disk, network: this.#host };
+  }
+
+  /** Makes disk operations hang until `resumeDisk`, even those of a later process. */
+  stallDisk(holds: StalledOperations): void {
+    this.#stall = { holds, waiting: this.#stall?.waiting ?? [] };
+  }
+
+  resumeDisk(): void {
+    const waiting = this.#stall?.waiting ?? [];
+    this.#stall = undefined;
+    for (const perform of waiting) perform();
   }
 
   /** Kills the process. Its writes stay on disk, its connections are closed, and its ports refuse new connections. */

@@ -1,0 +1,52 @@
+/** Connects the handover after a stalled disk to the broker's listeners. */
+
+import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
+import { SASL_HANDSHAKE } from '../../../protocol/schema/17-sasl-handshake.ts';
+import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
+import { SASL_AUTHENTICATE } from '../../../protocol/schema/36-sasl-authenticate.ts';
+import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
+import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
+import type { RunningParts } from '../../common/async/running-parts.ts';
+import type { FrameHandler } from '../../common/net/connection.ts';
+import { uncleanElectionEnabled } from '../metadata/control/topic-configs.ts';
+import { StallHandover } from '../metadata/stall-handover.ts';
+import type { ClusterMember } from './open-metadata.ts';
+import type { OpenNode } from './open-node.ts';
+
+/** The APIs with which `samsa cluster` and another node's console find out why a broker is out of service. */
+const SERVED_WHILE_STALLED: ReadonlySet<number | undefined> = new Set(
+  [API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE, DESCRIBE_CLUSTER, DESCRIBE_BROKER_STATUS, ENVELOPE].map(
+    ([{ apiKey }]) => apiKey,
+  ),
+);
+const REASON = 'a log directory is stalled';
+
+/**
+ * Returns a request handler that passes requests to `serve`, or closes their connection while the broker is out of
+ * service. Unlike an error code, a closed connection makes every client ask another broker for metadata.
+ */
+export function openStallHandover(
+  { ports, sockets }: OpenNode,
+  { metadata, life }: ClusterMember,
+  serve: FrameHandler,
+  running: RunningParts,
+): FrameHandler {
+  const handover = new StallHandover({
+    metadata,
+    life,
+    stalls: ports.diskStalls,
+    electsUncleanly: (topic) => uncleanElectionEnabled(metadata.image(), ports.view.controllerConfig, topic),
+    disconnectClients: () => sockets.disconnectClients(REASON),
+    clock: ports.livenessClock,
+    logger: ports.loggers.named('samsa.broker'),
+  });
+  running.add('handover after a stalled disk', () => handover.stop());
+
+  return (frame, connection, turn) => {
+    if (!handover.isOutOfService || (frame.length >= 2 && SERVED_WHILE_STALLED.has(frame.readInt16BE(0)))) {
+      return serve(frame, connection, turn);
+    }
+    connection.close(REASON);
+    return null;
+  };
+}
