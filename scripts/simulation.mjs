@@ -73,7 +73,7 @@ const end = isOne ? Number(values.seed) + 1 : Number(values.first) + count;
 let next = Number(values.seed ?? values.first);
 const startedMs = performance.now();
 /** @type {Record<string, number>} */
-const totals = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
+const totals = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0, withStallHandovers: 0 };
 /** The faults that the passing seeds have checked, by kind. */
 const checked = new Map();
 const crashStates = new Set();
@@ -128,6 +128,8 @@ if (!isPlanted) {
       `${totals.losses} losses of ${totals.lostRecords} records in ${totals.withLosses} histories`,
   );
 }
+if (totals.withStallHandovers)
+  console.log(`${totals.withStallHandovers} histories had a handover after a stalled disk`);
 if (crashStates.size > 0) checked.set('distinct crash states', crashStates.size);
 for (const [name, count] of checked) console.log(`${count} ${name} passed`);
 const [passed, failed] = isPlanted

@@ -65,7 +65,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
 holdWaitersWeakly();
 const [kind = 'cluster', first = '1', count = '1'] = process.argv.slice(2);
 const seeds = Array.from({ length: Number(count) }, (_, i) => Number(first) + i);
-const counts = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
+const counts = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0, withStallHandovers: 0 };
 const faults: FaultCounts[] = [];
 if (kind === 'planted') {
   await catchBugs({
@@ -89,6 +89,7 @@ async function simulate(run: Simulation): Promise<void> {
       const result = await run(seed);
       const losses = hasLosses(result) ? result.excusedLosses : [];
       if (losses.length > 0) counts.withLosses++;
+      if (hasStallHandovers(result)) counts.withStallHandovers++;
       for (const loss of losses) {
         counts.losses++;
         counts.lostRecords += loss.to - loss.from;
@@ -112,6 +113,10 @@ async function simulate(run: Simulation): Promise<void> {
 
 function hasFaults(result: unknown): result is FaultCounts {
   return typeof result === 'object' && result !== null && 'faults' in result;
+}
+
+function hasStallHandovers(result: unknown): boolean {
+  return typeof result === 'object' && result !== null && 'stallHandovers' in result && result.stallHandovers !== 0;
 }
 
 function hasLosses(

@@ -9,7 +9,7 @@ import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { plantedBugs } from './planted-bugs.ts';
-import { runCluster, runDurableCluster } from './run-cluster.ts';
+import { type ClusterRun, runCluster, runDurableCluster } from './run-cluster.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
 const SEEDS = seeds(1, 20);
@@ -18,17 +18,23 @@ const TROUBLE_MS = isLong ? undefined : 1000;
 /** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const PLANTED_SEEDS = 40;
 
+/** Only some seeds reach a handover, so a run with few seeds may have none. */
+function expectStallHandover(runs: readonly ClusterRun[]): void {
+  if (runs.length >= 15) expect(runs.some(({ stallHandovers }) => stallHandovers > 0)).toBe(true);
+}
+
 describe('a cluster on simulated machines', () => {
   it('upholds its guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     const runs = await overSeeds(SEEDS, (seed) => runCluster(seed, TROUBLE_MS));
     for (const { outcomes } of runs) expect(outcomes.committed).toBeGreaterThan(0);
+    expectStallHandover(runs);
   });
 
   it('loses no committed record in power failures if its brokers are configured to be durable', {
     ...forSeeds(SEEDS),
     tags: 'both',
   }, async () => {
-    await overSeeds(SEEDS, (seed) => runDurableCluster(seed, TROUBLE_MS));
+    expectStallHandover(await overSeeds(SEEDS, (seed) => runDurableCluster(seed, TROUBLE_MS)));
   });
 
   it('is deterministic for a given seed', { tags: 'long' }, async () => {

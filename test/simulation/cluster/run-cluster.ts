@@ -52,6 +52,8 @@ const PARTITIONS = [0, 1];
 const orders = PARTITIONS.map((partition) => ({ topic: ORDERS, partition }));
 const copies = PARTITIONS.map((partition) => ({ topic: COPIES, partition }));
 const TROUBLE_MS = 4000;
+/** The next fault then falls before, during or after the handover. */
+const STALL_HEAD_START_MS = [500, 2000] as const;
 /** How long the cluster may take to recover after the faults stop. */
 const CALM_MS = 30_000;
 
@@ -60,6 +62,8 @@ export interface ClusterRun {
   readonly outcomes: Readonly<Record<Outcome, number>>;
   /** The total number of leader epochs across all partitions. */
   readonly elections: number;
+  /** How many times a broker was fenced at its own request, because its disk had stalled. */
+  readonly stallHandovers: number;
   readonly excusedLosses: readonly Loss[];
   /**
    * Writes that were dropped as duplicates because an unavoidable data loss caused the coordinator to reuse a producer
@@ -109,9 +113,13 @@ export function runDurableCluster(seed: number, troubleMs = TROUBLE_MS): Promise
 
 class WatchedCluster extends TroubledCluster {
   variant = PLAIN;
+  stallHandovers = 0;
   /** A full disk is the only fault here that may take a log directory offline. */
   protected override readonly logger: Logger = {
     ...silentLogger,
+    warn: (_fields, message) => {
+      if (message.startsWith('other brokers have taken over because of the stalled disk')) this.stallHandovers++;
+    },
     error: (fields, message) => {
       if (!message.startsWith('a log directory failed')) return;
       const reason = inspect(fields, { depth: null });
@@ -223,12 +231,23 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     restarting(() => ordinary.read('uncommitted reader', () => isOver)),
     ordinary.consume('group', () => isOver),
   ]).catch((failure) => world.fail(failure));
+  // A stall leads to a handover only while its broker and a quorum are running, so give some a head start.
+  if (world.chance(0.5)) {
+    await world.run(world.between([0, 300]));
+    world.stallDisks();
+    await world.run(world.between(STALL_HEAD_START_MS));
+  }
+  let addsFaults = true;
   world.repeat([100, 1500], () => {
-    if (isCalm) return;
+    if (!addsFaults) return;
     world.trouble();
     variant.trouble?.(world);
+    if (world.chance(0.3)) world.stallDisks();
   });
   await world.run(troubleMs);
+  addsFaults = false;
+  // The clients keep working until the stalls are over, because a handover begins only after the session timeout.
+  await world.until('all disks respond', () => !world.hasStalledDisk, CALM_MS);
   isCalm = true;
   world.calm();
   world.store.heal();
@@ -300,6 +319,7 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     digest: world.digest,
     outcomes,
     elections: world.replicas.elections,
+    stallHandovers: world.stallHandovers,
     excusedLosses: losses.excused,
     deduplicated,
   };

@@ -11,6 +11,8 @@ import { ReplicaWatch } from './replica-watch.ts';
 
 /** The `min.insync.replicas` setting used by every `TroubledCluster`. */
 export const MIN_ISR = 2;
+/** Most stalls outlast the session timeout of the simulated clusters. */
+const STALL_MS = [1, 5000] as const;
 
 export class TroubledCluster extends BrokerCluster {
   readonly replicas = new ReplicaWatch(() => this.nodes);
@@ -22,6 +24,11 @@ export class TroubledCluster extends BrokerCluster {
   readonly #diskRepairs = new Map<SimulatedMachine, () => void>();
   /** Machines whose disk has been full at some point since their broker last started serving. */
   readonly #refusedWrites = new Set<SimulatedMachine>();
+  readonly #stalled = new Set<SimulatedMachine>();
+
+  get hasStalledDisk(): boolean {
+    return this.#stalled.size > 0;
+  }
 
   /** Injects a temporary fault, in addition to any that are already active. */
   override trouble(): void {
@@ -37,6 +44,22 @@ export class TroubledCluster extends BrokerCluster {
     else if (dice < 0.75) this.#troubleNetwork(machine);
     else if (dice < 0.9) this.#slowDown(machine);
     else this.#fillDisk(machine);
+  }
+
+  /** Stalls the disk of one machine or of all. A stall ends after its own time, even if its machine restarts. */
+  stallDisks(): void {
+    const machines = this.chance(0.1) ? this.machines : [this.pick(this.machines)!];
+    const holds = this.chance(0.5) ? 'all' : 'flushes';
+    for (const machine of machines.filter((each) => !this.#stalled.has(each))) {
+      this.tell(`the disk of ${machine.name} stalls, and holds ${holds}`);
+      this.#stalled.add(machine);
+      machine.stallDisk(holds);
+      this.time.after(this.between(STALL_MS), () => {
+        this.tell(`the disk of ${machine.name} responds again`);
+        this.#stalled.delete(machine);
+        machine.resumeDisk();
+      });
+    }
   }
 
   override crash(machine: SimulatedMachine, losesPower = this.chance(0.5)): void {
