@@ -99,7 +99,7 @@ export class Campaign {
     return {
       properties: summarize(runs),
       warnings: this.#warnings.map((each) => ({ ...each, status: severityOf(each.problem, setup.flags) })),
-      excused: [...new Set(Object.values(this.#references).flatMap((each) => favoursOf(setup, each, runs)))],
+      excused: favoursOf(setup, Object.values(this.#references), runs),
       notTested: [
         ...gapsOf(setup, reference, runs),
         ...unreachedBy(reference, setup.flags, this.#writtenTopics),

@@ -103,6 +103,8 @@ export interface Setup extends Config {
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
   readonly outageMs: number;
+  /** A run that takes this long reports what it is waiting for, and again at this interval. */
+  readonly statusIntervalMs: number;
   /** Rejects with an `UntestableError` if the options or the initial state are invalid. */
   readonly launchBroker: (
     options: Pick<ChaosFlags, 'port' | 'set' | 'brokers'>,
@@ -152,6 +154,11 @@ export function listLine(option: string, entries: readonly string[]): string {
 /** Formats lines that the user can copy into the file. */
 export function linesToAdd(...lines: readonly string[]): string {
   return [`Add to ${CONFIG_FILE}:`, '', ...lines].join('\n');
+}
+
+/** Expands tabs, such as those of a Java stack trace, which would otherwise be escaped as control characters. */
+export function section(heading: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : ['', heading, ...lines.map((line) => `  ${line.replaceAll('\t', '    ')}`)];
 }
 
 /** The application cannot be tested. The message says why, and what to do. */

@@ -29,6 +29,16 @@ test.each<[string, RequestInit, number]>([
   expect(values()).toHaveLength(effects);
 });
 
+test('an applied call keeps its idempotency key, and a failed one leaves no trace', async () => {
+  const { api, call } = await start();
+  api.inject = () => 'HTTP 500';
+  await call({ headers: { 'idempotency-key': 'failed' } });
+  api.inject = undefined;
+  await call({ headers: { 'idempotency-key': 'applied' } });
+  await call();
+  expect(api.items.map(({ idempotencyKey }) => idempotencyKey)).toEqual(['applied', undefined]);
+});
+
 test.each<[string, RequestInit, string[]]>([
   ['an object', { body: '{\n"lines": [1, 2]\n}' }, ['{"lines":[1,2]}']],
   ['an array', { body: '[{"id":1},{"id":2}]' }, ['{"id":1}', '{"id":2}']],

@@ -260,7 +260,7 @@ test('runs that were mostly skipped are not a pass', () => {
 test('the summary has the worst result for each property', () => {
   const summary = summarize([verdict(billing, invoices), verdict(billing, withoutAda)]);
   expect(summary.map(({ property, status, summary }) => `${property}: ${status}, ${summary}`)).toEqual([
-    'nothing is lost: failed, lost in 1 run: kill',
+    'nothing is lost: failed, output was lost in 1 run: kill [lost]',
     'no value changes: held, 2 runs',
     'no record is duplicated: held, 2 runs',
     'order per key is kept: not-tested, no key has two records',

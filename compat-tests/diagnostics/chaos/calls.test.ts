@@ -4,6 +4,7 @@
  *
  *   --targeted   injects only the fault that exposes each bug, instead of the default plan
  */
+import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { describe, test } from 'vitest';
@@ -19,6 +20,8 @@ const ORDERS = ['ada', 'bob', 'eve', 'joe'].map((key, index) => ({ key, value: {
 
 interface Bug {
   readonly design: string;
+  /** False if the bug must fail without `strict`. */
+  readonly strict?: boolean;
   readonly accept?: readonly string[];
   readonly fault: string;
   readonly problem: string;
@@ -28,9 +31,17 @@ interface Bug {
 const BUGS: Record<string, Bug> = {
   'generates an idempotency key for each charge': {
     design: 'generated-key',
+    strict: false,
     fault: 'kill:after-call:2',
     problem: 'repeated',
-    cause: /derived from the event/,
+    cause: /sends a new idempotency key.*derived from the event/,
+  },
+  'buys a label with a new key after any error': {
+    design: 'labels',
+    strict: false,
+    fault: 'lose-call-response:at-call:1',
+    problem: 'repeated',
+    cause: /sends a new idempotency key/,
   },
   'reads without a timeout after its write': {
     design: 'last-call-hangs',
@@ -75,7 +86,7 @@ async function startMock(): Promise<Server> {
   return mock;
 }
 
-async function judge({ design, accept, fault }: Bug, version: Version): Promise<Result> {
+async function judge({ design, strict = true, accept, fault }: Bug, version: Version): Promise<Result> {
   const mock = await startMock();
   const mockAddress = `127.0.0.1:${Object(mock.address()).port}`;
   const API_PORT = String(await freePort());
@@ -83,7 +94,8 @@ async function judge({ design, accept, fault }: Bug, version: Version): Promise<
     command: ['python', folder(HERE, 'checkout.py'), design, version],
     api: `${API_PORT}:${mockAddress}`,
     before: `rm -rf done && mkdir done && curl -fsS ${mockAddress}/reset`,
-    strict: true,
+    // A corrected twin must not even get a warning.
+    strict: strict || version === 'fixed',
     accept,
     topics: [{ name: 'orders', records: ORDERS }],
   };
@@ -97,4 +109,17 @@ describe.concurrent('a service', () => {
     test(`that ${name} fails`, async () => assertFails(await judge(bug, 'buggy'), bug.problem, bug.cause));
     test(`that no longer ${name} passes`, async () => assertPasses(await judge(bug, 'fixed')));
   }
+
+  test('that cannot join its group is told why, and not to add records', async () => {
+    const command = ['python', folder(HERE, 'checkout.py'), 'labels', 'fixed'];
+    const config = { command, timeout: '10s', topics: [{ name: 'orders', records: ORDERS }] };
+    const { code, error, details } = await new Project(config, { SESSION_TIMEOUT_MS: '4000' }).report();
+    const message = error?.message ?? '';
+
+    assert.equal(code, 2, details);
+    assert.match(message, /^the application read none of the records declared for orders/);
+    assert.match(message, /^ {2}JoinGroup \(INVALID_SESSION_TIMEOUT\)$/m);
+    assert.match(message, /\[request-failed]/);
+    assert.doesNotMatch(message, /records:/);
+  });
 });

@@ -43,6 +43,25 @@ def generated_key(order):
         marker_of(order).touch()
 
 
+def labels(order):
+    """Buys two equal labels. A new key is safe after this API's error response, but not if the outcome is unknown."""
+    for parcel in (1, 2):
+        stored_key = Path("done", f"{order['id']}-{parcel}")
+
+        def buy():
+            if not stored_key.is_symlink():
+                # A symbolic link is written atomically, so a crash cannot leave half a key.
+                stored_key.symlink_to(str(uuid.uuid4()))
+            try:
+                call("POST", "/labels", order, os.readlink(stored_key))
+            except OSError as error:
+                if is_buggy or isinstance(error, HTTPError):
+                    stored_key.unlink()
+                raise
+
+        retry(buy)
+
+
 def last_call_hangs(order):
     retry(call, "POST", "/charges", order, order["id"])
     retry(call, "GET", f"/receipts/{order['id']}", timeout=None if is_buggy else 5)
@@ -90,7 +109,8 @@ def parse(record):
 
 handle = globals()[design.replace("-", "_")]
 address = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
-consumer = Consumer(address | {"group.id": design, "auto.offset.reset": "earliest", "enable.auto.commit": False})
+session = {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 45_000)}
+consumer = Consumer(address | session | {"group.id": design, "auto.offset.reset": "earliest", "enable.auto.commit": False})
 consumer.subscribe(["orders"])
 while True:
     record = consumer.poll(0.1)

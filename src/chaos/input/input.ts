@@ -57,6 +57,7 @@ export class Input {
   readonly isDriven: boolean;
   /** The number of input records, excluding any that a fault adds. */
   readonly recordCount: number;
+  readonly topics: ReadonlySet<string>;
   readonly partitions: ReadonlySet<string>;
   /** The offset after the last released record, by partition name. */
   readonly endOffsets = new Map<string, number>();
@@ -73,6 +74,7 @@ export class Input {
     this.isUpfront = isBatch || !this.isVisible;
     this.isDriven = waves.some(({ requests }) => requests.length > 0);
     this.recordCount = this.#records.length;
+    this.topics = new Set(this.#records.map(({ topic }) => topic));
     this.partitions = new Set(waves.flatMap(({ records }) => records.map(partitionName)));
   }
 

@@ -13,6 +13,8 @@ export interface Item {
   /** The position is never compared, because it may differ between correct runs. */
   readonly partition?: number;
   readonly offset?: number;
+  /** The idempotency header of a call. It is never compared, because it may be random. */
+  readonly idempotencyKey?: string;
   /** In the reference, the driven request that caused it. */
   readonly request?: number;
   /** In the reference, all requests that have updated it, if there are several, as for a running total. */

@@ -1,6 +1,6 @@
 /** Explains why an application cannot be tested, and suggests configuration based on its observed behaviour. */
 import { roughly } from '../../common/config/units.ts';
-import { type Config, linesToAdd, listLine, UntestableError } from '../options.ts';
+import { type Config, linesToAdd, listLine, section, UntestableError } from '../options.ts';
 import { endOf } from '../processes/application.ts';
 import { portsOf } from '../processes/descendants.ts';
 import { failureOf, type Run } from '../run/run.ts';
@@ -45,8 +45,8 @@ export function checkCommands({ commands, flags }: Config): void {
   }
 }
 
-/** Returns a function that throws once it is clear that the application will not begin to work. */
-export function watchStart(run: Run): () => void {
+/** Returns a function that rejects once it is clear that the application will not begin to work. */
+export function watchStart(run: Run): () => Promise<void> {
   const { history, requests, input, setup } = run;
   let sign = '';
   let sinceMs = 0;
@@ -58,7 +58,7 @@ export function watchStart(run: Run): () => void {
     // Include the log, so that new output restarts the wait: an application that is logging may still be starting.
     return history.hasConnected || ports(run).listening.length > 0 ? `waits for input ${run.log}` : '';
   };
-  return () => {
+  return async () => {
     const nowMs = setup.clock.monotonic();
     if (nowMs - checkedMs < run.timing.settleMs) return;
     checkedMs = nowMs;
@@ -69,14 +69,21 @@ export function watchStart(run: Run): () => void {
     }
     // Wait at least as long as startup has taken so far, so that a slow application gets more time.
     if (sign !== '' && nowMs - sinceMs > Math.max(run.timing.idleMs, sinceMs - run.app.startedMs)) {
-      throw notWorking(run, 'stalled');
+      throw await notWorking(run, 'stalled');
     }
   };
 }
 
 /** The error for a run without faults that did not get through its input. */
-export function notWorking(run: Run, ending: Ending, isRepeated = false): UntestableError {
-  return new UntestableError(whyNotWorking(run, ending, isRepeated), run.log);
+export async function notWorking(run: Run, ending: Ending, isRepeated = false): Promise<UntestableError> {
+  const reason = whyNotWorking(run, ending, isRepeated);
+  const evidence = run.history.hasRecords ? [] : await whatTheBrokerSaw(run);
+  return new UntestableError([reason, ...evidence].join('\n'), run.log);
+}
+
+async function whatTheBrokerSaw(run: Run): Promise<string[]> {
+  const findings = (await run.findings()).flatMap(({ text, code, advice }) => [`${text} [${code}]`, `  ${advice}`]);
+  return [...section('Its last requests:', run.history.lastRequests), ...section('The broker found:', findings)];
 }
 
 function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
@@ -111,6 +118,10 @@ function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
   }
 
   if (history.hasRecords) return `the application stopped making progress without any fault. ${CRASH_ADVICE}${reset}`;
+  if (input.topics.size > 0 && lines.length === 0) {
+    const topics = [...input.topics].join(', ');
+    return `the application read none of the records declared for ${topics}.${reset || ' If it is just slow, raise --timeout.'}`;
+  }
   const advice = lines.length > 0 ? linesToAdd(...lines) : 'Declare input records, or send requests with --drive.';
   return `the application read and wrote no record.${reset || ` If it is just slow, raise --settle. ${advice}`}`;
 }
@@ -135,12 +146,15 @@ function whyBusy({ stateChanges, history, timing, setup }: Run): string {
 function inputLines(run: Run): string[] {
   const { readTopics, namedTopics, apis } = run.history;
   // A consumer neither joins nor fetches while its topics do not exist.
-  const topics = [...(readTopics.size === 0 && apis.has('FindCoordinator') ? namedTopics : readTopics)];
+  const wanted = [...(readTopics.size === 0 && apis.has('FindCoordinator') ? namedTopics : readTopics)];
+  // It has not read the input that is there, so more input would not help.
+  if (wanted.some((topic) => run.input.topics.has(topic))) return [];
+
   const records = ['a', 'b', 'a'].map((key, index) => `      - { key: ${key}, value: { json: { id: ${index + 1} } } }`);
   const [port] = run.input.isDriven ? [] : ports(run).listening.sort((a, b) => a - b);
   return [
-    ...(topics.length > 0 ? ['topics:'] : []),
-    ...topics.flatMap((name) => [`  - name: ${name}`, '    records:', ...records]),
+    ...(wanted.length > 0 ? ['topics:'] : []),
+    ...wanted.flatMap((name) => [`  - name: ${name}`, '    records:', ...records]),
     ...(port === undefined ? [] : [`drive: curl -fsS localhost:${port}/PATH --json '{"id":'$CHAOS_REQUEST'}'`]),
   ];
 }

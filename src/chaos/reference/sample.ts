@@ -64,14 +64,14 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
   const isRepeated = earlier !== undefined;
   const result = await Run.of(setup, expectation, waves, async (run): Promise<Sample | Expectation> => {
     const { history, input } = run;
-    const watch = isRepeated ? () => {} : watchStart(run);
+    const watch = isRepeated ? async () => {} : watchStart(run);
     const snapshots: Outputs[] = input.isUpfront ? [(await readOutputs(run)).outputs] : [];
     const isUp = await run.warmUp(watch);
     if (!input.isUpfront) history.steps.clear();
     const readDependencies = watchDependencies(run);
 
-    const isReady = (): boolean => {
-      watch();
+    const isReady = async (): Promise<boolean> => {
+      await watch();
       return run.isReady;
     };
     let ending: Ending = isUp ? await run.timing.wait('the application to start', isReady) : 'stalled';
@@ -84,7 +84,7 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
 
     const hasFailedRequest = run.requests.acknowledged.length < run.requests.outcomes.size;
     if (!(ending === 'done' || exits) || !history.hasRecords || hasFailedRequest) {
-      throw notWorking(run, ending, isRepeated);
+      throw await notWorking(run, ending, isRepeated);
     }
 
     // The input arrived before a consumer that starts at the latest offset was ready. Record its partitions, so that
@@ -162,7 +162,7 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
 
   const reading = await readOutputs(run);
   await checkUserCommands(run, reading, isRepeated);
-  const { findings } = await run.broker.call<Pick<Sample, 'findings'>>('GET', '/findings');
+  const findings = await run.findings();
   const nothingToCompare = noOutput(run, isRepeated);
 
   await run.stop();

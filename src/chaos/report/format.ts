@@ -1,18 +1,19 @@
 /** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
 import { count } from '../../common/collections/wording.ts';
 import { printable } from '../../common/platform/printable.ts';
+import { section } from '../options.ts';
 import { describeItem, type Item } from '../outputs/item.ts';
 import type { Warning } from '../reference/warnings.ts';
 import type { Judgement } from '../verdict/judge.ts';
 import type { RunResult } from './result.ts';
 
 const MAX_ITEMS = 5;
-const HEADINGS = {
-  held: 'Held:',
-  accepted: 'Violated, but accepted:',
-  undecided: 'Undecided:',
-  warning: 'Warnings:',
-  failed: 'Failed:',
+const RUN_LABELS: Record<RunResult['status'], string> = {
+  passed: 'passed',
+  warning: 'with warnings',
+  skipped: 'skipped',
+  undecided: 'undecided',
+  failed: 'failed',
 };
 
 /** The JSON report. */
@@ -31,17 +32,20 @@ export interface Report {
   readonly runs: readonly RunResult[];
 }
 
-/** Expands tabs, such as those of a Java stack trace, which would otherwise be escaped as control characters. */
-export function section(heading: string, lines: readonly string[]): string[] {
-  return lines.length === 0 ? [] : ['', heading, ...lines.map((line) => `  ${line.replaceAll('\t', '    ')}`)];
-}
-
 export function remarksOn({ summary, notes }: RunResult): string {
   return [summary, ...notes.filter((note) => !summary.includes(note))].filter((text) => text !== '').join('; ');
 }
 
 /** The details of a run that has a problem. */
 export function failureLines(run: RunResult): string[] {
+  return [...diagnosisOf(run), ...replayOf(run)];
+}
+
+function replayOf({ replay }: RunResult): string[] {
+  return section('Replay:', [replay]);
+}
+
+function diagnosisOf(run: RunResult): string[] {
   const listed = (items: readonly Item[], others: readonly Item[] = []): string[] => [
     ...items.slice(0, MAX_ITEMS).map((item) => describeItem(item, others)),
     ...(items.length > MAX_ITEMS ? [`and ${items.length - MAX_ITEMS} more`] : []),
@@ -58,42 +62,71 @@ export function failureLines(run: RunResult): string[] {
     ...section('What happened:', run.status === 'failed' ? run.timeline : []),
     ...section('Likely mistake:', run.likelyMistake?.split(/(?<=\.) (?=[A-Z])/) ?? []),
     ...section('To accept it:', run.advice?.split('\n').filter(Boolean) ?? []),
-    ...section('Replay:', [run.replay]),
     ...section('Input, requests and logs:', run.logFile === null ? [] : [run.logFile]),
   ];
 }
 
-export function conclusion({ status, properties, warnings, excused, notTested, runs }: Report): string[] {
-  const having = (wanted: string): string[] => [
-    ...properties.flatMap(({ property, status, summary }) => (status === wanted ? `${property} (${summary})` : [])),
-    ...warnings.flatMap(({ status, text, problem, advice }) =>
-      status === wanted ? [`${text} [${problem}]`, `  ${advice}`] : [],
-    ),
+/**
+ * The report for a terminal, with the most important part last. It ends with the count of the runs, or after a failure
+ * with the command that replays it.
+ */
+export function reportLines(report: Report, emphasize: (heading: string) => string): string[] {
+  const { status, properties, warnings, excused, notTested, runs } = report;
+  const propertiesThat = (wanted: Judgement['status'], prefix = ''): string[] =>
+    withStatus(properties, wanted).map(({ property, summary }) => `${prefix}${property} (${summary})`);
+  const problemsThat = (wanted: Judgement['status']): string[] => [
+    ...withStatus(properties, wanted).map(({ summary }) => summary),
+    ...withStatus(warnings, wanted).flatMap(({ text, problem, advice }) => [`${text} [${problem}]`, `  ${advice}`]),
   ];
 
-  const skipped = countOf(runs, 'skipped');
-  const made = count(runs.length - skipped, 'run');
-  const hasDuplicates = properties.some(({ problem }) => problem === 'duplicated' || problem === 'repeated');
-  const verdicts = {
-    passed: [
-      `${made} passed${skipped === 0 ? '' : `, ${skipped} skipped`}.`,
-      ...(hasDuplicates ? ['If duplicates are a bug, add --exactly-once.'] : []),
-      ...(having('warning').length > 0 ? ['To fail on warnings, add --strict.'] : []),
-    ],
-    failed: [
-      countOf(runs, 'failed') > 0 ? `${countOf(runs, 'failed')} of ${made} failed.` : 'Failed because of --strict.',
-    ],
-    untestable: [],
-    incomplete: [],
-  };
+  const warned = withStatus(runs, 'warning');
+  const firstOfKind = warned.filter((run) => run === warned.find(({ problem }) => problem === run.problem));
+  const failures = withStatus(runs, 'failed');
+  const lastFailure = failures.at(-1);
+  const detailsOf = (run: RunResult): string[] => [
+    '',
+    emphasize(`${run.status === 'warning' ? 'Warning: ' : ''}${run.summary} (${run.description})`),
+    ...(run === lastFailure ? diagnosisOf(run) : failureLines(run)),
+  ];
 
   return [
-    ...Object.entries(HEADINGS).flatMap(([each, heading]) => section(heading, having(each))),
+    ...section('Held:', propertiesThat('held')),
     ...section('Excused or ignored:', excused),
-    ...section('Not tested:', [...having('not-tested'), ...notTested]),
+    ...section('Not tested:', [...propertiesThat('not-tested', 'whether '), ...notTested]),
+    ...section('Accepted:', problemsThat('accepted')),
+    ...[...firstOfKind, ...withStatus(runs, 'undecided')].flatMap(detailsOf),
+    ...section('Undecided:', propertiesThat('undecided', 'whether ')),
+    ...section('Warnings:', problemsThat('warning')),
+    ...failures.flatMap(detailsOf),
+    ...section('Failed:', problemsThat('failed')),
     '',
-    ...verdicts[status],
+    ...(status === 'passed' ? stricterOptions(report) : []),
+    ...(status === 'passed' || status === 'failed' ? [emphasize(tally(report))] : []),
+    ...(lastFailure === undefined ? [] : replayOf(lastFailure)),
   ];
+}
+
+function stricterOptions({ properties, warnings }: Report): string[] {
+  const hasDuplicates = properties.some(({ problem }) => problem === 'duplicated' || problem === 'repeated');
+  return [
+    ...(hasDuplicates ? ['If duplicates are a bug, add --exactly-once.'] : []),
+    ...(countOf([...properties, ...warnings], 'warning') > 0 ? ['To fail on warnings, add --strict.'] : []),
+  ];
+}
+
+/** For example `22 runs: 14 passed, 8 with warnings.` */
+function tally({ runs, warnings }: Report): string {
+  const counts = Object.entries(RUN_LABELS).flatMap(([status, label]) =>
+    countOf(runs, status) > 0 ? `${countOf(runs, status)} ${label}` : [],
+  );
+  const sentences = [`${count(runs.length, 'run')}: ${counts.join(', ')}.`];
+  if (countOf(warnings, 'warning') > 0) {
+    sentences.push(`${count(countOf(warnings, 'warning'), 'warning')} from the runs without faults.`);
+  }
+  if (countOf(warnings, 'failed') > 0) {
+    sentences.push('Failed because of --strict.');
+  }
+  return sentences.join(' ');
 }
 
 export function junitXml({ status, runs, warnings, error }: Report, name: string): string {
@@ -126,8 +159,12 @@ export function junitXml({ status, runs, warnings, error }: Report, name: string
   return ['<?xml version="1.0" encoding="UTF-8"?>', '<testsuites>', ...suite, '</testsuites>', ''].join('\n');
 }
 
-function countOf(runs: readonly { status: string }[], status: RunResult['status']): number {
-  return runs.filter((run) => run.status === status).length;
+function withStatus<T extends { readonly status: string }>(all: readonly T[], status: string): T[] {
+  return all.filter((each) => each.status === status);
+}
+
+function countOf(all: readonly { status: string }[], status: string): number {
+  return withStatus(all, status).length;
 }
 
 function testCase(name: string, durationMs: number, content: string): string {

@@ -4,16 +4,31 @@ import { count, someOf } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
 import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';
-import { identifier } from '../outputs/expected.ts';
-import { nameOf } from '../outputs/item.ts';
+import { type Expected, identifier } from '../outputs/expected.ts';
+import { isRow, nameOf } from '../outputs/item.ts';
 import type { Reference } from '../reference/reference.ts';
-import { CHECKERS } from '../verdict/checkers.ts';
+import type { CHECKERS } from '../verdict/checkers.ts';
 import type { Judgement } from '../verdict/judge.ts';
 import { ONLY_TOTALS, type RunResult } from './result.ts';
 
 const BAD = ['failed', 'undecided', 'warning', 'accepted'] as const;
 /** The default delivery timeout of librdkafka. The Java client's is two minutes. */
 const LONGEST_RETRY_MS = 300_000;
+
+/** What has happened if a property is violated. */
+const VIOLATIONS: Record<keyof typeof CHECKERS, string> = {
+  'nothing is lost': 'output was lost',
+  'no value changes': 'output differed from the reference',
+  'no record is duplicated': 'a record was duplicated',
+  'no row is repeated': 'a row was repeated',
+  'no call is repeated': 'a call was repeated',
+  'order per key is kept': "a key's updates were out of order",
+  'requests are all or nothing': 'a request was half applied',
+  'it recovers without help': 'the application did not recover',
+  'it gets past a bad record': 'a bad record was mishandled',
+  'calls time out': 'a call did not time out',
+  'your check passes': 'your check failed',
+};
 
 /** The results for each property, with their runs. A property has held only if no run violated it or left it undecided. */
 export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>[]): Judgement[] {
@@ -23,7 +38,7 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
     return Array.from(distinct.values(), ([first]) => ({ ...first!, fault }));
   });
 
-  return Object.keys(CHECKERS).flatMap((property) => {
+  return Object.entries(VIOLATIONS).flatMap(([property, violation]) => {
     const byStatus = groupBy(
       all.filter((each) => each.property === property),
       ({ status }) => status,
@@ -39,7 +54,7 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
 
       const byProblem = Array.from(
         groupBy(alike, (each) => each.problem),
-        ([name, each]) => `${name} in ${describeRuns(each)}`,
+        ([name, each]) => `${violation} in ${describeRuns(each)} [${name}]`,
       );
       if (status !== 'undecided') return { property, status, problem, summary: byProblem.join('; ') };
 
@@ -62,30 +77,38 @@ function describeRuns(runs: readonly Pick<RunResult, 'fault'>[]): string {
 /**
  * Lists the differences that were excused or ignored, and the ways in which the test was more lenient than production.
  */
-export function favoursOf({ flags }: Setup, reference: Reference, runs: readonly RunResult[]): string[] {
-  const { outputs, sample, profile, subscriptions } = reference;
-  const ofOutputs = outputs.flatMap((output) => {
-    const { ignored, masked, isTable } = output;
-    const varying = ignored.filter((path) => !masked.includes(path) && !flags.ignore?.includes(path));
-    return [
-      varying.length > 0 && `${varying.join(', ')} in ${nameOf(output)} (generated, or different without faults)`,
-      masked.length > 0 && `IDs and timestamps within ${masked.join(', ')} in ${nameOf(output)}`,
-      isTable && `missing updates in ${nameOf(output)}, except each key's last (it is compared as a table)`,
-    ];
-  });
-  const uncompared = [...sample.history.writtenTopics].filter((topic) => !sample.outputs.has(topic));
+export function favoursOf({ flags }: Setup, references: readonly Reference[], runs: readonly RunResult[]): string[] {
+  const outputs = references.flatMap((reference) => reference.outputs);
+  const generated = generatedFields(outputs, flags.ignore);
+  const tables = new Set(outputs.filter(({ isTable }) => isTable).map(nameOf));
+  const uncompared = new Set(
+    references.flatMap(({ sample }) => [...sample.history.writtenTopics].filter((topic) => !sample.outputs.has(topic))),
+  );
   const excuses = runs.flatMap(({ fault, excuses }) => excuses.map((text) => ({ fault, text })));
   return [
     flags.ignore !== undefined && `${flags.ignore.join(', ')} (--ignore)`,
-    ...ofOutputs,
-    uncompared.length > 0 && `${uncompared.join(', ')} (written, but not compared)`,
+    generated.length > 0 && `IDs, timestamps and headers that vary without faults: ${generated.join(', ')}`,
+    ...Array.from(tables, (name) => `missing updates in ${name}, except each key's last (it is compared as a table)`),
+    uncompared.size > 0 && `${[...uncompared].join(', ')} (written, but not compared)`,
     ...Array.from(
       groupBy(excuses, ({ text }) => text),
       ([text, alike]) => `${text} (${describeRuns(alike)})`,
     ),
-    profile.group && 'the wait for session and transaction timeouts after a crash (Samsa expires them at once)',
-    subscriptions.length > 0 && "a group's very first start (runs begin with committed offsets)",
+    references.some(({ profile }) => profile.group) &&
+      'the wait for session and transaction timeouts after a crash (Samsa expires them at once)',
+    references.some(({ subscriptions }) => subscriptions.length > 0) &&
+      "a group's very first start (runs begin with committed offsets)",
   ].filter((favour) => favour !== false);
+}
+
+/** Names the fields that are ignored although the user has not declared them. The path of a column already names its table. */
+function generatedFields(outputs: readonly Expected[], declared: readonly string[] = []): string[] {
+  const names = outputs.flatMap((output) =>
+    output.ignored
+      .filter((path) => !declared.includes(path))
+      .map((path) => (isRow(output) ? path : `${path} in ${nameOf(output)}`)),
+  );
+  return [...new Set(names)];
 }
 
 /** Explains why runs without a failure are not a pass. */

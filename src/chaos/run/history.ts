@@ -102,10 +102,13 @@ const JOINS = ['JoinGroup', 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat', '
 const TRANSACTIONAL_WRITES = ['Produce', 'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit'];
 /** The timeline keeps only this many requests. */
 const MAX_ENTRIES = 10_000;
+const MAX_LAST_REQUESTS = 5;
 
 /** What an application has done in one run, according to the broker's trace. */
 export class History {
   readonly timeline: (Entry & { timeMs: number })[] = [];
+  /** The last few distinct requests, oldest first. Unlike the timeline, it includes those that made no progress. */
+  lastRequests: readonly string[] = [];
   readonly steps = new Map<string, StepCount>();
   readonly apis = new Set<string>();
   readonly joinedGroups = new Set<string>();
@@ -198,6 +201,8 @@ export class History {
     const isApplied = error === null && request.outcome === 'completed';
     const isLatest = !this.#earlierConnections.has(client.connectionId);
 
+    const text = describe(request);
+    this.lastRequests = [...this.lastRequests.filter((each) => each !== text), text].slice(-MAX_LAST_REQUESTS);
     this.apis.add(api);
     this.#connections.add(client.connectionId);
     for (const topic of topics) this.namedTopics.add(topic);
@@ -219,7 +224,7 @@ export class History {
 
     // Empty fetches and commits that cover no new record are not counted, so no fault aims at them.
     if (!this.#isActivity(request, isApplied)) {
-      if (error !== null || api === 'LeaveGroup') this.#journal.add('kafka', describe(request), request.timestampMs);
+      if (error !== null || api === 'LeaveGroup') this.#journal.add('kafka', text, request.timestampMs);
       return;
     }
 
@@ -227,7 +232,7 @@ export class History {
     if (isApplied && COMMITS.includes(api)) this.evictions = 0;
     this.activity++;
     if (isApplied && step !== 'fetch' && api !== 'SyncGroup') this.progress++;
-    this.record({ text: describe(request), isAction: false, hasFailed: !isApplied }, 'kafka', request.timestampMs);
+    this.record({ text, isAction: false, hasFailed: !isApplied }, 'kafka', request.timestampMs);
   }
 
   #addToGroup({ api, groupId: group, partitions, error, request }: TracedRequest, isApplied: boolean): void {

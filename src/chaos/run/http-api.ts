@@ -150,7 +150,7 @@ export class HttpApi {
       this.#lastUpdates.set(keyOf(update), { line, body });
     }
 
-    this.items.push(...items);
+    this.items.push(...items.map((item) => (key ? { ...item, idempotencyKey: String(key) } : item)));
   }
 }
 

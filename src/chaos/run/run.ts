@@ -1,4 +1,4 @@
-import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
+import type { ApplicationFinding, TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -22,8 +22,6 @@ import { type Ending, type Mode, type Signs, Timing } from './timing.ts';
 const POLL_MS = 100;
 /** How long an application may take to exit after SIGTERM, as with `docker stop`. */
 export const GRACE_MS = 10_000;
-/** A run that takes this long reports what it is waiting for, and again at this interval. */
-const STATUS_INTERVAL_MS = 10_000;
 /** How long the broker may take to confirm that a group has committed everything. */
 const CONFIRM_MS = 200;
 
@@ -161,7 +159,7 @@ export class Run {
   }
 
   #reportStatus(): void {
-    this.#statusTimer = this.setup.clock.after(STATUS_INTERVAL_MS, () => {
+    this.#statusTimer = this.setup.clock.after(this.setup.statusIntervalMs, () => {
       this.setup.onProgress(`  waiting for ${this.timing.status}`);
       this.#reportStatus();
     });
@@ -211,12 +209,12 @@ export class Run {
 
   /**
    * Starts the application. Resolves to whether it has become ready for input, and has acknowledged the first request.
-   * @param watch called while waiting; it can throw to give up early
+   * @param watch called while waiting; it can reject to give up early
    */
-  async warmUp(watch = (): void => {}): Promise<boolean> {
+  async warmUp(watch = async (): Promise<void> => {}): Promise<boolean> {
     const reaches = async (condition: () => boolean): Promise<boolean> => {
-      const isMet = (): boolean => {
-        if (!condition()) watch();
+      const isMet = async (): Promise<boolean> => {
+        if (!condition()) await watch();
         return condition();
       };
       return (await this.timing.wait('the application to start', isMet, this.timing.startTimeoutMs)) === 'done';
@@ -360,6 +358,12 @@ export class Run {
       // The lines after the first list the broker's findings.
       return message.split('\n')[0];
     }
+  }
+
+  /** The mistakes that the broker has seen in the application's requests. */
+  async findings(): Promise<readonly ApplicationFinding[]> {
+    const { findings } = await this.broker.call<{ findings: ApplicationFinding[] }>('GET', '/findings');
+    return findings;
   }
 
   /** Releases the remaining input, and waits until the run is over. */

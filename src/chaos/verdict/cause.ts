@@ -6,6 +6,7 @@ import { type Item, isCall, isRow } from '../outputs/item.ts';
 import type { Trait } from '../run/history.ts';
 import type { Account } from './classification.ts';
 import type { Evidence } from './evidence.ts';
+import { repeatedWithNewKey } from './idempotency-keys.ts';
 import { originsOf } from './origins.ts';
 
 const CAUSES = {
@@ -30,7 +31,9 @@ const CAUSES = {
   ignoredStatus:
     'An HTTP error is taken for a success, or only logged. Check the status of every call, and retry or exit before committing. If the handler is retried, check that it does not mark the input as done before the call.',
   noIdempotencyKey:
-    'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. A key that an SDK generates does not survive a restart. If the header has another name, set idempotency-header.',
+    'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. If the header has another name, set idempotency-header.',
+  newIdempotencyKey:
+    'A retry or a redelivery sends a new idempotency key, so the API applies the call twice. Send a key that is derived from the event. A random key, such as one that an SDK generates, does not survive a restart.',
   blindRetry: 'A write is retried although it was applied. Make it idempotent, for example with a unique key.',
   noTimeout:
     'A call has no timeout, or a longer one than --timeout, so one dead connection stops the work. Set a timeout in the HTTP client, and retry.',
@@ -191,6 +194,7 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
   if (problem === 'changed' && accounts.some(({ idMismatches }) => idMismatches.length > 0)) {
     return 'regeneratedId';
   }
+  if (problem === 'repeated' && accounts.flatMap(repeatedWithNewKey).length > 0) return 'newIdempotencyKey';
   if (problem === 'repeated' && accounts.some(({ duplicates }) => duplicates.some(isCall))) return 'noIdempotencyKey';
   if (problem !== 'duplicated' && traits.has('call-unconfirmed')) return 'blindRetry';
   if (traits.has('call-failed') && problem === 'changed') return 'ignoredStatus';

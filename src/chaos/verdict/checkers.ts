@@ -7,6 +7,7 @@ import { countItems, describeItem, type Item, isCall, isKeyed, isRecord, isRow }
 import type { Account, Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { idsThatDifferInDuplicates } from './generated-ids.ts';
+import { repeatedWithNewKey } from './idempotency-keys.ts';
 import { partialEffects } from './requests.ts';
 
 export interface Violation {
@@ -14,6 +15,8 @@ export interface Violation {
   readonly problem: Problem;
   /** Undefined if the problem is not one of an output, as for a stall. */
   readonly items?: readonly Item[];
+  /** Whether the application itself shows that the items must happen exactly once. */
+  readonly isMeantOnce?: boolean;
   /** Summarizes some of the items. */
   readonly describe: (items: readonly Item[]) => string;
 }
@@ -45,7 +48,7 @@ function violatedBy(
   items: readonly Item[],
   problem: Problem,
   describe: Violation['describe'] = (some) => `${countItems(some)} ${problem}`,
-): Finding {
+): Violation {
   return { status: 'violated', problem, items, describe };
 }
 
@@ -174,7 +177,19 @@ function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
       const hasNewIds = affected.flatMap(idsThatDifferInDuplicates).length > 0;
       return `${countItems(items)} ${problem}${hasNewIds ? ' with different IDs' : ''}`;
     };
-    return outputs.length === 0 ? undefined : [violatedBy(copies, problem, describe)];
+    if (outputs.length === 0) {
+      return undefined;
+    }
+
+    const withNewKey = new Set(outputs.flatMap(repeatedWithNewKey));
+    const meantOnce = copies.filter((item) => withNewKey.has(item));
+    const others = copies.filter((item) => !withNewKey.has(item));
+    const describeNewKey = (items: readonly Item[]): string =>
+      `${countItems(items)} repeated with a different idempotency key`;
+    return [
+      { ...violatedBy(meantOnce, problem, describeNewKey), isMeantOnce: true },
+      violatedBy(others, problem, describe),
+    ];
   };
 }
 
@@ -274,7 +289,7 @@ const checkPasses: Checker = (_, { isCheckPassed, isUnfinished, traits }) => {
   return [isUnfinished ? UNFINISHED : violated('bad-record', 'the check failed')];
 };
 
-export const CHECKERS: Readonly<Record<string, Checker>> = {
+export const CHECKERS = {
   'nothing is lost': nothingLost,
   'no value changes': nothingChanged,
   'no record is duplicated': noCopies(isRecord, 'duplicated'),
@@ -286,4 +301,4 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
   'it gets past a bad record': survivesBadRecords,
   'calls time out': callsTimeOut,
   'your check passes': checkPasses,
-};
+} satisfies Record<string, Checker>;

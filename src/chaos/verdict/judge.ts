@@ -46,9 +46,10 @@ export function judge(accounts: readonly Account[], evidence: Evidence, flags: C
 }
 
 function judgeViolation(violation: Violation, { traits }: Evidence, flags: ChaosFlags, fault: string): Result[] {
-  const { problem, items, describe } = violation;
+  const { problem, items, describe, isMeantOnce } = violation;
+  const policy = isMeantOnce ? { ...flags, exactlyOnce: true } : flags;
   const rate = (item?: Item): Pick<Result, 'status' | 'problem'> => {
-    const status = severityOf(problem, flags, fault, item);
+    const status = severityOf(problem, policy, fault, item);
     // Not every application deduplicates its input. Report the effects of a duplicated record as a separate problem,
     // unless data was lost.
     if (traits.has('duplicate-input') && problem !== 'lost' && status !== 'accepted') {

@@ -6,9 +6,16 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { Campaign, NO_RESULTS } from '../../chaos/campaign.ts';
 import { checkFaultNames, checkTrialId } from '../../chaos/faults/plan.ts';
-import { type ChaosFlags, type Config, LOGS_DIRECTORY, type Setup, UntestableError } from '../../chaos/options.ts';
+import {
+  type ChaosFlags,
+  type Config,
+  LOGS_DIRECTORY,
+  type Setup,
+  section,
+  UntestableError,
+} from '../../chaos/options.ts';
 import { checkCommands } from '../../chaos/reference/advice.ts';
-import { conclusion, failureLines, junitXml, type Report, section } from '../../chaos/report/format.ts';
+import { junitXml, type Report, reportLines } from '../../chaos/report/format.ts';
 import { replayCommand } from '../../chaos/report/result.ts';
 import { whyUndecided } from '../../chaos/report/summary.ts';
 import { StallFreeClock } from '../../chaos/run/stall-free-clock.ts';
@@ -23,6 +30,9 @@ import { launchBroker } from './launch-broker.ts';
 
 /** Longer than kafkajs, Sarama and kafka-go retry by default. */
 const DEFAULT_OUTAGE_MS = 30_000;
+const TERMINAL_STATUS_INTERVAL_MS = 10_000;
+/** In a CI log, frequent status lines would bury the results. */
+const LOG_STATUS_INTERVAL_MS = 30_000;
 const EXIT_CODES = { passed: ExitCode.OK, failed: ExitCode.FAILED, untestable: ExitCode.USAGE } as const;
 const MARKS = {
   passed: ['green', '✓'],
@@ -112,6 +122,7 @@ function setupOf(config: Config, { env, stderr }: ChaosHost, progress: Output, s
     signal,
     launchBroker,
     outageMs: flags.outage ?? DEFAULT_OUTAGE_MS,
+    statusIntervalMs: stderr.isTTY === true ? TERMINAL_STATUS_INTERVAL_MS : LOG_STATUS_INTERVAL_MS,
     onOutput: (text) => void (flags.verbose === true && stderr.write(text)),
     onProgress: (text) => progress.line(text),
     saveJournal: async (name, lines) => {
@@ -132,18 +143,17 @@ function errorOf(failure: unknown): Report['error'] {
 }
 
 function print(report: Report, output: Output, errors: Output): void {
-  const { runs, error } = report;
   output.json(report);
-  const warnings = runs.filter(({ status }) => status === 'warning');
-  const firstOfKind = warnings.filter((run) => run === warnings.find(({ problem }) => problem === run.problem));
-  for (const run of [...firstOfKind, ...runs.filter((run) => isFailed(run) || run.status === 'undecided')]) {
-    output.line();
-    output.line(
-      output.style('bold', `${run.status === 'warning' ? 'Warning: ' : ''}${run.summary} (${run.description})`),
-    );
-    for (const line of failureLines(run)) output.line(line);
+
+  // The screen ends with whatever decides the exit code.
+  if (report.status === 'failed') printError(report, errors);
+  if (report.runs.length > 0) {
+    for (const line of reportLines(report, (heading) => output.style('bold', heading))) output.line(line);
   }
-  if (runs.length > 0) for (const line of conclusion(report)) output.line(line);
+  if (report.status !== 'failed') printError(report, errors);
+}
+
+function printError({ error }: Report, errors: Output): void {
   if (error === null) return;
   for (const line of [...`samsa: ${error.message}`.split('\n'), ...section('The application printed:', error.log)]) {
     errors.line(line);

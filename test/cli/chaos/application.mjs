@@ -49,9 +49,11 @@ const kafka = new kafkajs.Kafka({
 });
 const consumer = kafka.consumer({
   groupId: behaviour === 'random-group' ? `billing-${process.pid}` : 'billing',
-  sessionTimeout: NEVER_MS,
+  // The broker rejects a session timeout of less than 6 s.
+  sessionTimeout: behaviour === 'short-session' ? 4000 : NEVER_MS,
   rebalanceTimeout: NEVER_MS,
 });
+if (behaviour === 'short-session') consumer.on(consumer.events.CRASH, () => process.exit(1));
 const producer = kafka.producer();
 await producer.connect();
 const acks = behaviour === 'no-acks' ? 0 : -1;

@@ -53,6 +53,7 @@ test('a lost record fails with its cause and a replay command, as text and as JU
   expect(stdout).toContain('commits before processing');
   expect(stdout).toContain(`npx samsa-kafka chaos --init ${shellLine([init])} `);
   expect(stdout).toContain(` --replay kill:after-commit:1 -- ${shellLine(application('commits-first'))}\n`);
+  expect(stdout).toMatch(/\n1 run: 1 failed\.\n\nReplay:\n.*\n$/);
   const xml = readFileSync(junit, 'utf8');
   expect(xml).toContain('tests="1" failures="1" errors="0"');
   expect(xml).toContain('<failure type="lost" message="1 record lost">');
@@ -145,6 +146,7 @@ test('IDs and headers that vary between runs are ignored and named, but a whole 
   expect(await run(application('varies'), only('kill:before-produce'))).toMatchObject({
     code: 0,
     stderr: expect.stringContaining('without faults: headers.trace, value.runId\n'),
+    stdout: expect.stringContaining('without faults: headers.trace in invoices, value.runId in invoices\n'),
   });
   const { code, stderr } = await run(application('varies-wholly'));
   expect(code).toBe(2);
@@ -221,6 +223,7 @@ const setupOf = (command: string[], clock = new SystemClock(), signal = new Abor
   init: ORDERS,
   directory: home,
   outageMs: NEVER_MS,
+  statusIntervalMs: NEVER_MS,
   env: process.env,
   clock,
   signal,
@@ -300,6 +303,22 @@ test.each<[string, string[], ChaosFlags, RegExp]>([
   ],
 ])('an application that %s cannot be tested', async (_, command, flags, message) => {
   expect(await run(command, flags)).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
+});
+
+test('an application that reads none of its input is shown the findings and its last requests', async () => {
+  const { code, stderr } = await run(application('short-session'));
+  expect(code).toBe(2);
+  expect(stderr).toMatch(/Its last requests:.*\n {2}JoinGroup \(INVALID_SESSION_TIMEOUT\)\n/s);
+  expect(stderr).toMatch(/The broker found:\n.*INVALID_SESSION_TIMEOUT.*\[request-failed]/);
+});
+
+test('without a terminal, a run reports what it is waiting for every 30 s', async () => {
+  const after = vi.spyOn(SystemClock.prototype, 'after');
+  onTestFinished(() => after.mockRestore());
+  await run(script('0'), { before: failing });
+  const delays = after.mock.calls.map(([delayMs]) => delayMs);
+  expect(delays).toContain(30_000);
+  expect(delays).not.toContain(10_000);
 });
 
 /** Accepts the connection of the application's child, which ends when either side closes it. */

@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+import type { Item } from '../../src/chaos/outputs/item.ts';
+import { type Report, reportLines } from '../../src/chaos/report/format.ts';
+import type { RunResult } from '../../src/chaos/report/result.ts';
+import { summarize } from '../../src/chaos/report/summary.ts';
+import { call, expecting, verdict } from './items.ts';
+
+const charge = call('POST /charges');
+const passed = runWith([charge]);
+const warned = runWith([charge, charge]);
+const failed = runWith([]);
+const ACKS_1 = { problem: 'acks-1', text: 'The producer uses acks=1.', advice: 'Set acks=all.' } as const;
+
+function runWith(calls: Item[]): RunResult {
+  return { ...verdict([expecting([charge])], calls), replay: 'samsa chaos --replay', logFile: 'log', durationMs: 0 };
+}
+
+function linesOf(status: Report['status'], runs: RunResult[], warnings: Report['warnings'] = []): string[] {
+  const properties = summarize(runs);
+  return reportLines({ status, error: null, properties, warnings, excused: [], notTested: ['pause'], runs }, String);
+}
+
+test.each([
+  ['2 runs: 2 passed.', linesOf('passed', [passed, passed])],
+  ['3 runs: 1 passed, 2 with warnings.', linesOf('passed', [passed, warned, warned])],
+  ['2 runs: 1 passed, 1 skipped.', linesOf('passed', [passed, { ...passed, status: 'skipped' }])],
+  [
+    '1 run: 1 passed. 1 warning from the runs without faults.',
+    linesOf('passed', [passed], [{ ...ACKS_1, status: 'warning' }]),
+  ],
+  ['1 run: 1 passed. Failed because of --strict.', linesOf('failed', [passed], [{ ...ACKS_1, status: 'failed' }])],
+])('the last line is "%s"', (line, lines) => {
+  expect(lines.at(-1)).toBe(line);
+});
+
+test('a warning says what happened, and not which property was wanted', () => {
+  const text = linesOf('passed', [passed, warned]).join('\n');
+  expect(text).toContain('Warnings:\n  a call was repeated in 1 run: kill [repeated]\n');
+  expect(text).not.toContain('no call is repeated');
+});
+
+test('the diagnosis of a failure follows the rest of the report, and ends with its replay command', () => {
+  const lines = linesOf('failed', [warned, failed]);
+  expect(lines.filter((line) => /^(Not tested|Warnings|Missing|Failed):/.test(line))).toEqual([
+    'Not tested:',
+    'Warnings:',
+    'Missing:',
+    'Failed:',
+  ]);
+  expect(lines.slice(-6)).toEqual([
+    '  output was lost in 1 run: kill [lost]',
+    '',
+    '2 runs: 1 with warnings, 1 failed.',
+    '',
+    'Replay:',
+    '  samsa chaos --replay',
+  ]);
+});
