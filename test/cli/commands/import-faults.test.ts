@@ -59,3 +59,17 @@ test('following the advice writes every valid record once and in order, and only
   });
   await fc.assert(property, { numRuns: 30 });
 });
+
+test('an import fails, without its truncated last line, if the input ends just before the signal arrives', async () => {
+  await broker.createTopic('truncated');
+  const interruption = new AbortController();
+  // The chunk is large, so that the command does not linger after it.
+  const stdin = Readable.from([Buffer.alloc(600_000, 'x')]);
+  stdin.on('end', () => setImmediate(() => interruption.abort()));
+
+  const { code, stderr } = await cli(broker.port, ['produce', 'truncated'], { stdin, signal: interruption.signal });
+
+  expect(code).toBe(1);
+  expect(stderr).toContain('interrupted');
+  expect(await broker.records('truncated')).toEqual([]);
+});
