@@ -87,7 +87,7 @@ export class Cluster {
   #siblings: Set<Cluster> | undefined;
   #responded: Address | undefined;
   /** The brokers, as `host:port`, that have dropped a lookup. The one that did so most recently is the last. */
-  readonly #dropped = new Set<string>();
+  #dropped = new Set<string>();
   #hasConnected = false;
   #isClosed = false;
 
@@ -106,6 +106,7 @@ export class Cluster {
     const child = new Cluster(this.config, { ...this.ports, ...ports }, this.#open);
     child.#brokers = this.#brokers;
     child.#reached = this.#reached;
+    child.#dropped = this.#dropped;
     child.#leaders = this.#leaders;
     child.#hasConnected = this.#hasConnected;
     this.#children.add(child);

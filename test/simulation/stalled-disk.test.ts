@@ -190,7 +190,7 @@ it('health, the metric and samsa cluster name the stalled directory', async () =
       status: 'problem',
       text: `log directory /data on broker ${stalled.id} is stalled: its disk completes no writes`,
     });
-    expect(findings.filter(({ text }) => text.includes('is down'))).toEqual([]);
+    expect(findings.filter(({ text }) => text.includes('is down') || text.includes('cannot describe'))).toEqual([]);
   }
 });
 
@@ -206,6 +206,20 @@ it('a broker that has handed over fails its waiting requests, and serves no stal
   const waiting = link.send(api.produce, { acks: -1, timeoutMs: 60_000, topicData }, { maxVersion: 12 });
   await expect(world.time.finish(waiting, SESSION_MS + 1000)).rejects.toThrow(/closed/);
   await expect(world.finish((await connect()).send(api.metadata, { topics: null }))).rejects.toThrow(/closed/);
+});
+
+it('a broker that has handed over rejects writes from its own process, such as those of HTTP clients', async () => {
+  const world = await StallingCluster.ofThree();
+  const { id, machine, broker } = world.follower;
+  machine.stallDisk('all');
+  await world.writesResume(SOON_MS);
+
+  const topicData = [{ name: 'orders', partitionData: [{ index: id - 1, records: batch(['lost']) }] }];
+  const sent = broker.localClient().request(api.produce, 12, { acks: 1, timeoutMs: 60_000, topicData });
+  await expect(world.time.finish(sent, 1000)).rejects.toMatchObject({
+    error: 'NETWORK_EXCEPTION',
+    message: expect.stringContaining('stalled'),
+  });
 });
 
 it('a disk that takes seconds for each flush is not stalled', async () => {

@@ -92,13 +92,13 @@ export async function openBroker(
   running.add('fetchers', () => fetchers.close());
   parts.reconfigurables.add({ validateReconfiguration: async () => {}, reconfigure: () => fetchers.resize() });
 
-  const localClients: LocalClients = openLocalClients(node.ports, parts, apis, tracing);
+  const guardedApis = openStallHandover(node, parts, apis, running);
+  const localClients: LocalClients = openLocalClients(node.ports, parts, guardedApis, tracing);
   running.add('clients', () => stopClients(node, parts, localClients));
   running.add('partition leadership', () => handOverLeadership(parts, fetchers));
 
   await node.unlessAborted(parts.life.unfence());
-  const serve = openStallHandover(node, parts, apis.serve, running);
-  startServing(node, parts, { ...apis, serve });
+  startServing(node, parts, guardedApis);
   parts.mirrorWatch.start(parts.reconfigurables, running);
   await watchAutoBalance(node.ports, parts.metadata, parts.reconfigurables, running);
 

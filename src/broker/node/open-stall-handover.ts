@@ -1,15 +1,17 @@
 /** Connects the handover after a stalled disk to the broker's listeners. */
 
 import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
+import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { SASL_HANDSHAKE } from '../../../protocol/schema/17-sasl-handshake.ts';
 import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import { SASL_AUTHENTICATE } from '../../../protocol/schema/36-sasl-authenticate.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
-import type { FrameHandler } from '../../common/net/connection.ts';
+import { CloseConnection } from '../handlers/handler.ts';
 import { uncleanElectionEnabled } from '../metadata/control/topic-configs.ts';
 import { StallHandover } from '../metadata/stall-handover.ts';
+import type { NodeApis } from './node-apis.ts';
 import type { ClusterMember } from './open-metadata.ts';
 import type { OpenNode } from './open-node.ts';
 
@@ -21,16 +23,13 @@ const SERVED_WHILE_STALLED: ReadonlySet<number | undefined> = new Set(
 );
 const REASON = 'a log directory is stalled';
 
-/**
- * Returns a request handler that passes requests to `serve`, or closes their connection while the broker is out of
- * service. Unlike an error code, a closed connection makes every client ask another broker for metadata.
- */
+/** Starts the handover, and returns `apis` with the restrictions that apply while the broker is out of service. */
 export function openStallHandover(
   { ports, sockets }: OpenNode,
   { metadata, life }: ClusterMember,
-  serve: FrameHandler,
+  apis: NodeApis,
   running: RunningParts,
-): FrameHandler {
+): NodeApis {
   const handover = new StallHandover({
     metadata,
     life,
@@ -42,11 +41,24 @@ export function openStallHandover(
   });
   running.add('handover after a stalled disk', () => handover.stop());
 
-  return (frame, connection, turn) => {
-    if (!handover.isOutOfService || (frame.length >= 2 && SERVED_WHILE_STALLED.has(frame.readInt16BE(0)))) {
-      return serve(frame, connection, turn);
-    }
-    connection.close(REASON);
-    return null;
+  return {
+    ...apis,
+    // Unlike an error code, a closed connection makes every client ask another broker for metadata.
+    serve(frame, connection, turn) {
+      if (!handover.isOutOfService || SERVED_WHILE_STALLED.has(apiKeyOf(frame))) {
+        return apis.serve(frame, connection, turn);
+      }
+      connection.close(REASON);
+      return null;
+    },
+    // In-process clients cannot reconnect, and the console needs them. Refuse their writes, which would be truncated.
+    serveLocal(frame, connection, turn) {
+      if (handover.isOutOfService && apiKeyOf(frame) === produceRequest.apiKey) throw new CloseConnection(REASON);
+      return apis.serveLocal(frame, connection, turn);
+    },
   };
+}
+
+function apiKeyOf(frame: Buffer): number {
+  return frame.length >= 2 ? frame.readInt16BE(0) : -1;
 }

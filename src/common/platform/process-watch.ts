@@ -1,5 +1,5 @@
 /** Process statistics from Node and the operating system. */
-import { readdir, readFile } from 'node:fs/promises';
+import { readdirSync, readFileSync } from 'node:fs';
 import {
   constants,
   type IntervalHistogram,
@@ -115,14 +115,15 @@ export interface ProcFigures {
   readonly disk: { readonly readBytes: number; readonly writtenBytes: number } | undefined;
 }
 
-/** Reads this process's statistics from `/proc`. Returns null on systems without it. */
-export async function procFigures(): Promise<ProcFigures | null> {
+/**
+ * Reads this process's statistics from `/proc`. Returns null on systems without it. The reads are synchronous, because
+ * they need no disk, and a stalled disk can fill the thread pool.
+ */
+export function procFigures(): ProcFigures | null {
   try {
-    const [open, limits, status] = await Promise.all([
-      readdir('/proc/self/fd'),
-      readFile('/proc/self/limits', 'utf8'),
-      readFile('/proc/self/status', 'utf8'),
-    ]);
+    const open = readdirSync('/proc/self/fd');
+    const limits = readFileSync('/proc/self/limits', 'utf8');
+    const status = readFileSync('/proc/self/status', 'utf8');
     const kibibytes = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]);
     const limit = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
     return {
@@ -132,7 +133,7 @@ export async function procFigures(): Promise<ProcFigures | null> {
       virtualBytes: kibibytes('VmSize') * 1024,
       dataBytes: kibibytes('VmData') * 1024,
       threads: Number(/^Threads:\s+(\d+)/m.exec(status)?.[1]),
-      disk: await diskFigures(),
+      disk: diskFigures(),
     };
   } catch {
     return null;
@@ -140,9 +141,13 @@ export async function procFigures(): Promise<ProcFigures | null> {
 }
 
 /** Reads the disk I/O statistics, which may be unavailable because containers can deny access to `/proc/self/io`. */
-async function diskFigures(): Promise<ProcFigures['disk']> {
-  const text = await readFile('/proc/self/io', 'utf8').catch(() => undefined);
-  if (text === undefined) return undefined;
+function diskFigures(): ProcFigures['disk'] {
+  let text: string;
+  try {
+    text = readFileSync('/proc/self/io', 'utf8');
+  } catch {
+    return undefined;
+  }
   const bytes = (name: string): number => Number(new RegExp(`^${name}: (\\d+)`, 'm').exec(text)?.[1]);
   return { readBytes: bytes('read_bytes'), writtenBytes: bytes('write_bytes') };
 }

@@ -15,7 +15,7 @@ import {
 export async function processMetrics(watch: ProcessWatch): Promise<MetricFamily[]> {
   return [
     ...ofSystem(),
-    ...(await ofProc()),
+    ...ofProc(),
     ...(await ofLoop(watch)),
     ...ofHeap(),
     ofCollector(watch),
@@ -39,8 +39,8 @@ function ofSystem(): MetricFamily[] {
   ];
 }
 
-async function ofProc(): Promise<MetricFamily[]> {
-  const known = await procFigures();
+function ofProc(): MetricFamily[] {
+  const known = procFigures();
   if (known === null) return [];
   return [
     gauge('process_virtual_memory_bytes', 'Virtual memory of the process', known.virtualBytes),
