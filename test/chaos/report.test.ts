@@ -11,8 +11,8 @@ const warned = runWith([charge, charge]);
 const failed = runWith([]);
 const ACKS_1 = { problem: 'acks-1', text: 'The producer uses acks=1.', advice: 'Set acks=all.' } as const;
 
-function runWith(calls: Item[]): RunResult {
-  return { ...verdict([expecting([charge])], calls), replay: 'samsa chaos --replay', logFile: 'log', durationMs: 0 };
+function runWith(calls: Item[], reference = [charge]): RunResult {
+  return { ...verdict([expecting(reference)], calls), replay: 'samsa chaos --replay', logFile: 'log', durationMs: 0 };
 }
 
 function linesOf(status: Report['status'], runs: RunResult[], warnings: Report['warnings'] = []): string[] {
@@ -37,6 +37,13 @@ test('a warning says what happened, and not which property was wanted', () => {
   const text = linesOf('passed', [passed, warned]).join('\n');
   expect(text).toContain('Warnings:\n  a call was repeated in 1 run: kill [repeated]\n');
   expect(text).not.toContain('no call is repeated');
+});
+
+test('a repeated token request in the first run does not hide a double charge in the second', () => {
+  const token = call('POST /token');
+  const reference = [token, charge];
+  const runs = [runWith([token, ...reference], reference), runWith([...reference, ...reference], reference)];
+  expect(linesOf('passed', runs)).toContain('  api: POST /charges = {}');
 });
 
 test('the diagnosis of a failure follows the rest of the report, and ends with its replay command', () => {

@@ -1,4 +1,5 @@
 /** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count } from '../../common/collections/wording.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { section } from '../options.ts';
@@ -79,8 +80,6 @@ export function reportLines(report: Report, emphasize: (heading: string) => stri
     ...withStatus(warnings, wanted).flatMap(({ text, problem, advice }) => [`${text} [${problem}]`, `  ${advice}`]),
   ];
 
-  const warned = withStatus(runs, 'warning');
-  const firstOfKind = warned.filter((run) => run === warned.find(({ problem }) => problem === run.problem));
   const failures = withStatus(runs, 'failed');
   const lastFailure = failures.at(-1);
   const detailsOf = (run: RunResult): string[] => [
@@ -94,7 +93,7 @@ export function reportLines(report: Report, emphasize: (heading: string) => stri
     ...section('Excused or ignored:', excused),
     ...section('Not tested:', [...propertiesThat('not-tested', 'whether '), ...notTested]),
     ...section('Accepted:', problemsThat('accepted')),
-    ...[...firstOfKind, ...withStatus(runs, 'undecided')].flatMap(detailsOf),
+    ...[...largestOfEachProblem(withStatus(runs, 'warning')), ...withStatus(runs, 'undecided')].flatMap(detailsOf),
     ...section('Undecided:', propertiesThat('undecided', 'whether ')),
     ...section('Warnings:', problemsThat('warning')),
     ...failures.flatMap(detailsOf),
@@ -104,6 +103,14 @@ export function reportLines(report: Report, emphasize: (heading: string) => stri
     ...(status === 'passed' || status === 'failed' ? [emphasize(tally(report))] : []),
     ...(lastFailure === undefined ? [] : replayOf(lastFailure)),
   ];
+}
+
+/** The first run may show only a harmless case, such as a repeated token request, and a later one a double charge too. */
+function largestOfEachProblem(runs: readonly RunResult[]): RunResult[] {
+  const sizeOf = ({ properties }: RunResult): number =>
+    new Set(withStatus(properties, 'warning').flatMap(({ items = [] }) => items)).size;
+  const byProblem = groupBy(runs, ({ problem }) => problem);
+  return Array.from(byProblem.values(), (alike) => alike.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]!);
 }
 
 function stricterOptions({ properties, warnings }: Report): string[] {
