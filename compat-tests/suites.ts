@@ -313,6 +313,15 @@ const faults: Suites = {
     files: ['faults/nemesis/failed-flush.test.ts'],
     isSandboxed: true,
   },
+  'stalled-disk': {
+    does: 'emulated cloud volumes stall or are saturated; a stalled node hands over, and a busy one does not; needs root',
+    tier: 'nightly',
+    files: ['faults/nemesis/stalled-disk.test.ts'],
+    setup: 'faults/nemesis/stalled-disk.setup.ts',
+    isSandboxed: true,
+    short: '--short',
+    isAlone: true,
+  },
   'faults-durable-cluster': {
     does: 'the fault suite on three durable nodes, which may all lose power at once',
     tier: 'nightly',

@@ -32,9 +32,11 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /** The Java clients of the fault suite. clients.ts describes the workers and commands, and history.ts the events. */
 public final class Workload {
     private static final int PARTITIONS = 3;
+    private static final int REQUEST_TIMEOUT_MS = 5000;
     private static final Duration POLL = Duration.ofMillis(100);
 
     private static String bootstrapServers;
+    private static int produceTimeoutMs;
     private static Admin admin;
     private static Workload current;
 
@@ -48,6 +50,7 @@ public final class Workload {
 
     public static void main(String[] args) throws Exception {
         bootstrapServers = args[0];
+        produceTimeoutMs = List.of(args).contains("default-produce-timeouts") ? 30_000 : REQUEST_TIMEOUT_MS;
         admin = Admin.create(config(Map.of("default.api.timeout.ms", 10_000)));
         Commands.serve(words -> switch (words[0]) {
             case "start" -> {
@@ -127,7 +130,7 @@ public final class Workload {
 
     private void produce(Worker worker, String name) throws Exception {
         Semaphore window = new Semaphore(200);
-        try (KafkaProducer<String, String> producer = producer(Map.of("delivery.timeout.ms", Integer.MAX_VALUE))) {
+        try (KafkaProducer<String, String> producer = producer(Map.of("delivery.timeout.ms", Integer.MAX_VALUE, "request.timeout.ms", produceTimeoutMs))) {
             for (int number = 0; !worker.isStopping; number++) {
                 window.acquire();
                 String value = name + "/" + number;
@@ -317,7 +320,7 @@ public final class Workload {
     }
 
     private static Map<String, Object> config(Map<String, Object> overrides) {
-        Map<String, Object> config = new HashMap<>(Map.of("bootstrap.servers", bootstrapServers, "request.timeout.ms", 5000, "enable.metrics.push", false));
+        Map<String, Object> config = new HashMap<>(Map.of("bootstrap.servers", bootstrapServers, "request.timeout.ms", REQUEST_TIMEOUT_MS, "enable.metrics.push", false));
         config.putAll(overrides);
         return config;
     }

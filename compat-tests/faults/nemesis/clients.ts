@@ -10,6 +10,7 @@
  * Both accept `start INPUT OUTPUT GROUP_PROTOCOL SEED EVENT_FILE`, `stop WORKER` and `progress`. The Java process also
  * accepts `create TOPIC REPLICAS CONFIG…`, `offsets GROUP` and `dump TOPIC`, and the librdkafka process `stacks`.
  */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loggingTo } from '../../cluster/support.ts';
@@ -31,16 +32,20 @@ export class Clients {
   readonly #services: Record<'java' | 'librdkafka', Service>;
   readonly #directory: string;
 
-  /** @param directory the directory to which the clients write their event logs */
-  constructor(address: string, directory: string) {
+  /**
+   * @param directory the directory to which the clients write their event logs
+   * @param options with `hasDefaultProduceTimeouts`, the `produce` workers do not shorten their request timeouts
+   */
+  constructor(address: string, directory: string, { hasDefaultProduceTimeouts = false } = {}) {
     this.#directory = directory;
+    const args = [address, ...(hasDefaultProduceTimeouts ? ['default-produce-timeouts'] : [])];
     const logging = loggingTo(join(directory, 'java-clients.log'));
     this.#services = {
-      java: startJavaService(workloadClassPath(), 'Workload', ['-Xmx256m', ...logging], [address]),
+      java: startJavaService(workloadClassPath(), 'Workload', ['-Xmx256m', ...logging], args),
       librdkafka: startService('librdkafka', [
         pythonWith('clients/librdkafka'),
         folder('faults/nemesis', 'workload.py'),
-        address,
+        ...args,
       ]),
     };
   }
@@ -73,6 +78,16 @@ export class Clients {
       }
     }
     return counts;
+  }
+
+  /** Throws unless each worker has completed this many operations since `progress` returned `before`. */
+  async expectProgress(before: Map<string, number>, operations: number) {
+    const idle = [...(await this.progress())].filter(([worker, count]) => count < before.get(worker)! + operations);
+    assert.ok(idle.length === 0, `no progress: ${idle.map(([worker]) => worker).join(', ')}`);
+  }
+
+  kill() {
+    for (const service of Object.values(this.#services)) service.kill();
   }
 
   /**

@@ -29,11 +29,11 @@ import type { Command } from '../../harness/commands.ts';
 import { run } from '../../harness/install.ts';
 import { type Namespaces, namespaces } from '../../harness/namespaces.ts';
 import { randomFrom } from '../../harness/random.ts';
-import { Raw } from '../../harness/raw/connection.ts';
 import { isShort, suiteOptions } from '../../harness/suite.ts';
 import { Clients } from './clients.ts';
 import { Clock, cutPower, Disk, type Machine, prepareSandbox, scratch } from './machines.ts';
 import { type Fault, Nemesis } from './nemesis.ts';
+import { expectInSync } from './replication.ts';
 
 /** Faults that destroy no data, and so may overlap with any other fault. */
 const TRANSIENT: Fault[] = ['kill', 'pause', 'partition', 'clock'];
@@ -218,7 +218,7 @@ async function runRound(round: number) {
   const input = `${prefix}input`;
   const output = `${prefix}output`;
   for (const topic of [input, output]) await eventually(() => clients.createTopic(topic, size, topicConfigs));
-  await eventually(expectInSync);
+  await eventually(() => expectInSync(cluster.nodes));
   const groupProtocol = round % 2 === 0 ? 'consumer' : 'classic';
   await clients.start({ input, output, groupProtocol, seed: Math.floor(random() * 2 ** 31) });
   // Let the producers complete some writes first. A log accepts any sequence number from a producer that it does not
@@ -258,30 +258,9 @@ function nextFaults(): [Fault, ...Fault[]] {
 /** Waits until every worker has completed more operations, and all replicas are in sync. */
 async function awaitRecovery(operations = 2) {
   const before = await clients.progress();
-  await eventually(async () => {
-    const idle = [...(await clients.progress())].filter(([worker, count]) => count < before.get(worker)! + operations);
-    assert.ok(idle.length === 0, `no progress: ${idle.map(([worker]) => worker).join(', ')}`);
-  });
-  await eventually(expectInSync);
+  await eventually(() => clients.expectProgress(before, operations));
+  await eventually(() => expectInSync(cluster.nodes));
   nemesis.recovered();
-}
-
-/**
- * Asserts that all replicas are in sync. Every node is queried, because a node that has not yet noticed a restart still
- * reports a full ISR.
- */
-async function expectInSync() {
-  for (const { id, address } of cluster.nodes) {
-    const raw = await Raw.connect(address);
-    const { brokers, topics } = await raw.request('Metadata', 12, { topics: null }).finally(() => raw.close());
-    assert.equal(brokers.length, size, `node ${id} reports ${brokers.length} brokers`);
-    for (const { name, partitions } of topics) {
-      for (const { partitionIndex, leaderId, isrNodes } of partitions) {
-        const state = `node ${id} reports leader ${leaderId} and ISR [${isrNodes}] for ${name}-${partitionIndex}`;
-        assert.ok(leaderId >= 0 && isrNodes.length === size, state);
-      }
-    }
-  }
 }
 
 async function checkRound(prefix: string, input: string, output: string) {

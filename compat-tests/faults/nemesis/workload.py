@@ -20,6 +20,7 @@ import compat
 PARTITIONS = 3
 TIMEOUT_S = 15
 COMMON = {"bootstrap.servers": sys.argv[1], "reconnect.backoff.max.ms": 1000, "socket.timeout.ms": 14_000, "enable.metrics.push": False}
+PRODUCE_TIMEOUTS = {"socket.timeout.ms": 60_000} if "default-produce-timeouts" in sys.argv else {}
 running = {}
 
 
@@ -48,7 +49,7 @@ class Worker:
     def produce(self, name):
         # An epoch bump can duplicate records, and only the debug log gives its reason.
         logger = types.SimpleNamespace(log=lambda _level, _format, *words: self.log("error", name, *words))
-        producer = Producer({**COMMON, "enable.idempotence": True, "message.timeout.ms": 0, "debug": "eos"}, logger=logger)
+        producer = Producer({**COMMON, **PRODUCE_TIMEOUTS, "enable.idempotence": True, "message.timeout.ms": 0, "debug": "eos"}, logger=logger)
 
         def delivered(error, message):
             self.delivered(error, message)
