@@ -223,11 +223,15 @@ async function runSingleNode(common: CommonStartOptions, isSupervised: boolean):
   // Shut down if the supervisor requests it or dies; see `startNode`.
   // As with a real signal, the process just exits if startup has not installed its handler yet.
   const stop = () => process.emit('SIGTERM') || process.exit(ExitCode.FAILED);
-  if (isSupervised) process.once('message', stop).once('disconnect', stop);
+  const allStarted = new Promise<void>((resolve) => {
+    if (!isSupervised) resolve();
+    else process.on('message', (message) => (message === 'started' ? resolve() : stop())).once('disconnect', stop);
+  });
 
   return start({
     ...common,
     isSupervised,
+    allStarted,
     async onReady(address, httpUrl) {
       if (isSupervised) process.send?.({ address, httpUrl });
       whenReady();

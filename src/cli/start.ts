@@ -23,7 +23,7 @@ import { directoryOf, EVERY_ADDRESS, MACHINE_FILE } from './nodes/node-settings.
 import { sentence } from './sentence.ts';
 import { exitCodeOf, type SignalSource, StopSignals } from './stop-signals.ts';
 
-export type RunningBroker = Pick<Broker, 'stop' | 'boundListeners' | 'whyNotReady'> & {
+export type RunningBroker = Pick<Broker, 'stop' | 'boundListeners' | 'whyNotReady' | 'watchEventLoop'> & {
   /** Starts the HTTP server once the broker is up. Undefined if `http.listeners` is empty. */
   readonly startHttp?: () => Promise<Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'stop'>>;
 };
@@ -37,6 +37,8 @@ export interface StartOptions extends Pick<ConfigSources, 'port' | 'httpPort'> {
   readonly init?: string | undefined;
   /** Whether this node was spawned by `startNodes`. */
   readonly isSupervised?: boolean;
+  /** Resolves once the other nodes of `startNodes` have started too. */
+  readonly allStarted?: Promise<void> | undefined;
   readonly env: NodeJS.ProcessEnv;
   /** The time at which the process started, as measured by `performance.now()`. */
   readonly startedMs: number;
@@ -115,6 +117,8 @@ export async function start(options: StartOptions): Promise<number> {
       const httpUrl = http?.listeners.map(urlOf)[0];
       if (!end.signal.aborted) printBanner(stdout, { config, readyMs, addresses: [address], httpUrl, env });
       await options.onReady?.(address, httpUrl);
+      // Loading modules blocks the event loop, so stalls during startup are expected.
+      void Promise.resolve(options.allStarted).then(() => broker.watchEventLoop());
       if (env.NOTIFY_SOCKET) void (await import('./systemd.ts')).notifySystemd(broker.whyNotReady, logger, end.signal);
       failure = await end.reached;
       await http?.stop();
@@ -176,7 +180,7 @@ async function runNode(
     checkForNodes(config);
   }
 
-  const options = { config, logger, onFatal, signal, watchesLoop: true };
+  const options = { config, logger, onFatal, signal };
   const tracing = await openTelemetry();
   const broker = config.roles.broker
     ? await (await import('../broker/node/broker.ts')).Broker.start({ ...options, tracing })
@@ -204,6 +208,7 @@ async function runNode(
     boundListeners: broker.boundListeners,
     stop: () => broker.stop(),
     whyNotReady: () => broker.whyNotReady(),
+    watchEventLoop: () => broker.watchEventLoop(),
   };
   if (config.httpListeners.length + config.schemaRegistryListeners.length === 0) return running;
 

@@ -1,5 +1,6 @@
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { resolve } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { ExitCode } from '../../src/cli/exit-code.ts';
 import { type RunningBroker, type StartOptions, start } from '../../src/cli/start.ts';
@@ -56,6 +57,7 @@ function broker(stop: () => Promise<void> = async () => {}): RunningBroker {
     ],
     stop,
     whyNotReady: () => undefined,
+    watchEventLoop() {},
   };
 }
 
@@ -95,6 +97,23 @@ describe('samsa start', () => {
     signals.emit('SIGTERM');
     await exitCode;
     expect(lines.map(({ message }) => message)).toContain('no console; turn it on with --set http.console=full');
+  });
+
+  test('watches the event loop only once HTTP and the other nodes have started', async () => {
+    const steps: string[] = [];
+    const others = new EventEmitter();
+    const { signals, exitCode } = harness({
+      run: async () => ({ ...broker(), watchEventLoop: () => void steps.push('watching') }),
+      onReady: async () => void steps.push('ready'),
+      allStarted: once(others, 'started').then(() => void steps.push('all started')),
+    });
+    await expect.poll(() => steps).toContain('ready');
+    await setImmediate();
+    others.emit('started');
+    await expect.poll(() => steps).toContain('watching');
+    expect(steps).toEqual(['ready', 'all started', 'watching']);
+    signals.emit('SIGTERM');
+    await exitCode;
   });
 
   test('exits immediately on a second signal during shutdown', async () => {

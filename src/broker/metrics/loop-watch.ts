@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { afterMicrotasks } from '../../common/platform/microtasks.ts';
-import { cpuTimeMs } from '../../common/platform/process-watch.ts';
+import { cpuTimeMs, idleTimeMs } from '../../common/platform/process-watch.ts';
 import type { LatestRequest, RequestStats } from '../dispatch/request-stats.ts';
 
 /** Stalls of at least this length are logged as warnings, because clients notice the latency. */
@@ -19,6 +19,11 @@ export interface LoopHolds {
 
 type Stats = Pick<RequestStats, 'latest' | 'starts'>;
 
+interface ProcessTimes {
+  cpuTimeMs(): number;
+  idleTimeMs(): number;
+}
+
 /**
  * Detects event loop stalls and reports their causes. Work is measured in turns: a turn is one round of processing for
  * a connection, or one time slice of a long-running task, including the microtasks that follow. A stall is attributed
@@ -33,7 +38,7 @@ export class LoopWatch {
   readonly #clock: Clock;
   readonly #stats: Stats;
   readonly #logger: Logger;
-  readonly #cpuTimeMs: () => number;
+  readonly #times: ProcessTimes;
   readonly #warnings: RepeatedWarnings;
   /** The start of the current turn; undefined between turns. */
   #turnStartMs: number | undefined;
@@ -41,23 +46,30 @@ export class LoopWatch {
   /** The duration of the longest turn since the last check, counting only turns that processed a request. */
   #longestMs = 0;
   #longestRequest: LatestRequest | undefined;
-  #timer: Timer;
+  /** Undefined until `start` is called. */
+  #timer: Timer | undefined;
+  #isClosed = false;
 
-  constructor(clock: Clock, stats: Stats, logger: Logger, cpuTime: () => number = cpuTimeMs) {
+  constructor(clock: Clock, stats: Stats, logger: Logger, times: ProcessTimes = { cpuTimeMs, idleTimeMs }) {
     this.#clock = clock;
     this.#stats = stats;
     this.#logger = logger;
-    this.#cpuTimeMs = cpuTime;
+    this.#times = times;
     this.#warnings = new RepeatedWarnings(clock);
-    this.#timer = this.#checkLater();
+  }
+
+  start(): void {
+    if (!this.#isClosed) this.#timer ??= this.#checkLater();
   }
 
   close(): void {
-    this.#timer.cancel();
+    this.#isClosed = true;
+    this.#timer?.cancel();
   }
 
   /** Called when a connection is about to start requests or a long-running task resumes. */
   turn(nowMs: number): void {
+    if (this.#timer === undefined) return;
     if (this.#turnStartMs === undefined) afterMicrotasks(this.#onTurnsEnded);
     else this.#endTurn(nowMs);
     this.#turnStartMs = nowMs;
@@ -76,21 +88,26 @@ export class LoopWatch {
 
   #checkLater(): Timer {
     const dueMs = this.#clock.monotonic() + CHECK_INTERVAL_MS;
-    const cpuBeforeMs = this.#cpuTimeMs();
+    const cpuBeforeMs = this.#times.cpuTimeMs();
+    const idleBeforeMs = this.#times.idleTimeMs();
     return this.#clock.after(CHECK_INTERVAL_MS, () => {
       const lateMs = this.#clock.monotonic() - dueMs;
-      if (lateMs >= LONG_MS) this.#report(Math.round(lateMs), Math.round(this.#cpuTimeMs() - cpuBeforeMs));
+      if (lateMs >= LONG_MS) {
+        const cpuMs = Math.round(this.#times.cpuTimeMs() - cpuBeforeMs);
+        this.#report(Math.round(lateMs), cpuMs, this.#times.idleTimeMs() - idleBeforeMs);
+      }
       this.#longestMs = 0;
       this.#longestRequest = undefined;
       this.#timer = this.#checkLater();
     });
   }
 
-  #report(heldMs: number, cpuMs: number): void {
+  #report(heldMs: number, cpuMs: number, idleMs: number): void {
     // The process may not have been running on a CPU for part of the stall. To avoid wrongly blaming a request, assume
     // that all of that time fell within the longest turn.
     const offCpuMs = Math.max(0, heldMs - cpuMs);
-    if (offCpuMs >= PAUSED_MS && cpuMs < heldMs / 10) {
+    // A system call that blocks on a stalled disk uses no CPU time either, but the event loop is not idle meanwhile.
+    if (idleMs >= PAUSED_MS && cpuMs < heldMs / 10) {
       const minutes = Math.round(offCpuMs / 60_000);
       const cause = 'the machine slept or was paused, or its clock jumped';
       this.#logger.info({ heldMs }, `the clock advanced by ${minutes} min while the process did not run: ${cause}`);
@@ -107,9 +124,8 @@ export class LoopWatch {
       cause = `the process used only ${cpuMs} ms of CPU time; check the machine's load, CPU limits, swap and disks`;
     }
     if (by !== undefined) cause = `${by.api} from client ${by.clientId} ran for ${Math.round(this.#longestMs)} ms`;
-    this.#warnings.warn(by === undefined ? `${isOffCpu}` : `${by.api} ${by.clientId} ${by.clientHost}`, (leftOut) => {
-      const message = `all clients waited ${heldMs} ms for the event loop: ${cause}`;
-      this.#logger.warn({ ...by, heldMs, cpuMs, leftOut }, message);
-    });
+    const subject = by === undefined ? `${isOffCpu}` : `${by.api} ${by.clientId} ${by.clientHost}`;
+    const message = `all clients waited ${heldMs} ms for the event loop: ${cause}`;
+    this.#warnings.warn(subject, (leftOut) => this.#logger.warn({ ...by, heldMs, cpuMs, leftOut }, message), heldMs);
   }
 }

@@ -162,14 +162,13 @@ export class Broker {
     const { node, parts, apis, diagnostics } = this.#opened;
     const { stats, sockets, controllers, loopWatch } = node;
     const logins = [...controllers.logins, ...apis.logins];
-    const loopHolds = loopWatch?.holds ?? new Map();
     return brokerMetrics({
       ...parts,
       fs: node.ports.fs,
       diskStalls: node.ports.diskStalls,
       limits: this.limits,
       stats,
-      loopHolds,
+      loopHolds: loopWatch.holds,
       sockets,
       logins,
       diagnostics,
@@ -190,6 +189,11 @@ export class Broker {
       ...node.parts.certificates.problems(),
       ...this.limits.problems(),
     ];
+  }
+
+  /** Starts warning about event loop stalls. This is intended for processes that run nothing but this node. */
+  watchEventLoop(): void {
+    this.#opened.node.loopWatch.start();
   }
 
   /** Why it is not safe to stop another node yet, or undefined if it is. */

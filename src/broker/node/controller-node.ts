@@ -104,7 +104,7 @@ export class ControllerNode {
       limits: this.#node.ports.limits,
       logins: controllers.logins,
       slices: parts.timeBudget.slices(),
-      loopHolds: loopWatch?.holds ?? new Map(),
+      loopHolds: loopWatch.holds,
     });
   }
 
@@ -120,6 +120,11 @@ export class ControllerNode {
       ...parts.certificates.problems(),
       ...ports.limits.problems(),
     ];
+  }
+
+  /** Starts warning about event loop stalls. This is intended for processes that run nothing but this node. */
+  watchEventLoop(): void {
+    this.#node.loopWatch.start();
   }
 
   /** Why it is not safe to stop another node yet, or undefined if it is. */

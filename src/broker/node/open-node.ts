@@ -96,8 +96,6 @@ export interface NodeOptions {
   readonly onFatal?: (failure: Error) => void;
   /** Aborts startup, which may be waiting for other nodes. Startup then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Whether to warn about event loop stalls. This is intended for processes that run nothing but this node. */
-  readonly watchesLoop?: boolean;
 }
 
 /** How long a graceful shutdown waits for clients to read their responses. */
@@ -118,7 +116,7 @@ export interface OpenNode {
   readonly tls: ListenersTls | null;
   readonly reconfigurables: Reconfigurables;
   readonly stats: RequestStats;
-  readonly loopWatch: LoopWatch | null;
+  readonly loopWatch: LoopWatch;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
   /** The unusable log directories, each with its error. */
@@ -134,7 +132,7 @@ interface Services {
   readonly ports: BrokerPorts;
   readonly certificates: CertificateExpiry;
   readonly stats: RequestStats;
-  readonly loopWatch: LoopWatch | null;
+  readonly loopWatch: LoopWatch;
   /** The map behind `ports.diskSpaces`. It is empty until `openDirectories` fills it. */
   readonly diskSpaces: Map<string, DiskSpace>;
 }
@@ -229,7 +227,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
 
 /** Creates the services that all later phases use. */
 function createServices(options: NodeOptions, hasPeers: () => boolean, running: RunningParts): Services {
-  const { config, logger, onFatal, watchesLoop = false } = options;
+  const { config, logger, onFatal } = options;
   const { baseFs, baseClock, baseLivenessClock, random, network, executor, sandbox, buffers } = platformOf(options);
   running.add('executor', () => executor.close());
   running.add('sandbox', () => sandbox.close());
@@ -266,9 +264,9 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   });
 
   const stats = new RequestStats(clock);
-  const loopWatch = watchesLoop ? new LoopWatch(clock, stats, loggers.named('samsa.request')) : null;
-  running.add('event loop monitor', () => loopWatch?.close());
-  const timeBudget = new TimeBudget(clock, (nowMs) => loopWatch?.turn(nowMs));
+  const loopWatch = new LoopWatch(clock, stats, loggers.named('samsa.request'));
+  running.add('event loop monitor', () => loopWatch.close());
+  const timeBudget = new TimeBudget(clock, (nowMs) => loopWatch.turn(nowMs));
 
   const diskSpaces = new Map<string, DiskSpace>();
   const expiryClock = new ExpiryClock({

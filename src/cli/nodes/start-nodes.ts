@@ -68,6 +68,10 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
   const httpUrls = new Map<number, string>();
   const hasDefaultHttp =
     httpPort === undefined && defaults.includes(`${HTTP_LISTENERS}${config.original('http.listeners')}`);
+  let onAllStarted = (): void => {};
+  const allStarted = new Promise<void>((resolve) => {
+    onAllStarted = resolve;
+  });
   const supervisor = new Supervisor({
     nodeIds: nodes.map(({ nodeId }) => nodeId),
     launch(nodeId) {
@@ -85,6 +89,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
           ...[...settings.filter(isDefault), ...defaults].flatMap((setting) => ['--default', setting]),
           ...[...set, ...settings.filter((setting) => !isDefault(setting))].flatMap((setting) => ['--set', setting]),
         ],
+        allStarted,
         onHttp: (url) => httpUrls.set(nodeId, url),
         onLine(line) {
           // The node's logger writes JSON objects. Any other line, such as a crash report, comes from Node.js itself.
@@ -104,6 +109,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
       const [httpUrl] = nodes.flatMap(({ nodeId }) => httpUrls.get(nodeId) ?? []);
       printBanner(stdout, { config, readyMs, addresses, httpUrl, joinAddress, env });
       options.onReady?.();
+      onAllStarted();
     },
     clock,
     logger,
@@ -128,6 +134,8 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
 interface NodeProcessOptions {
   /** Command-line arguments for `samsa`. */
   readonly args: readonly string[];
+  /** Resolves once all nodes have started. The node is then notified. */
+  readonly allStarted: Promise<void>;
   /** Receives each line of the node's output. */
   readonly onLine: (line: string) => void;
   /** Called with the node's HTTP URL, if it has one, just before the node is reported as ready. */
@@ -139,7 +147,7 @@ interface NodeProcessOptions {
  * whole group and the supervisor must control shutdown. The node sends its client address once it is ready. If the
  * supervisor dies, the IPC channel closes and the node shuts down.
  */
-function startNode({ args, onLine, onHttp }: NodeProcessOptions): NodeProcess {
+function startNode({ args, allStarted, onLine, onHttp }: NodeProcessOptions): NodeProcess {
   const node = process.execPath;
   const main = process.argv[1]!;
   const child = spawn(node, [...process.execArgv, main, ...args], {
@@ -147,6 +155,7 @@ function startNode({ args, onLine, onHttp }: NodeProcessOptions): NodeProcess {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   });
   for (const stream of [child.stdout!, child.stderr!]) createInterface({ input: stream }).on('line', onLine);
+  void allStarted.then(() => child.send('started', () => {}));
   return {
     ready: new Promise((resolve) => {
       child.once('message', ({ address, httpUrl }: { address: string; httpUrl?: string }) => {

@@ -96,6 +96,11 @@ export function cpuTimeMs(): number {
   return (user + system) / 1000;
 }
 
+/** The time that the event loop has spent waiting for events. It is 0 on runtimes that do not measure it. */
+export function idleTimeMs(): number {
+  return performance.nodeTiming?.idleTime ?? 0;
+}
+
 /** Measures the current event loop delay by timing how long it takes for the next turn to start. */
 export async function loopDelayMs(): Promise<number> {
   const startedMs = monotonic();

@@ -36,12 +36,21 @@ class LoopClock implements Clock {
   }
 }
 
-function watchedLoop() {
+function watchedLoop({ isStarted = true } = {}) {
   const clock = new LoopClock();
   const stats = new RequestStats(clock);
   const lines: string[] = [];
   let usedCpuMs = 0;
-  const watch = new LoopWatch(clock, stats, linesLogger(lines), () => usedCpuMs);
+  let idleMs = 0;
+  const watch = new LoopWatch(clock, stats, linesLogger(lines), {
+    cpuTimeMs: () => usedCpuMs,
+    idleTimeMs: () => idleMs,
+  });
+  if (isStarted) watch.start();
+  const sleep = (ms: number): void => {
+    clock.nowMs += ms;
+    idleMs += ms;
+  };
   const run = (ms: number, cpuMs = ms): void => {
     clock.nowMs += ms;
     usedCpuMs += cpuMs;
@@ -55,7 +64,7 @@ function watchedLoop() {
     run(ms, cpuMs);
     await setImmediate();
   };
-  return { clock, watch, lines, run, begin, serve };
+  return { clock, watch, lines, run, sleep, begin, serve };
 }
 
 it('an event loop stall is attributed to the request that caused it, not to later requests or to idle time', async () => {
@@ -78,11 +87,34 @@ it('an event loop stall is attributed to the request that caused it, not to late
 });
 
 it('a laptop that wakes from sleep is told about the clock, and not about load', () => {
-  const { clock, watch, lines, run } = watchedLoop();
-  run(50_000_000, 30);
+  const { clock, watch, lines, run, sleep } = watchedLoop();
+  sleep(50_000_000);
+  run(30);
   clock.free();
   expect(lines).toEqual([expect.stringMatching(/clock advanced by 833 min .* the machine slept/)]);
   expect(watch.holds.size).toBe(0);
+});
+
+it.each([30_000, 76_000])('a wait of %i ms is logged right after a shorter one, and suppresses shorter ones', (ms) => {
+  const { clock, lines, run } = watchedLoop();
+  for (const heldMs of [153, ms, 200]) {
+    // The check is due after 20 ms.
+    run(20 + heldMs, 1);
+    clock.free();
+  }
+  expect(lines).toEqual([expect.stringContaining('waited 153 ms'), expect.stringContaining(`waited ${ms} ms`)]);
+});
+
+it('stalls during startup are not reported', async () => {
+  const { clock, watch, lines, serve } = watchedLoop({ isStarted: false });
+  await serve('CreateTopics', 'init', 500);
+  clock.free();
+  watch.start();
+  clock.idle(100);
+  expect(lines).toEqual([]);
+  await serve('Metadata', 'slow', 300);
+  clock.free();
+  expect(lines).toEqual([expect.stringContaining('Metadata from client slow ran for 300 ms')]);
 });
 
 it("time spent in a handler's microtasks is attributed to the handler's request", async () => {

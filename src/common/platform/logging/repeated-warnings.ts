@@ -8,6 +8,7 @@ const SUBJECT_BYTES = 600;
 
 interface Subject {
   readonly warnedMs: number;
+  readonly magnitude: number;
   leftOut: number;
 }
 
@@ -28,15 +29,16 @@ export class RepeatedWarnings {
   /**
    * Calls `warn`, unless a warning about this subject was logged within the last minute. The callback receives the
    * number of warnings suppressed since the last one.
+   * @param magnitude a warning is never suppressed by one with a lower magnitude
    */
-  warn(subject: string, warn: (leftOut: number) => void): void {
+  warn(subject: string, warn: (leftOut: number) => void, magnitude = 0): void {
     const nowMs = this.#clock.monotonic();
     const last = this.#subjects.get(subject);
-    if (last !== undefined && nowMs - last.warnedMs < INTERVAL_MS) {
+    if (last !== undefined && nowMs - last.warnedMs < INTERVAL_MS && magnitude <= last.magnitude) {
       last.leftOut++;
       return;
     }
-    this.#subjects.set(subject, { warnedMs: nowMs, leftOut: 0 });
+    this.#subjects.set(subject, { warnedMs: nowMs, magnitude, leftOut: 0 });
     warn(last?.leftOut ?? 0);
   }
 }
