@@ -15,6 +15,8 @@ export interface BrokerReports {
   readonly partitions: readonly Finding[];
   /** A finding for each stalled log directory. */
   readonly stalls: readonly Finding[];
+  /** Findings about hanging transactions in the partitions that the broker leads. */
+  readonly transactions: readonly Finding[];
   /** What `samsa cluster accept-loss` would give up. */
   readonly losses: readonly LossReport[];
   /** The replicas whose oldest segments are missing, each with the first offset that it still has. */

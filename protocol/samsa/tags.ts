@@ -21,4 +21,5 @@ export const TAGS = {
   // ListGroups and ListTransactions
   asksCoverage: 10_000,
   coverage: 10_000,
+  isUnfiltered: 10_001,
 } as const;

@@ -1,5 +1,6 @@
+import { TAGS } from '../samsa/tags.ts';
 import { asksCoverage, coverage } from './structs.ts';
-import { api, array, int16, int32, int64, string } from './table.ts';
+import { api, array, bool, int16, int32, int64, string } from './table.ts';
 
 export const LIST_TRANSACTIONS = api({
   name: 'ListTransactions',
@@ -24,5 +25,7 @@ export const LIST_TRANSACTIONS = api({
       transactionState: string('0+'),
     }),
     coverage: coverage('0+'),
+    /** A Samsa extension that comes with `coverage`. True if ACLs are known to have hidden nothing from the listing. */
+    isUnfiltered: bool('0+', { tagged: '0+', tag: TAGS.isUnfiltered, default: false, ignorable: true }),
   },
 });

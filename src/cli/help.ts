@@ -14,7 +14,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   cluster: {
     'Inspect the cluster:': 'describe quorum log-dirs',
-    'Scale and repair:': 'balance remove replace recover accept-loss',
+    'Scale and repair:': 'balance remove replace recover accept-loss abort-hanging',
     'Advanced commands:': 'moves throttle elect controllers features help',
   },
 };
@@ -121,6 +121,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'cluster throttle set': ['samsa cluster throttle set 20MB'],
   'cluster throttle remove': ['samsa cluster throttle remove'],
   'cluster accept-loss': ['samsa cluster accept-loss --dry-run', 'samsa cluster accept-loss orders'],
+  'cluster abort-hanging': ['samsa cluster abort-hanging --dry-run', 'samsa cluster abort-hanging orders'],
   'cluster elect': ['samsa cluster elect', 'samsa cluster elect orders --partition 0 --unclean --dry-run'],
   'cluster controllers list': ['samsa cluster controllers'],
   'cluster controllers add': ['samsa cluster controllers add 4'],

@@ -3,11 +3,11 @@ import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { fromBrokers, readReports } from '../../client/samsa/reports.ts';
 
-const REPORTS = ['stalls', 'partitions', 'dataSafety', 'corruption', 'certificates', 'limits'] as const;
+const REPORTS = ['stalls', 'partitions', 'transactions', 'dataSafety', 'corruption', 'certificates', 'limits'] as const;
 
 /**
  * Returns the brokers' findings about stalled disks, offline partitions, lost records, clock jumps, certificates and
- * limits. Returns none if the user is not authorized to describe broker configs.
+ * limits, and about hanging transactions. Returns none if the user is not authorized to describe broker configs.
  */
 export async function reportedFindings(
   cluster: Cluster,

@@ -1,11 +1,11 @@
 /** ListTransactions, filtered by state, producer, duration (KIP-994) and transactional ID pattern (KIP-1152). */
 
-import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { LIST_TRANSACTIONS } from '../../../protocol/schema/66-list-transactions.ts';
 import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
 import type { ListedTransaction } from '../coordinator/transaction/requests.ts';
-import { isAllowed, isAllowedSomewhere } from './access/access.ts';
+import { isAllowed, isAllowedSomewhere, wouldAllow } from './access/access.ts';
 import { handler } from './handler.ts';
 import { matcherFor } from './shared/client-patterns.ts';
 
@@ -37,7 +37,13 @@ export const listTransactions = handler({
       transactionalIdPattern && mayMatch()
         ? await withMatchingId(visible, transactionalIdPattern, matcherFor(broker, context, 're2'))
         : visible;
-    return { unknownStateFilters: unknownStates, transactionStates, coverage };
+    // Only clients that may abort transactions learn whether any are hidden from them.
+    const mayAbort = () =>
+      [AclOperation.ALTER, AclOperation.CLUSTER_ACTION].some((operation) =>
+        wouldAllow(broker.authorizer, context, operation, ResourceType.CLUSTER, CLUSTER_NAME),
+      );
+    const isUnfiltered = asksCoverage && visible.length === transactions.length && mayAbort();
+    return { unknownStateFilters: unknownStates, transactionStates, coverage, isUnfiltered };
   },
 
   failed: (_request, { errorCode }) => ({ errorCode }),

@@ -186,6 +186,7 @@ export class Broker {
       ...partitionProblems(parts),
       ...tierProblems(parts.tier, this.replicas),
       ...dataSafetyProblems(parts),
+      ...parts.transactionWatch.problems(),
       ...node.parts.certificates.problems(),
       ...this.limits.problems(),
     ];

@@ -29,6 +29,7 @@ import { MirrorWatch } from '../mirroring/watch.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
 import { TopicCreation } from '../peers/topic-creation.ts';
+import { TransactionWatch } from '../peers/transaction-watch.ts';
 import type { BrokerPorts } from '../ports.ts';
 import { FetchMemory } from '../replication/fetch-memory.ts';
 import { FetchSessionCache } from '../replication/fetch-session.ts';
@@ -146,6 +147,10 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   ports.limits.watch('fetch-memory', () => ({ used: fetchMemory.heldBytes, max: config.samsaFetchMaxInFlightBytes }));
 
   const logger = ports.loggers.named('samsa.broker');
+  const transactionWatch = new TransactionWatch({ ...shared, nodeId: config.nodeId, image, clock, logger });
+  ports.reports.provide('transactions', () => transactionWatch.findings());
+  running.add('transaction checks', () => transactionWatch.stop());
+
   return {
     ...node.parts,
     ...member,
@@ -164,6 +169,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     repair,
     scrub,
     losses,
+    transactionWatch,
     authorizer: node.authorizer(image),
     checkListenerConfigs: (changes: ListenerConfigChanges) =>
       reconfigurables.validateReconfiguration(view.settingsAfter(changes)),
@@ -300,6 +306,7 @@ function startServing({ clientDispatcher }: OpenNode, parts: Parts, apis: NodeAp
   parts.moves.resume();
   parts.tier?.start();
   parts.scrub.start();
+  parts.transactionWatch.start();
   clientDispatcher.start(apis.serve);
   parts.ownDispatcher.start(apis.serveBroker);
 }

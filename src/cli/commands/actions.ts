@@ -5,6 +5,7 @@
 export { addAcls, listAcls, removeAcls } from './acl.ts';
 export { backup, listBackups, pruneBackups, restore, verifyBackups } from './backup.ts';
 export { listClients, trace } from './clients.ts';
+export { abortHanging } from './cluster/abort-hanging.ts';
 export { acceptLoss } from './cluster/accept-loss.ts';
 export { balance } from './cluster/balance.ts';
 export { addVoter, describeFeatures, removeVoter, setFeatures, showControllers } from './cluster/controllers.ts';

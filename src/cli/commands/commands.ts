@@ -600,6 +600,12 @@ function addAdminCommands(cluster: Command, run: Run): void {
     .option(...PARTITION)
     .option('--yes', 'skip the confirmation prompt')
     .action(run((actions) => actions.acceptLoss));
+  withDryRun(withClientOptions(cluster.command('abort-hanging')))
+    .description('abort open transactions that their coordinator has lost')
+    .argument(...TOPICS)
+    .option(...PARTITION)
+    .option('--yes', 'skip the confirmation prompt')
+    .action(run((actions) => actions.abortHanging));
   addControllerCommands(cluster, run);
   addFeatureCommands(cluster, run);
   addThrottleCommands(cluster, run);

@@ -6,8 +6,6 @@
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { Coverage } from '../../../protocol/schema/structs.ts';
 import { integerKey } from '../../common/collections/safe-keys.ts';
-import type { Cluster, ClusterMetadata } from '../cluster.ts';
-import type { BrokerLink } from '../connection/connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 
 export interface Listing<T> {
@@ -16,17 +14,33 @@ export interface Listing<T> {
   readonly coverage: Coverage | null;
 }
 
+/** The part of a Metadata response that a listing needs. */
+export interface CoordinatorMetadata {
+  readonly brokers: readonly { readonly nodeId: number }[];
+  readonly topics: readonly {
+    readonly name: string | null;
+    readonly errorCode: number;
+    readonly partitions: readonly { partitionIndex: number; leaderId: number; leaderEpoch: number }[];
+  }[];
+}
+
+/** The part of `Cluster` that a listing needs. */
+export interface Brokers<Link> {
+  metadata(topics: readonly string[]): Promise<CoordinatorMetadata>;
+  broker(nodeId: number): Promise<Link>;
+}
+
 /**
  * Asks every broker once. Rejects with the retriable COORDINATOR_NOT_AVAILABLE unless the responses cover all
  * partitions of the coordinators' topic. An Apache Kafka broker is assumed to cover a partition if it is the leader both
  * before and after the request. Without Describe permission on the topic, this cannot be checked.
  * @param what the plural noun for the items
  */
-export async function listCompletely<T>(
-  cluster: Cluster,
+export async function listCompletely<T, Link>(
+  cluster: Brokers<Link>,
   topic: string,
   what: string,
-  listAt: (link: BrokerLink, nodeId: number) => Promise<Listing<T>>,
+  listAt: (link: Link, nodeId: number) => Promise<Listing<T>>,
 ): Promise<T[]> {
   const before = await cluster.metadata([topic]);
   if (before.brokers.length === 0) {
@@ -72,7 +86,7 @@ export async function listCompletely<T>(
 }
 
 /** Empty if the topic does not exist, and undefined if the user may not describe it. */
-function partitionsOf({ topics }: ClusterMetadata, topic: string) {
+function partitionsOf({ topics }: CoordinatorMetadata, topic: string) {
   const found = topics.find(({ name }) => name === topic);
   if (found?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return undefined;
   if (found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {

@@ -199,7 +199,18 @@ export function fittingOfApi(key: number, { name, learnt }: Scene, isFirst: bool
     78: session,
     79: session,
     29000: {
-      reports: ['version', 'limits', 'dataSafety', 'partitions', 'losses', 'tier', 'mirrors', 'history', 'throttled'],
+      reports: [
+        'version',
+        'limits',
+        'dataSafety',
+        'partitions',
+        'transactions',
+        'losses',
+        'tier',
+        'mirrors',
+        'history',
+        'throttled',
+      ],
     },
     29005: { clientId: [null], topic: [null], groupId: [null], api: [null, 'Produce'], after: [-1, 0] },
   };

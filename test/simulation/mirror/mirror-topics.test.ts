@@ -9,6 +9,7 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { ALTER_CONFIGS } from '../../../protocol/schema/33-alter-configs.ts';
 import { createAcls } from '../../../src/admin/acls.ts';
+import { checkTransactions } from '../../../src/admin/hanging-transactions.ts';
 import { createMirrorTopic, listMirrorTopics, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { MirrorPartitionWriter, sendMirrorOperation } from '../../../src/admin/mirror/partition-writer.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
@@ -123,6 +124,15 @@ describe('a mirror topic', () => {
     await world.finish(promoteTopics(client, ['orders']));
     await expect(change('name', 'old')).rejects.toThrow('only a new topic');
     await expect(world.finish(writer.append(batch(['late'])))).rejects.toThrow('has been promoted');
+  });
+
+  it('does not take a transaction that is open in the source cluster for a hanging one', async () => {
+    const { world, client, writer } = await start();
+    const open = { baseOffset: 0, producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+    await world.finish(writer.append(batch(['open'], open)));
+    await world.run(30_000);
+    expect(world.nodes.flatMap(({ broker }) => broker.problems())).toEqual([]);
+    expect(await world.finish(checkTransactions(client, [ORDERS]))).toEqual([]);
   });
 
   it('aborts open transactions on promotion, and accepts local producers whose producer IDs were also used in the source cluster', async () => {

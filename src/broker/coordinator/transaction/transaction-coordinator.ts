@@ -2,6 +2,7 @@ import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import { integerKey } from '../../../common/collections/safe-keys.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -345,7 +346,7 @@ export class TransactionCoordinator implements Coordinator {
       const { producerId } = transaction;
       this.#options.logger.warn(
         { transactionalId, producerId },
-        '__transaction_state records were lost, so the transactional ID was given a new producer ID; run kafka-transactions find-hanging to check for open transactions under the old one',
+        '__transaction_state records were lost, so the transactional ID was given a new producer ID; samsa cluster reports any transactions that hang under the old one',
       );
     } catch (failure) {
       throw asCoordinatorError(failure);
@@ -367,9 +368,10 @@ function requireId(transactionalId: string): void {
 type TransactionPredicate = (transaction: Transaction) => boolean;
 
 function matching(filter: TransactionFilter, nowMs: number): TransactionPredicate {
-  const { states, producerIds, longerThanMs } = filter;
+  const { states, longerThanMs } = filter;
+  const producerIds = new Set(filter.producerIds.map(integerKey));
   return ({ state, producerId, startMs }) =>
-    (producerIds.length === 0 || producerIds.includes(producerId)) &&
+    (producerIds.size === 0 || producerIds.has(integerKey(producerId))) &&
     (states.length === 0 || states.includes(STATES[state].name)) &&
     (longerThanMs < 0 || nowMs - startMs > longerThanMs);
 }
