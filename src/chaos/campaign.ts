@@ -128,7 +128,7 @@ export class Campaign {
 
   async #referenceFor({ moment }: Trial): Promise<Reference> {
     const { ordinary, whole } = this.#references;
-    if (moment !== 'whole-input') return ordinary!;
+    if (moment !== 'whole-input' && moment !== 'in-waves') return ordinary!;
     if (whole !== undefined) return whole;
     this.#setup.onProgress(`Running the application without faults on all ${ordinary!.backlog.length} records`);
     const reference = this.#adopt(await establishBacklogReference(this.#setup, ordinary!));

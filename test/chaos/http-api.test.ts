@@ -31,9 +31,9 @@ test.each<[string, RequestInit, number]>([
 
 test('an applied call keeps its idempotency key, and a failed one leaves no trace', async () => {
   const { api, call } = await start();
-  api.inject = () => 'HTTP 500';
+  api.requestFault = () => 'HTTP 500';
   await call({ headers: { 'idempotency-key': 'failed' } });
-  api.inject = undefined;
+  api.requestFault = undefined;
   await call({ headers: { 'idempotency-key': 'applied' } });
   await call();
   expect(api.items.map(({ idempotencyKey }) => idempotencyKey)).toEqual(['applied', undefined]);
@@ -79,10 +79,18 @@ test('an offer to upgrade to HTTP/2 does not reach the mock', async () => {
 test('a failed call never reaches the mock, and one whose response is lost does', async () => {
   const mock = await start();
   const { api, call, values } = await start({}, mock.port);
-  api.inject = ({ body }) => (String(body) === 'tea' ? 'HTTP 500' : 'response lost');
+  api.requestFault = ({ body }) => (String(body) === 'tea' ? 'HTTP 500' : undefined);
+  api.responseFault = () => 'response lost';
   expect(await call({ body: 'tea' })).toMatch(/^500 /);
   await expect(call({ body: 'jam' })).rejects.toThrow('fetch failed');
   expect([values(), mock.values()]).toEqual([['jam'], ['jam']]);
+});
+
+test('a declined call gets its response despite a response fault', async () => {
+  const { api, call } = await start({ apiResponse: '402 declined' });
+  api.responseFault = () => 'response lost';
+  expect(await call()).toBe('402 declined');
+  expect(api.hasInjected).toBe(false);
 });
 
 test('a PUT counts again after another one to its path', async () => {

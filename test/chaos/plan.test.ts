@@ -39,11 +39,12 @@ test('a plan has only the moments that the application has', () => {
   const producer = idsOf({ ...pipeline, steps: [produce], group: false, commits: false, records: false });
   expect(producer).toContain('lose-response:after-produce:1');
   expect(producer.join()).not.toMatch(/fetch|commit|rebalance|pause|malformed|tombstone|dependency/);
-  expect(idsOf(pipeline).join()).not.toMatch(/call|empty-object|whole-input/);
+  expect(idsOf(pipeline).join()).not.toMatch(/call|outage|empty-object|backlog|whole-input/);
 });
 
 test.each([
   ['dependency-down:mid-input:', ['1:15432', '1:18080']],
+  ['terminate-in-outage:mid-input:', ['1:15432', '1:18080']],
   ['fail-call:at-call:', ['1:18080', '2:18080', '3:18080']],
   ['hang-call:at-call:', ['1:18080', '2:18080', '3:18080']],
   ['hold-call:at-call:', ['1:15432', '1:18080', '2:18080', '3:18080']],
@@ -82,7 +83,7 @@ test('a topic that is written after another gets faults of its own', () => {
 
 test('a platform without signals gets no SIGTERM and no pause', () => {
   expect(idsOf(pipeline).join()).toMatch(/terminate.*pause/);
-  expect(idsOf({ ...pipeline, signals: false }).join()).not.toMatch(/terminate|pause/);
+  expect(idsOf({ ...service, signals: false }).join()).not.toMatch(/terminate|pause/);
 });
 
 test('further runs spread over the moments that the reference runs had', () => {

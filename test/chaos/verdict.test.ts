@@ -224,6 +224,14 @@ test.each<[string, Partial<Evidence>, RegExp]>([
   ['no commit and no redelivery', crashAt(0, 2), /latest offset/],
   ['a failed send', having('write-refused'), /^A failed send is ignored/],
   ['a fetch beyond it', { ...crashAt(0), ...having('skipped-input') }, /latest offset/],
+  [
+    'a commit during a shutdown',
+    { ...crashAt(1), ...having('terminated', 'committed-in-shutdown') },
+    /cancelled write/,
+  ],
+  ['a commit during an outage', { ...crashAt(1), ...having('terminated', 'dependency-down') }, /do not show the cause/],
+  ['a backlog and a stall', { ...crashAt(1), ...having('backlog'), stall: 'no progress' }, /bounded queue/],
+  ['a backlog and a crash', { ...crashAt(1), ...having('backlog') }, /committed before the work/],
   ['nothing unusual', {}, /do not show the cause/],
 ])('the cause of a loss follows from a history with %s', (_, facts, cause) => {
   expect(verdict(billing, withoutAda, facts).likelyMistake).toMatch(cause);

@@ -16,10 +16,12 @@ import { assertFails, assertPasses, chaosWith, HERE, Project, type Result } from
 
 const { targeted } = suiteOptions({ targeted: { type: 'boolean', default: isShort } });
 
-const ORDERS = ['ada', 'bob', 'eve', 'joe'].map((key, index) => ({ key, value: { json: { id: `order-${index}` } } }));
+const orderOf = (key: string, index: number) => ({ key, value: { json: { id: `order-${index}` } } });
+const ORDERS = ['ada', 'bob', 'eve', 'joe'].map(orderOf);
 
 interface Bug {
   readonly design: string;
+  readonly records?: typeof ORDERS;
   /** False if the bug must fail without `strict`. */
   readonly strict?: boolean;
   readonly accept?: readonly string[];
@@ -42,6 +44,26 @@ const BUGS: Record<string, Bug> = {
     fault: 'lose-call-response:at-call:1',
     problem: 'repeated',
     cause: /sends a new idempotency key/,
+  },
+  'generates an idempotency key for each payment, of which the first is declined': {
+    design: 'declined-card',
+    strict: false,
+    fault: 'kill:after-call:1',
+    problem: 'repeated',
+    cause: /derived from the event/,
+  },
+  'takes a cancelled write for a success': {
+    design: 'cancelled-write',
+    fault: 'terminate-in-outage:mid-input:1',
+    problem: 'lost',
+    cause: /^During its shutdown/,
+  },
+  'drops a batch when its queue is full': {
+    design: 'batch-queue',
+    records: Array.from({ length: 100 }, (_, index) => orderOf(`customer-${index}`, index)),
+    fault: 'backlog:in-waves:1',
+    problem: 'lost',
+    cause: /bounded queue/,
   },
   'reads without a timeout after its write': {
     design: 'last-call-hangs',
@@ -70,11 +92,12 @@ const BUGS: Record<string, Bug> = {
   },
 };
 
-/** Like Elasticsearch, this mock refuses to create a document twice. */
+/** Like Elasticsearch, this mock refuses to create a document twice. It also declines the first order's payment. */
 async function startMock(): Promise<Server> {
   const documents = new Set<string | undefined>();
   const mock = createServer(({ method, url }, response) => {
-    response.writeHead(documents.has(url) ? 409 : 200).end('{}');
+    const status = url === '/orders/order-0/payments' ? 402 : 200;
+    response.writeHead(documents.has(url) ? 409 : status).end('{}');
     if (method === 'PUT') {
       documents.add(url);
     } else if (url === '/reset') {
@@ -86,7 +109,10 @@ async function startMock(): Promise<Server> {
   return mock;
 }
 
-async function judge({ design, strict = true, accept, fault }: Bug, version: Version): Promise<Result> {
+type Service = Omit<Bug, 'problem' | 'cause'>;
+
+async function judge(service: Service, version: Version, isTargeted = targeted): Promise<Result> {
+  const { design, records = ORDERS, strict = true, accept, fault } = service;
   const mock = await startMock();
   const mockAddress = `127.0.0.1:${Object(mock.address()).port}`;
   const API_PORT = String(await freePort());
@@ -97,10 +123,12 @@ async function judge({ design, strict = true, accept, fault }: Bug, version: Ver
     // A corrected twin must not even get a warning.
     strict: strict || version === 'fixed',
     accept,
-    topics: [{ name: 'orders', records: ORDERS }],
+    topics: [{ name: 'orders', records }],
   };
 
-  return new Project(config, { API_PORT }).report(chaosWith(targeted ? fault : undefined)).finally(() => mock.close());
+  return new Project(config, { API_PORT })
+    .report(chaosWith(isTargeted ? fault : undefined))
+    .finally(() => mock.close());
 }
 
 // The scenarios spend most of their time waiting.
@@ -121,5 +149,11 @@ describe.concurrent('a service', () => {
     assert.match(message, /^ {2}JoinGroup \(INVALID_SESSION_TIMEOUT\)$/m);
     assert.match(message, /\[request-failed]/);
     assert.doesNotMatch(message, /records:/);
+  });
+
+  test('that is still retrying when an outage ends is advised a longer one', async () => {
+    const result = await judge({ design: 'cancelled-write', fault: 'dependency-down:mid-input:1' }, 'fixed', true);
+    assertPasses(result);
+    assert.match(result.notTested.join('\n'), /^a longer outage of a dependency .*--outage 6m/m);
   });
 });

@@ -1,12 +1,14 @@
-"""Services that make several API calls per order, each with and without one bug: `checkout.py DESIGN buggy|fixed`."""
+"""Services that call an API for each order, each with and without one bug: `checkout.py DESIGN buggy|fixed`."""
 import json
 import os
+import signal
 import sys
 import threading
 import time
 import uuid
 from contextlib import suppress
 from pathlib import Path
+from queue import Queue
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
@@ -14,6 +16,7 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 design = sys.argv[1]
 is_buggy = sys.argv[2] == "buggy"
+stopping = threading.Event()
 
 
 def call(method, path, body=None, key=None, timeout=5):
@@ -60,6 +63,56 @@ def labels(order):
                 raise
 
         retry(buy)
+
+
+def declined_card(order):
+    """Like generated_key, but the API declines the first order."""
+
+    def pay(key):
+        try:
+            call("POST", f"/orders/{order['id']}/payments", order, key)
+        except HTTPError as error:
+            if error.code != 402:
+                raise
+
+    if not marker_of(order).exists():
+        retry(pay, str(uuid.uuid4()) if is_buggy else order["id"])
+        marker_of(order).touch()
+
+
+def cancelled_write(order):
+    """The buggy version returns normally when a shutdown ends its retries, so the order is committed."""
+    while not stopping.is_set():
+        with suppress(OSError):
+            return call("POST", "/charges", order, order["id"])
+        stopping.wait(0.5)
+    if not is_buggy:
+        sys.exit()
+
+
+def batch_queue(order):
+    retry(call, "POST", "/charges", order, order["id"])
+
+
+def consume_through_queue():
+    """The buggy version drops a batch if eight others are waiting."""
+    batches = Queue(8)
+    finished = Queue()
+
+    def work():
+        while batch := batches.get():
+            for order in filter(None, map(parse, batch)):
+                handle(order)
+            finished.put(batch[-1])
+
+    threading.Thread(target=work, daemon=True).start()
+    while True:
+        batch = [record for record in consumer.consume(500, 0.05) if not record.error()]
+        if batch and not (is_buggy and batches.full()):
+            batches.put(batch)
+        while not finished.empty():
+            with suppress(KafkaException):
+                consumer.commit(finished.get(), asynchronous=False)
 
 
 def last_call_hangs(order):
@@ -112,7 +165,11 @@ address = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 session = {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 45_000)}
 consumer = Consumer(address | session | {"group.id": design, "auto.offset.reset": "earliest", "enable.auto.commit": False})
 consumer.subscribe(["orders"])
-while True:
+if design == "batch-queue":
+    consume_through_queue()
+if design == "cancelled-write":
+    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+while not stopping.is_set():
     record = consumer.poll(0.1)
     if record is None or record.error():
         continue

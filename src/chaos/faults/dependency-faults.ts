@@ -3,13 +3,14 @@
  * blocked on one would never call the others.
  */
 import { stateCommands } from '../options.ts';
+import { endOf } from '../processes/application.ts';
 import { routeOf } from '../reference/calls.ts';
 import type { Reference } from '../reference/reference.ts';
-import type { Call, CallFault } from '../run/http-api.ts';
+import type { Call, RequestFault, ResponseFault } from '../run/http-api.ts';
 import type { Dependency } from '../run/network.ts';
-import type { Run } from '../run/run.ts';
+import { GRACE_MS, type Run } from '../run/run.ts';
 import type { Trial } from './plan.ts';
-import { endure, feedUntil, holdMs, type Inject, NOT_REACHED, restart } from './steps.ts';
+import { endure, feedUntil, holdMs, type Inject, NOT_REACHED, restart, STILL_WAITING } from './steps.ts';
 
 /** Pools and HTTP clients often give up after exactly 30 or 60 s, so a fault lasts this much longer. */
 const MARGIN_MS = 5000;
@@ -52,21 +53,35 @@ function atCall(arm: Arm, strike: Strike): Inject {
   };
 }
 
+/** Returns a function that counts the calls to the trial's route, and returns true for the one that the trial aims at. */
+function callCounter({ call, dependency }: Trial): (call: Call) => boolean {
+  const { route, occurrence } = call!;
+  let seen = 0;
+  return ({ line }) => routeOf(line, dependency!.routeNames) === route && ++seen === occurrence;
+}
+
 /** Injects the fault into the trial's API call. */
-function onCall(fault: CallFault, hitsRetries = false): Arm {
+function onCall(fault: RequestFault, hitsRetries = false): Arm {
   return async (_run, { api }, trial) => {
-    const { route, occurrence } = trial.call!;
-    const { routeNames } = trial.dependency!;
-    let seen = 0;
+    const isTarget = callCounter(trial);
     let victim: Call | undefined;
 
-    api!.inject = (call) => {
-      if (routeOf(call.line, routeNames) === route && ++seen === occurrence) {
+    api!.requestFault = (call) => {
+      if (isTarget(call)) {
         victim = call;
       }
       const isRetry = call.line === victim?.line && call.body.equals(victim.body);
       return call === victim || (hitsRetries && isRetry) ? fault : undefined;
     };
+    return () => api!.hasInjected;
+  };
+}
+
+/** Like `onCall`, but it counts only the calls that the API applies, because a declined one has no effect to repeat. */
+function onAppliedCall(fault: ResponseFault): Arm {
+  return async (_run, { api }, trial) => {
+    const isTarget = callCounter(trial);
+    api!.responseFault = (call) => (isTarget(call) ? fault : undefined);
     return () => api!.hasInjected;
   };
 }
@@ -113,7 +128,7 @@ function byKind(forApi: Arm, forDatabase: Arm): Arm {
 
 /** Ends the fault, and closes the connections that it has left hanging. */
 async function heal({ api, proxy }: Dependency): Promise<void> {
-  if (api !== undefined) api.inject = undefined;
+  if (api !== undefined) api.requestFault = undefined;
   await proxy.close();
   await proxy.open();
 }
@@ -131,15 +146,46 @@ const killWhileHanging: Strike = async (run, dependency, reference) => {
 };
 
 /** Kills the application when the API has applied a call, before the application can record that. */
-export const killAfterCall = atCall(onCall('response withheld'), killAndHeal);
+export const killAfterCall = atCall(onAppliedCall('response withheld'), killAndHeal);
 
 export const DEPENDENCY_FAULTS = {
   'dependency-down': amidInput(async (run, { proxy }, reference) => {
     await run.act(`port ${proxy.port} is down`, 'dependency-down');
     await proxy.close();
     await endure(run, run.setup.outageMs + MARGIN_MS, reference);
+    const hasWork = run.requests.current !== undefined || (await run.backlog()) !== undefined;
+    if (hasWork && run.app.exit === undefined) run.notes.push(STILL_WAITING);
     await run.act(`port ${proxy.port} is up`);
     await proxy.open();
+  }),
+
+  // The broker stays available, so that the application can commit a record whose write the shutdown has cancelled.
+  'terminate-in-outage': amidInput(async (run, dependency, reference) => {
+    const { proxy } = dependency;
+    const { history, timing } = run;
+
+    // Close each connection when it is used, instead of refusing it. That shows when the first call has failed, so the
+    // signal can arrive before the application runs out of retries.
+    let hasFailedCall = false;
+    await run.act(`port ${proxy.port} is down`, 'dependency-down');
+    proxy.filter = async () => {
+      hasFailedCall = true;
+      return false;
+    };
+    await run.input.releaseDuringFault();
+    await timing.hold(holdMs(run, reference), () => hasFailedCall && run.unfetched === undefined && timing.hasPaused);
+
+    if (run.app.exit === undefined) await run.act('SIGTERM', 'terminated');
+    else run.notes.push('the application exited before SIGTERM');
+    const before = new Map(history.offsets);
+    run.app.signal('SIGTERM');
+    await run.app.kill(GRACE_MS);
+    await run.act(`the application ${endOf(run.app)}`);
+    if (history.hasCommittedSince(before)) history.traits.add('committed-in-shutdown');
+
+    await run.act(`port ${proxy.port} is up`);
+    await heal(dependency);
+    await restart(run);
   }),
 
   'hold-dependency': amidInput(async (run, dependency, reference) => {
@@ -170,7 +216,7 @@ export const DEPENDENCY_FAULTS = {
     await run.input.releaseDuringFault();
   }),
 
-  'lose-call-response': atCall(byKind(onCall('response lost'), loseCommitResponse), async (run) => {
+  'lose-call-response': atCall(byKind(onAppliedCall('response lost'), loseCommitResponse), async (run) => {
     await run.act('one call was applied, and its response was lost', 'call-unconfirmed');
     await run.input.releaseDuringFault();
   }),

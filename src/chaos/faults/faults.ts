@@ -30,6 +30,9 @@ const NOTICE_MS = 4000;
 /** In the backlog fault, calls to dependencies are delayed by this much per record, up to `MAX_SLOW_MS` in total. */
 const SLOW_RECORD_MS = 100;
 const MAX_SLOW_MS = 60_000;
+/** A backlog in waves takes many fetches, so it also fills a queue whose limit is a number of batches (ADR 0251). */
+const BACKLOG_WAVES = 100;
+const BACKLOG_WAVE_MS = 20;
 const BUSY_REBALANCES = 3;
 /**
  * The interval between records during those rebalances. At a higher rate, a consumer that buffers spends its time
@@ -147,11 +150,11 @@ async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unkno
   return { done };
 }
 
-async function trickle(run: Run, waves: number): Promise<void> {
+async function trickle(run: Run, waves: number, intervalMs = TRICKLE_MS): Promise<void> {
   const { clock, signal } = run.setup;
 
   for (let wave = 0; wave < waves; wave++) {
-    await Promise.all([run.input.release(), run.refresh(), sleep(clock, TRICKLE_MS, signal)]);
+    await Promise.all([run.input.release(), run.refresh(), sleep(clock, intervalMs, signal)]);
   }
 }
 
@@ -183,11 +186,10 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
 
   terminate: atMoment(HOLD_ALL, async (run, trap) => {
     await run.act('SIGTERM', 'terminated');
-    const { offsets } = run.history;
-    const before = new Map(offsets);
+    const before = new Map(run.history.offsets);
     run.app.signal('SIGTERM');
     await run.timing.hold(IN_FLIGHT_MS);
-    if ([...offsets].some(([key, offset]) => before.get(key) !== offset)) await run.timing.hold(EXITING_MS);
+    if (run.history.hasCommittedSince(before)) await run.timing.hold(EXITING_MS);
     // Output that is still in flight when its producer exits may never arrive.
     if (run.app.exit === undefined) await trap.remove();
     await run.app.kill(GRACE_MS);
@@ -280,9 +282,11 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     return undefined;
   },
 
-  backlog: async (run, _trial, { sample }) => {
+  backlog: async (run, { moment }, { sample }) => {
     const { input, network, setup, timing } = run;
-    input.regroup(1);
+    const isInWaves = moment === 'in-waves';
+    if (isInWaves && input.isUpfront) return 'the application gets all of its input before it starts';
+    input.regroup(isInWaves ? BACKLOG_WAVES : 1);
     if (!(await run.warmUp())) return NOT_REACHED;
     const slowMs = Math.min(SLOW_RECORD_MS * input.recordCount, MAX_SLOW_MS);
     const delayMs = Math.min(SLOW_RECORD_MS, slowMs / sample.roundTrips);
@@ -292,7 +296,11 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     // Allow time to process the backlog several times, so that a consumer that keeps repeating an uncommitted batch is
     // detected.
     timing.backlogMs = 4 * (slowMs + sample.workMs);
-    await run.act(`${input.recordCount} records arrive at once`, 'backlog');
+    await run.act(
+      `${input.recordCount} records arrive ${isInWaves ? `in ${BACKLOG_WAVES} waves` : 'at once'}`,
+      'backlog',
+    );
+    if (isInWaves) await trickle(run, BACKLOG_WAVES, BACKLOG_WAVE_MS);
     return undefined;
   },
 

@@ -29,6 +29,7 @@ export const MOMENTS = {
   'at-call': { steps: [], isAfter: false, text: 'at call #' },
   'after-call': { steps: [], isAfter: true, text: 'after call # is applied' },
   'whole-input': { steps: [], isAfter: false, text: 'using the whole input' },
+  'in-waves': { steps: [], isAfter: false, text: 'using the whole input in quick waves' },
   'mid-input': { steps: [], isAfter: false, text: 'in the middle of its input' },
 } as const satisfies Record<string, Moment>;
 
@@ -53,6 +54,7 @@ const FAULTS = {
   'broker-down': { text: 'take the broker down', needs: [] },
   'broker-late': { text: 'keep the broker down', needs: [] },
   'dependency-down': { text: 'take its dependency down', needs: [], affects: () => true },
+  'terminate-in-outage': { text: 'take its dependency down and send SIGTERM', needs: ['signals'], affects: () => true },
   'hold-dependency': { text: 'stall its dependency and kill it', needs: [], affects: ({ isApi }) => !isApi },
   'hold-call': { text: 'let one call hang and kill it,', needs: ['commits'], affects: () => true },
   'hang-call': { text: 'never respond', needs: [], affects: ({ isApi }) => isApi },
@@ -87,6 +89,7 @@ const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Pr
   ['hold-call', 'at-call'],
   ['hold-dependency', 'mid-input'],
   ['dependency-down', 'mid-input'],
+  ['terminate-in-outage', 'mid-input'],
   ['refuse-writes', 'before-produce'],
   ['refuse-once', 'before-produce'],
   ['terminate', 'before-produce'],
@@ -113,6 +116,7 @@ const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Pr
   ['broker-late', 'at-start'],
   ['broker-down', 'mid-batch'],
   ['backlog', 'whole-input'],
+  ['backlog', 'in-waves'],
   ['busy-rebalance', 'whole-input'],
 ];
 

@@ -13,6 +13,7 @@ const MIN_HOLD_MS = 6500;
 export type Inject = (run: Run, trial: Trial, reference: Reference) => Promise<string | undefined>;
 
 export const NOT_REACHED = 'the application did not reach that moment';
+export const STILL_WAITING = 'the application was still waiting when the outage ended';
 
 /** Releases input, and more of it whenever the application has finished. Resolves to whether the condition was met. */
 export async function feedUntil(run: Run, quietMs: number, condition: () => Promise<boolean>): Promise<boolean> {

@@ -2,6 +2,7 @@
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
+import { STILL_WAITING } from '../faults/steps.ts';
 import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';
 import { type Expected, identifier } from '../outputs/expected.ts';
@@ -146,6 +147,7 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     records.flatMap(({ key }) => key?.base64 ?? []),
   );
   const isOverwritten = [before, during].some((keys) => keys.length > 0 && keys.every((key) => after.includes(key)));
+  const longerOutageMinutes = Math.max(6, Math.ceil((2 * outageMs) / 60_000));
 
   return [
     ...Array.from(skipped, ([fault, [run]]) => `${fault} (${run!.notes.join('; ')})`),
@@ -164,6 +166,8 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     updated !== undefined &&
       isOverwritten &&
       `lost or stale updates in ${nameOf(updated)}, which later input may overwrite (give the last quarter of the records other keys)`,
+    runs.some(({ status, notes }) => status !== 'failed' && notes.includes(STILL_WAITING)) &&
+      `a longer outage of a dependency (${STILL_WAITING}; try --outage ${longerOutageMinutes}m)`,
     tested.has('broker-down') &&
       traits.has('long-retries') &&
       outageMs <= LONGEST_RETRY_MS &&

@@ -57,6 +57,7 @@ export type Trait =
   | 'response-lost'
   | 'refused-once'
   | 'terminated'
+  | 'committed-in-shutdown'
   | 'two-instances'
   | 'broker-down'
   | 'dependency-down'
@@ -166,6 +167,11 @@ export class History {
   /** Whether it has read or written any record. */
   get hasRecords(): boolean {
     return [...this.steps.values()].some(({ topic }) => topic !== undefined);
+  }
+
+  /** @param earlier a copy of `offsets` */
+  hasCommittedSince(earlier: ReadonlyMap<string, number | null>): boolean {
+    return [...this.offsets].some(([key, offset]) => earlier.get(key) !== offset);
   }
 
   /** Call this before starting an instance. */

@@ -19,8 +19,10 @@ export interface Call {
   readonly body: Buffer;
 }
 
-/** The API applies a call whose response is lost or withheld. The other faults keep the call from reaching it. */
-export type CallFault = 'HTTP 500' | 'hangs' | 'response lost' | 'response withheld';
+/** Keeps a call from reaching the API. */
+export type RequestFault = 'HTTP 500' | 'hangs';
+/** Affects a call that the API has applied. */
+export type ResponseFault = 'response lost' | 'response withheld';
 
 /** @param line starts with the method */
 export function isWrite(line: string): boolean {
@@ -39,7 +41,10 @@ export class HttpApi {
   hasInjected = false;
   /** Whether the application has given up on a call that hung. */
   hasAbandonedCall = false;
-  inject: ((call: Call) => CallFault | undefined) | undefined;
+  /** Chooses the fault for a call that has arrived. */
+  requestFault: ((call: Call) => RequestFault | undefined) | undefined;
+  /** Chooses the fault for a call that has succeeded. It never sees one that the API has declined. */
+  responseFault: ((call: Call) => ResponseFault | undefined) | undefined;
   onCall: (text: string) => void = () => {};
   /** Called for each write that has reached the API, even if it counts only once in `items`. */
   onWrite: (items: readonly Item[], isApplied: boolean) => void = () => {};
@@ -78,26 +83,28 @@ export class HttpApi {
     const text = `${call.line} ${call.body.toString('utf8', 0, SHOWN_BYTES).replace(/\s+/g, ' ')}`.trim();
     this.lines.push(call.line);
 
-    const fault = this.inject?.(call);
-    if (fault === 'hangs') {
+    const requestFault = this.requestFault?.(call);
+    if (requestFault === 'hangs') {
       response.on('close', () => (this.hasAbandonedCall = true));
-    } else if (fault === 'HTTP 500') {
+    } else if (requestFault === 'HTTP 500') {
       response.writeHead(500, JSON_TYPE).end('{"error":"injected by samsa chaos"}');
     }
-    if (fault === 'hangs' || fault === 'HTTP 500') {
+    if (requestFault !== undefined) {
       this.hasInjected = true;
-      return this.onCall(`${text} (${fault})`);
+      return this.onCall(`${text} (${requestFault})`);
     }
 
     const [status, headers, body] = await this.#respond(incoming, call.body);
+    const isApplied = status < 400;
     if (isWrite(call.line)) {
       const items = callsOf(this.name, call.line, textOf(call.body, incoming)).filter((item) => !this.#isIgnored(item));
-      const isApplied = status < 400;
       if (isApplied) {
         this.#record(call, incoming, items);
       }
       this.onWrite(items, isApplied);
     }
+
+    const fault = isApplied ? this.responseFault?.(call) : undefined;
     this.hasInjected ||= fault !== undefined;
     this.onCall(`${text} (${fault ?? status})`);
 

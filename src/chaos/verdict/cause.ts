@@ -16,6 +16,8 @@ const CAUSES = {
     'The request is acknowledged before its effect is durable. Wait for the result of the write before responding, or before marking a stored event as sent.',
   earlyExit:
     'The application exits without waiting for its output. On SIGTERM, finish the work and flush the producer before the last commit.',
+  commitOnShutdown:
+    'During its shutdown, the application commits input whose write has not succeeded. A cancelled write is a failure: leave its record uncommitted. With auto-commit, closing the consumer also commits unfinished records.',
   skippedAsDone:
     'The input is marked as done before its effect, so the retry or redelivery is skipped. The mark is typically a row, a cache key or an ID in memory. Set it last, and make the effect idempotent.',
   unsentEvent:
@@ -180,6 +182,13 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
     return traits.has('aborts') ? 'skippedAbort' : 'swallowedError';
   }
   if (isOfRequest) return 'earlyResponse';
+  if (origins.flat().some(isCommitted)) {
+    // A consumer that drops the end of a backlog never commits it, and is restarted. That restart did not cause the loss.
+    if (traits.has('backlog') && evidence.stall !== undefined) return 'overflow';
+    if (traits.has('committed-in-shutdown')) return 'commitOnShutdown';
+    // A commit before the signal may have preceded the write, or followed its failure.
+    if (traits.has('terminated') && traits.has('dependency-down')) return 'unknown';
+  }
   if (traits.has('terminated') && traits.has('write-dropped')) return 'earlyExit';
   if (readTopics.size === 0 && traits.has('write-dropped')) {
     return 'skippedAsSent';
