@@ -14,6 +14,7 @@ const pipeline: Profile = {
   requests: false,
   json: false,
   backlog: false,
+  lacksTombstones: true,
   cluster: false,
   dependencies: [],
 };
@@ -118,4 +119,10 @@ test('shards split the plan, even if their reference runs were batched different
     profiles.flatMap((profile, index) => inShard(plan(profile), `${index + 1}/3`).map(({ id }) => id));
   expect(idsIn(pipeline, pipeline, pipeline).sort()).toEqual(idsOf(pipeline).sort());
   expect(idsIn(pipeline, batched, pipeline)).toEqual(expect.arrayContaining(idsOf(batched)));
+});
+
+test('no tombstone is sent if every input topic has one among its declared records', () => {
+  const faultsOf = (profile: Profile) => plan(profile).map(({ fault }) => fault);
+  expect(faultsOf(pipeline)).toContain('tombstone');
+  expect(faultsOf({ ...pipeline, lacksTombstones: false })).not.toContain('tombstone');
 });

@@ -4,7 +4,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
-import { badRecords, copiesOfFirst, FEW_RECORDS } from '../input/records.ts';
+import { badRecords, copiesOfFirst, FEW_RECORDS, topicsWithoutTombstones } from '../input/records.ts';
 import { hasDatabase } from '../options.ts';
 import { endOf } from '../processes/application.ts';
 import { HAS_SIGNALS } from '../processes/process-tree.ts';
@@ -99,8 +99,11 @@ async function withoutBroker(run: Run, work: () => Promise<unknown>): Promise<un
 }
 
 function badRecord(value: string | null): Inject {
-  return async (run) => {
-    run.input.insert((records) => badRecords(records, value));
+  return async (run, _trial, { backlog }) => {
+    run.input.insert((records) => {
+      const topics = topicsWithoutTombstones([...records, ...backlog]);
+      return badRecords(value === null ? records.filter(({ topic }) => topics.includes(topic)) : records, value);
+    });
     if (!(await run.warmUp())) return NOT_REACHED;
     await run.act(`the input includes a record with the value ${value}`, 'bad-record');
     return undefined;

@@ -61,7 +61,7 @@ const FAULTS = {
   'fail-call': { text: 'respond with HTTP 500', needs: [], affects: ({ isApi }) => isApi },
   'lose-call-response': { text: 'lose the response', needs: [], affects: ({ hasWrites }) => hasWrites },
   malformed: { text: 'send a malformed record', needs: ['records'] },
-  tombstone: { text: 'send a tombstone', needs: ['records'] },
+  tombstone: { text: 'send a tombstone', needs: ['records', 'lacksTombstones'] },
   'empty-object': { text: 'send a record without fields', needs: ['json'] },
   'repeat-input': { text: 'send a record twice', needs: ['records'] },
   backlog: { text: 'build up a backlog,', needs: ['backlog'] },

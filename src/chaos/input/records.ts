@@ -87,6 +87,11 @@ export function badRecords(records: readonly InputRecord[], value: Json): Map<In
   return new Map(entries);
 }
 
+/** The topics for which a tombstone is a bad record, because their declared input has none. */
+export function topicsWithoutTombstones(records: readonly InputRecord[]): string[] {
+  return byTopic(records).flatMap((all) => (all.some(({ value }) => value === null) ? [] : all[0]!.topic));
+}
+
 /** Changing the last letter or digit to another digit keeps most key formats valid. */
 function unusedKey({ key }: InputRecord, records: readonly InputRecord[]): InputRecord['key'] {
   if (key === null) return null;

@@ -15,6 +15,8 @@ export interface Profile {
   /** Whether its input has JSON objects, and whether it is large. */
   readonly json: boolean;
   readonly backlog: boolean;
+  /** Whether some input topic has no tombstone among its declared records. */
+  readonly lacksTombstones: boolean;
   readonly cluster: boolean;
   readonly dependencies: readonly DependencyProfile[];
 }

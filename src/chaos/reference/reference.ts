@@ -1,7 +1,13 @@
 /** The reference is the specification: what the application does and writes in runs without faults. */
 
 import { evenWaves, laterRequests, type Wave, wavesOf } from '../input/input.ts';
-import { FEW_RECORDS, type InputRecord, isJsonObject, loadWorkload } from '../input/records.ts';
+import {
+  FEW_RECORDS,
+  type InputRecord,
+  isJsonObject,
+  loadWorkload,
+  topicsWithoutTombstones,
+} from '../input/records.ts';
 import { linesToAdd, listLine, type Setup, UntestableError } from '../options.ts';
 import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
 import { type Expected, exactly, valuesIn } from '../outputs/expected.ts';
@@ -100,6 +106,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
       requests: isDriven,
       json: records.some(isJsonObject),
       backlog: backlog.length > 0,
+      lacksTombstones: topicsWithoutTombstones([...records, ...backlog]).length > 0,
       cluster: setup.flags.brokers !== undefined,
       dependencies: dependenciesOf(setup, first, second),
     },
