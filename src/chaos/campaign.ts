@@ -16,6 +16,7 @@ import { failureLines, type Report, remarksOn } from './report/format.ts';
 import { type RunResult, resultOf } from './report/result.ts';
 import { favoursOf, gapsOf, summarize } from './report/summary.ts';
 import { unreachedBy } from './report/unreached.ts';
+import { repeatIfFrozen } from './run/freezes.ts';
 import { type Outcome, runTrial } from './trial.ts';
 import { severityOf } from './verdict/policy.ts';
 
@@ -113,7 +114,11 @@ export class Campaign {
     const { clock, saveJournal } = this.#setup;
     const startedMs = clock.now();
     const reference = await this.#referenceFor(trial);
-    const outcome = await runTrial(this.#setup, reference, trial);
+    const outcome = await repeatIfFrozen(
+      this.#setup,
+      () => runTrial(this.#setup, reference, trial),
+      (each) => resultOf(each, reference.outputs, this.#setup.flags).status === 'passed',
+    );
     for (const topic of outcome.evidence?.writtenTopics ?? []) {
       this.#writtenTopics.add(topic);
     }

@@ -6,6 +6,7 @@ import type { InitTopic } from '../../services/init/init-state.ts';
 import type { Wave } from '../input/input.ts';
 import { type Setup, UntestableError } from '../options.ts';
 import { isRecord, type Outputs } from '../outputs/item.ts';
+import { repeatIfFrozen } from '../run/freezes.ts';
 import type { History, StepCount } from '../run/history.ts';
 import { type Reading, readOutputs, readWrites } from '../run/read-outputs.ts';
 import { type Expectation, failureOf, Run } from '../run/run.ts';
@@ -60,9 +61,19 @@ export interface Sampling {
 
 /** Rejects with an `UntestableError` unless the application processes the input, and the user's commands succeed. */
 export async function takeSample(setup: Setup, sampling: Sampling): Promise<Sample> {
+  const result = await repeatIfFrozen(setup, () => runWithoutFaults(setup, sampling));
+  if ('expectation' in result) return result;
+
+  const sample = await takeSample(setup, { ...sampling, expectation: result });
+  if (!result.isBatch) sample.history.traits.add('lists-latest');
+  return sample;
+}
+
+/** Resolves to a corrected expectation if the run must be made again with it. */
+function runWithoutFaults(setup: Setup, sampling: Sampling): Promise<Sample | Expectation> {
   const { expectation, waves, earlier } = sampling;
   const isRepeated = earlier !== undefined;
-  const result = await Run.of(setup, expectation, waves, async (run): Promise<Sample | Expectation> => {
+  return Run.of(setup, expectation, waves, async (run): Promise<Sample | Expectation> => {
     const { history, input } = run;
     const watch = isRepeated ? async () => {} : watchStart(run);
     const snapshots: Outputs[] = input.isUpfront ? [(await readOutputs(run)).outputs] : [];
@@ -95,11 +106,6 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
     const dependencies = readDependencies();
     return { ...(await conclude(run, expectation, isRepeated)), dependencies, history, exits, workMs, snapshots };
   });
-  if ('expectation' in result) return result;
-
-  const sample = await takeSample(setup, { ...sampling, expectation: result });
-  if (!result.isBatch) sample.history.traits.add('lists-latest');
-  return sample;
 }
 
 /** Call this when the application has started, and the returned function before it shuts down. */
