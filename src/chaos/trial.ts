@@ -1,5 +1,5 @@
 /** Runs the application with one fault, supervises its recovery, and collects the evidence. */
-import { sleep } from '../common/async/sleep.ts';
+import { nextTurn, sleep } from '../common/async/sleep.ts';
 import { INJECT } from './faults/faults.ts';
 import type { Trial } from './faults/plan.ts';
 import { NOT_REACHED } from './faults/steps.ts';
@@ -14,7 +14,8 @@ import type { Entry } from './run/history.ts';
 import { readOutputs, readWrites } from './run/read-outputs.ts';
 import { failureOf, Run } from './run/run.ts';
 import { type Ending, type Outstanding, seconds } from './run/timing.ts';
-import { accountFor } from './verdict/account.ts';
+import { accountInSteps } from './verdict/account.ts';
+import type { Account } from './verdict/classification.ts';
 import type { Evidence } from './verdict/evidence.ts';
 import { withoutAccepted } from './verdict/policy.ts';
 import { partialEffects } from './verdict/requests.ts';
@@ -211,22 +212,21 @@ class Recovery {
       crash,
     };
     const outstanding: Outstanding | undefined =
-      stateFailure === undefined ? this.#outstandingIn(evidence) : { what: '--state to succeed', due: 'late' };
+      stateFailure === undefined ? await this.#outstandingIn(evidence) : { what: '--state to succeed', due: 'late' };
     return { evidence, stateFailure, checkLog: checked?.exit ? checked.log : [], outstanding };
   }
 
   /** The differences from the reference that may disappear if the application gets more time. */
-  #outstandingIn(evidence: Evidence): Outstanding | undefined {
+  async #outstandingIn(evidence: Evidence): Promise<Outstanding | undefined> {
     const { crash, mayStillSend, isCheckPassed, traits } = evidence;
-    const all = accountFor(this.#reference.outputs.map(assumingSequences), evidence);
+    const all = await this.#account(evidence);
     const accounts = all.map((account) => withoutAccepted(account, this.#run.setup.flags));
     // A changed value is only a warning if a paused instance or a repeated input has caused it.
     const isRepeated = traits.has('duplicate-input');
-    const missing = accounts.flatMap(({ missing, outdated, changes }) =>
-      missing.filter(
-        (item) => !(isRepeated ? changes.has(item) : traits.has('two-instances') && outdated.includes(item)),
-      ),
-    );
+    const missing = accounts.flatMap(({ missing, outdated, changes }) => {
+      const overwritten = new Set(traits.has('two-instances') ? outdated : []);
+      return missing.filter((item) => !(isRepeated ? changes : overwritten).has(item));
+    });
     // Wait longer if the missing output may still be in a database, such as an outbox table, or in an instance that is
     // backing off.
     const due = hasDatabase(this.#run.setup.flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
@@ -237,6 +237,16 @@ class Recovery {
     );
     const differs = others.length + partialEffects(accounts).length > 0;
     return differs ? { what: 'the output to match the reference', due: 'soon' } : undefined;
+  }
+
+  /** Lets the broker and the proxies, which share the event loop, respond between the steps. */
+  async #account(evidence: Evidence): Promise<Account[]> {
+    const steps = accountInSteps(this.#reference.outputs.map(assumingSequences), evidence);
+    for (;;) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      await nextTurn(this.#run.setup.clock);
+    }
   }
 }
 

@@ -21,10 +21,10 @@ export function expecting(items: readonly Item[], options: Partial<Expected> = {
 export const inTopic = (topic: string, ...items: Item[]): Item[] =>
   items.map((item, offset) => ({ partition: 0, offset, ...item, topic }));
 
-/** Judges a run that has left `items` in its topics and its state. */
-export function verdict(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}, flags: ChaosFlags = {}) {
+/** The evidence of a run that has left `items` in its topics and its state. */
+export function evidenceOf(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}): Evidence {
   const outputs = groupBy(items, ({ topic }) => topic);
-  const evidence: Evidence = {
+  return {
     outputs,
     baseline: new Map(reference.map(({ topic, items }) => [topic, items])),
     deadLetterOutputs: [],
@@ -40,6 +40,11 @@ export function verdict(reference: Expected[], items: Item[], facts: Partial<Evi
     crash: undefined,
     ...facts,
   };
+}
+
+/** Judges a run that has left `items` in its topics and its state. */
+export function verdict(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}, flags: ChaosFlags = {}) {
+  const evidence = evidenceOf(reference, items, facts);
   const trial = {
     id: 'kill:after-fetch:1',
     description: 'kill it',

@@ -1,19 +1,8 @@
 /** Compares one output of a run with the same output of the reference. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type Expected, flawsOf, identifier } from './expected.ts';
-import {
-  type Field,
-  fieldsOf,
-  type Item,
-  identityOf,
-  isCall,
-  isKeyed,
-  isPutOrDelete,
-  isRecord,
-  isWithin,
-  keyOf,
-} from './item.ts';
-import { ignoredPaths } from './scope.ts';
+import { InvertedIndex } from './inverted-index.ts';
+import { fieldsOf, type Item, identityOf, isCall, isKeyed, isPutOrDelete, keyOf } from './item.ts';
 
 export interface Difference {
   readonly missing: readonly Item[];
@@ -83,60 +72,33 @@ export function latestByKey(items: readonly Item[]): Item[] {
 export function reorderings(expected: Expected, actual: readonly Item[]): Reordering[] {
   const identify = identifier(expected);
   const sequencesOf = (items: readonly Item[]) => [...groupBy(items.filter(isKeyed), keyOf).values()];
-  const found = sequencesOf(actual).map((items) => ({ items, ids: items.map(identify) }));
-  return sequencesOf(expected.items).flatMap((items) => {
-    const wanted = items.map(identify);
-    // Match by content, because the key itself may be generated. A sequence with missing records is a loss instead.
-    const candidates = found
-      .filter((each) => each.ids.includes(wanted[0]!) && differenceOf(items, each.items, identify).missing.length === 0)
-      .map(({ items: written, ids }) => {
-        const endsWithLatest = ids.findLast((id) => wanted.includes(id)) === wanted.at(-1);
-        const isInOrder = ids.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
-        // An out-of-order update counts as stale even if later input overwrites it, because in production there may be
-        // no later input.
-        const isStale = (expected.isTable || isCall(expected)) && !(isInOrder && endsWithLatest);
-        return isStale || !isInOrder ? { expected: items, actual: written, isStale } : undefined;
-      });
-    return candidates.includes(undefined) ? [] : (candidates[0] ?? []);
-  });
-}
+  const written = new InvertedIndex(sequencesOf(actual), (items) => items.map(identify));
 
-/** Maps each of the `originals` to the most similar of the `others`, if that looks like another version of it. */
-export function pairUp(originals: readonly Item[], others: readonly Item[], expected: Expected): Map<Item, Item> {
-  const candidates = originals.flatMap((original) =>
-    others.map((other) => ({ original, other, score: similarity(original, other, expected) })),
-  );
-  const pairs = new Map<Item, Item>();
-  const taken = new Set<Item>();
-  for (const { original, other, score } of candidates.sort((a, b) => b.score - a.score)) {
-    if (score === 0 || pairs.has(original) || taken.has(other)) continue;
-    pairs.set(original, other);
-    taken.add(other);
-  }
-  return pairs;
-}
-
-/**
- * Scores how much two items have in common. Returns 0 unless they have mostly the same fields, and the same key or
- * value.
- */
-function similarity(original: Item, other: Item, expected: Expected): number {
-  const [a = [], b = []] = [original, other].map((item) =>
-    comparedFields(item, expected).filter(([path]) => !isWithin(path, ['key', 'headers'])),
-  );
-  const agreeing = (by: (field: Field) => string): number => {
-    const present = new Set(b.map(by));
-    return a.filter((field) => present.has(by(field))).length;
+  const reorderingOf = (items: readonly Item[], wanted: readonly string[]): Omit<Reordering, 'expected'>[] => {
+    const ids = new Set(wanted);
+    let first: Omit<Reordering, 'expected'> | undefined;
+    // Match by content, because the key itself may be generated.
+    for (const candidate of written.with(written.rarestFirst(ids)[0]!)) {
+      const found = candidate.map(identify).filter((id) => ids.has(id));
+      const isInOrder = found.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
+      // An out-of-order update counts as stale even if later input overwrites it, because in production there may be
+      // no later input.
+      const isStale = (expected.isTable || isCall(expected)) && !(isInOrder && found.at(-1) === wanted.at(-1));
+      if (isInOrder && !isStale) return [];
+      // A sequence with missing records is a loss instead.
+      if (differenceOf(items, candidate, identify).missing.length === 0) first ??= { actual: candidate, isStale };
+    }
+    return first === undefined ? [] : [first];
   };
-  const hasKey =
-    isRecord(original) && original.key !== null && !ignoredPaths(original, expected.ignored).includes('key');
-  const hasSameKey = hasKey && keyOf(original) === keyOf(other);
-  if (2 * agreeing(([path]) => path) < a.length || (hasKey && !hasSameKey && agreeing(String) < a.length)) return 0;
-  return Number(hasSameKey) + agreeing(String) + agreeing(withoutNumbers);
-}
 
-export function withoutNumbers([path, json]: Field): string {
-  return `${path} ${json.replace(/-?\d+(\.\d+)?/g, '0')}`;
+  const known = new Map<string, ReturnType<typeof reorderingOf>>();
+  return sequencesOf(expected.items).flatMap((items) => {
+    // A single record has no order.
+    if (items.length === 1) return [];
+    const wanted = items.map(identify);
+    const found = getOrInsert(known, wanted.join(), () => reorderingOf(items, wanted));
+    return found.map((reordering) => ({ expected: items, ...reordering }));
+  });
 }
 
 /** All values of each field, as JSON. */

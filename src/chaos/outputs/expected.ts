@@ -1,5 +1,5 @@
 /** What a run must write to one output, and which differences from that are excused. */
-import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { splitScope } from '../options.ts';
 import {
   hasTimestamp,
@@ -11,7 +11,7 @@ import {
   type Token,
   tokensIn,
 } from './generated.ts';
-import { type Field, fieldsOf, type Item, isWithin, textOf } from './item.ts';
+import { type Field, fieldsOf, type Item, identityOf, isWithin, textOf } from './item.ts';
 import { ignoredPaths, isInOutput } from './scope.ts';
 
 export interface Expected {
@@ -61,6 +61,9 @@ export function exactly(topic: string, items: readonly Item[]): Expected {
 }
 
 export function ignoring(expected: Expected, paths: readonly string[]): Expected {
+  if (paths.length === 0) {
+    return expected;
+  }
   const masked = expected.masked.filter((path) => !paths.includes(path));
   return { ...expected, masked, ignored: [...new Set([...expected.ignored, ...paths])] };
 }
@@ -142,38 +145,68 @@ export function generatedIdsOf(item: Item, expected: Expected): IdField[] {
 }
 
 /** Returns a function whose result is equal for items that differ only in what is ignored. */
-export function identifier(expected: Expected): (item: Item) => string {
-  return (item) => JSON.stringify(comparedFields(item, expected));
-}
+export const identifier = memoize((expected: Expected): ((item: Item) => string) =>
+  expected.ignored.length === 0 ? identityOf : memoize((item) => JSON.stringify(comparedFields(item, expected))),
+);
 
 /**
  * Checks what must hold even for an ignored field: it is still there, it has the same type, and items with different
  * IDs have not come to share one. Returns the offending items, with descriptions such as `key (reused)`.
  */
 export function flawsOf(expected: Expected, actual: readonly Item[]): Map<Item, string[]> {
+  if (expected.ignored.length === 0) {
+    return new Map();
+  }
   const identify = identifier(expected);
   const byIdentity = groupBy(expected.items, identify);
-  const owners = new Map<string, string[]>();
-  const flawAt = (path: string, item: Item, originals: readonly Item[]): string | undefined => {
+  const fieldsIn = memoize((originals: readonly Item[]) => ignoredFieldsOf(originals, expected));
+  const owners = new Map<string, ReadonlySet<string>>();
+
+  const flawAt = ({ path, values, types }: IgnoredField, item: Item): string | undefined => {
     const json = valueAt(item, path);
-    const wanted = originals.map((each) => valueAt(each, path));
-    const types = wanted.map(typeOf);
-    if (types.includes('empty')) return undefined;
-    if (!types.includes(typeOf(json))) return `${path} (missing, or of another type)`;
+    if (types.has('empty')) return undefined;
+    if (!types.has(typeOf(json))) return `${path} (missing, or of another type)`;
     const isId = hasUuid(json) || (mayHoldId(path, expected) && !hasTimestamp(json));
     // The records of one batch may share a header such as a trace ID.
     if (!isId || isWithin(path, ['headers'])) return undefined;
-    const owner = getOrInsert(owners, `${path} ${json}`, () => wanted);
-    return owner.some((id) => wanted.includes(id)) ? undefined : `${path} (reused)`;
+    const owner = getOrInsert(owners, `${path} ${json}`, () => values);
+    return overlap(owner, values) ? undefined : `${path} (reused)`;
   };
   const entries = actual.map((item) => {
-    const originals = byIdentity.get(identify(item)) ?? [];
-    const paths = new Set(originals.flatMap(fieldsOf).map(([path]) => path));
-    const ignored = ignoredPaths(item, expected.ignored);
-    const flaws = [...paths].flatMap((path) => (isWithin(path, ignored) && flawAt(path, item, originals)) || []);
+    const originals = byIdentity.get(identify(item));
+    const flaws = originals === undefined ? [] : fieldsIn(originals).flatMap((field) => flawAt(field, item) ?? []);
     return [item, flaws.filter((flaw) => !expected.toleratedFlaws.includes(flaw))] as const;
   });
   return new Map(entries.filter(([, flaws]) => flaws.length > 0));
+}
+
+/** An ignored field, with the values and types that it has in equal items of the reference. */
+interface IgnoredField {
+  readonly path: string;
+  readonly values: ReadonlySet<string>;
+  readonly types: ReadonlySet<string>;
+}
+
+function ignoredFieldsOf(originals: readonly Item[], expected: Expected): IgnoredField[] {
+  const ignored = ignoredPaths(originals[0]!, expected.ignored);
+  const paths = new Set(originals.flatMap(fieldsOf).map(([path]) => path));
+  return [...paths]
+    .filter((path) => isWithin(path, ignored))
+    .map((path) => {
+      const values = originals.map((item) => valueAt(item, path));
+      return { path, values: new Set(values), types: new Set(values.map(typeOf)) };
+    });
+}
+
+/** Whether two sets have a value in common. */
+export function overlap(first: ReadonlySet<string>, second: ReadonlySet<string>): boolean {
+  if (first.size > second.size) {
+    return overlap(second, first);
+  }
+  for (const value of first) {
+    if (second.has(value)) return true;
+  }
+  return false;
 }
 
 export function valueAt(item: Item, path: string): string {

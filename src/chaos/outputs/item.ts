@@ -1,6 +1,7 @@
 /** The one shape that all outputs share: a record of a topic, a row that `--state` printed, or a call to an API. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../../protocol/json.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { count } from '../../common/collections/wording.ts';
 
 /** Binary data is `{base64}`. A row has only a value. The key of a call is its method and path. */
@@ -29,7 +30,6 @@ export type Field = readonly [path: string, json: string];
 
 /** Marks the string that stands in for a number which JavaScript would round. */
 const LONG_NUMBER = '\uffff';
-const parsedFields = new WeakMap<Item, readonly Field[]>();
 
 export function isRow({ topic }: Pick<Item, 'topic'>): boolean {
   return topic.startsWith('(state');
@@ -106,10 +106,7 @@ function hasList(value: unknown): boolean {
 }
 
 /** The fields of an item, sorted by path. JSON is parsed wherever it occurs. The columns of a row count from 1. */
-export function fieldsOf(item: Item): readonly Field[] {
-  if (!parsedFields.has(item)) parsedFields.set(item, parseFields(item));
-  return parsedFields.get(item)!;
-}
+export const fieldsOf: (item: Item) => readonly Field[] = memoize(parseFields);
 
 function parseFields(item: Item): Field[] {
   const fields: Field[] = [];
@@ -154,12 +151,10 @@ export function textOf(json: string): string {
 
 /** Whether `path` is one of `parts`, or lies inside one. */
 export function isWithin(path: string, parts: readonly string[]): boolean {
-  return parts.some((part) => `${path}.`.startsWith(`${part}.`));
+  return parts.some((part) => path.startsWith(part) && (path.length === part.length || path[part.length] === '.'));
 }
 
-export function identityOf(item: Item): string {
-  return JSON.stringify(fieldsOf(item));
-}
+export const identityOf = memoize((item: Item): string => JSON.stringify(fieldsOf(item)));
 
 /** A PUT and a DELETE of one path have the same key. */
 export function keyOf(item: Item): string {

@@ -1,4 +1,5 @@
 /** Names the output of an item, for the lines that the user is advised to add. */
+import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { type Expected, valueAt } from './expected.ts';
 import { tokensIn } from './generated.ts';
 import { type Item, isCall, isRow, nameOf } from './item.ts';
@@ -28,19 +29,34 @@ export function ignoreEntries(path: string, items: readonly Item[], reference: r
 }
 
 function isParameter(segments: readonly string[], index: number, expected: Expected): boolean {
-  const { items, constants, inputValues } = expected;
+  const { constants, inputValues } = expected;
   const segment = segments[index]!;
-  const hasNumber = (text: string): boolean => /\d/.test(text) && !/^v\d+$/.test(text);
   const isGenerated = tokensIn(segment).some(({ text }) => !constants.has(text));
   if (hasNumber(segment) && (isGenerated || inputValues.has(segment))) {
     return true;
   }
 
   // Any other segment is a parameter only if the reference has the same call with another value in its place.
-  const mayVary = (text: string): boolean => hasNumber(text) || inputValues.has(text);
-  const routeOf = (all: readonly string[]): string => all.map((each) => (mayVary(each) ? '*' : each)).join('/');
-  const route = routeOf(segments);
-  return (
-    mayVary(segment) && items.map(segmentsOf).some((other) => routeOf(other) === route && other[index] !== segment)
-  );
+  const values = segmentsByRoute(expected).get(routeOf(segments, expected))?.[index];
+  return mayVary(segment, expected) && values !== undefined && values.size > Number(values.has(segment));
+}
+
+/** For each route of the reference, the values that each of its segments has. */
+const segmentsByRoute = memoize((expected: Expected) => {
+  const routes = groupBy(expected.items.map(segmentsOf), (segments) => routeOf(segments, expected));
+  const valuesIn = (calls: readonly string[][]) =>
+    calls[0]!.map((_, index) => new Set(calls.map((each) => each[index])));
+  return new Map(Array.from(routes, ([route, calls]) => [route, valuesIn(calls)]));
+});
+
+function routeOf(segments: readonly string[], expected: Expected): string {
+  return segments.map((each) => (mayVary(each, expected) ? '*' : each)).join('/');
+}
+
+function mayVary(segment: string, { inputValues }: Expected): boolean {
+  return hasNumber(segment) || inputValues.has(segment);
+}
+
+function hasNumber(segment: string): boolean {
+  return /\d/.test(segment) && !/^v\d+$/.test(segment);
 }

@@ -1,14 +1,7 @@
 /** Derives the expected outputs from runs without faults: what they agree on, and which request causes what. */
+import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { linesToAdd, listLine, UntestableError } from '../options.ts';
-import {
-  compare,
-  type Difference,
-  differenceOf,
-  isEquivalent,
-  pairUp,
-  reorderings,
-  varyingParts,
-} from '../outputs/compare.ts';
+import { compare, type Difference, differenceOf, isEquivalent, reorderings, varyingParts } from '../outputs/compare.ts';
 import {
   comparedFields,
   type Expected,
@@ -21,6 +14,7 @@ import {
 } from '../outputs/expected.ts';
 import { describeItem, type Item, identityOf, isRecord, isWithin, keyOf } from '../outputs/item.ts';
 import { ignoreEntries } from '../outputs/output-name.ts';
+import { pairUp } from '../outputs/pairs.ts';
 import type { Trait } from '../run/history.ts';
 import { excuseGeneratedFields } from './generated-fields.ts';
 
@@ -36,11 +30,13 @@ export function attribute(stages: readonly Stage[], isTable: boolean): Item[] {
   const absent = stages.map((stage) => new Set(differenceOf(items, stage.items).missing));
   const requestOf = (item: Item) => stages[absent.findIndex((each) => !each.has(item))]!.request;
   const writers = writersOf(stages);
+  const byKey = groupBy(items, keyOf);
+  const requestsOf = memoize((updates: readonly Item[]) => [...new Set(updates.map(requestOf))]);
   return items.map((item) => {
     const request = requestOf(item);
     if (request === undefined) return item;
-    const updates = isTable && item.key !== null ? items.filter((other) => keyOf(other) === keyOf(item)) : undefined;
-    const all = new Set(updates?.map(requestOf) ?? writers.get(identityOf(item)));
+    const updates = isTable && item.key !== null ? byKey.get(keyOf(item)) : undefined;
+    const all = new Set(updates === undefined ? writers.get(identityOf(item)) : requestsOf(updates));
     return { ...item, request, ...(all.size > 1 && { contributors: [...all].filter((each) => each !== undefined) }) };
   });
 }
@@ -99,11 +95,11 @@ function toleratingFlaws(expected: Expected, other: readonly Item[]): Expected {
 /** Finds the fields that shift in a run that left out one request: generated IDs, and values such as a balance. */
 export function agreeWithout(request: number, expected: Expected, other: readonly Item[], traits: ReadonlySet<Trait>) {
   const totals = expected.items.filter(({ contributors }) => contributors !== undefined);
-  const items = expected.items.filter((item) => item.request !== request && !totals.includes(item));
+  const items = expected.items.filter((item) => item.request !== request && item.contributors === undefined);
   if (items.length === 0 && totals.length > 0) return expected;
   const { unexpected } = compare({ ...expected, items, isTable: false }, other);
-  const otherTotals = [...pairUp(totals, unexpected, expected).values()];
-  const rest = other.filter((item) => !otherTotals.includes(item));
+  const otherTotals = new Set(pairUp(totals, unexpected, expected).values());
+  const rest = other.filter((item) => !otherTotals.has(item));
 
   const { ignored, isOrdered } = agree({ ...expected, items }, rest, traits, excuseAllFields);
   const shifted = ignored.filter((path) => !expected.ignored.includes(path));

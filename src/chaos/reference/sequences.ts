@@ -2,7 +2,7 @@
  * Finds the IDs that come from a database sequence. They are the same in all runs without faults, but a rollback skips
  * a value. Candidates are chosen by their name and consecutive values, and confirmed by a run with less input.
  */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
+import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { linesToAdd, listLine, UntestableError } from '../options.ts';
 import { valuesByPath } from '../outputs/compare.ts';
 import {
@@ -78,15 +78,20 @@ export function checkForeignKeys(outputs: readonly Expected[]): void {
   }
 }
 
-export function assumingSequences(expected: Expected): Expected {
-  return withGeneratedIds(expected, suspectedSequences(expected));
-}
+export const assumingSequences = memoize(
+  (expected: Expected): Expected => withGeneratedIds(expected, suspectedSequences(expected)),
+);
 
 /** Ignores the suspected fields that have other values in `partial`, the output for only the end of the input. */
 export function withProvenSequences(expected: Expected, partial: readonly Item[]): Expected {
   const identify = identifier(assumingSequences(expected));
   const originals = groupBy(expected.items, identify);
-  const hasShifted = (path: string): boolean =>
-    partial.some((item) => originals.get(identify(item))?.every((each) => valueAt(each, path) !== valueAt(item, path)));
+  const hasShifted = (path: string): boolean => {
+    const valuesOf = memoize((items: readonly Item[]) => new Set(items.map((item) => valueAt(item, path))));
+    return partial.some((item) => {
+      const equal = originals.get(identify(item));
+      return equal !== undefined && !valuesOf(equal).has(valueAt(item, path));
+    });
+  };
   return withGeneratedIds(expected, suspectedSequences(expected).filter(hasShifted));
 }

@@ -3,35 +3,66 @@
  * documented convention or a run without faults explains it. If only a heuristic does, it becomes a question for the
  * user. The checkers judge the rest.
  */
-import type { Expected } from '../outputs/expected.ts';
+import { type Expected, identifier } from '../outputs/expected.ts';
+import { identityOf } from '../outputs/item.ts';
+import { mapInSteps, runToEnd, type Steps } from '../outputs/steps.ts';
 import { classifyExtraItems, pairChangedItems } from './changes.ts';
 import type { Account } from './classification.ts';
 import { excuseDeadLetters, mayBeDeadLettered } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { checkGeneratedIds, noteDuplicateIds } from './generated-ids.ts';
 import { askAboutSkippedUpdates, excuseOrderAcrossPartitions } from './order.ts';
+import { originsOf, wordsOfInput } from './origins.ts';
 import { compareAcknowledged } from './requests.ts';
 
 /** Returns one account for each output of the reference. */
 export function accountFor(reference: readonly Expected[], evidence: Evidence): Account[] {
+  return runToEnd(accountInSteps(reference, evidence));
+}
+
+/** Like `accountFor`, but yields between short steps, so that the broker can respond while a run is being judged. */
+export function* accountInSteps(reference: readonly Expected[], evidence: Evidence): Steps<Account[]> {
+  // Most of the time goes into parsing items and finding their origins. Both are memoized, so do them ahead.
+  yield* mapInSteps([...evidence.outputs.values(), ...evidence.baseline.values()].flat(), identityOf);
+  for (const expected of reference) {
+    yield* mapInSteps([...expected.items, ...(evidence.outputs.get(expected.topic) ?? [])], identifier(expected));
+  }
+
   // Find what is missing, unexpected, duplicated or reordered. A failed request need not have had its effects.
   let accounts = reference.map((expected) => compareAcknowledged(expected, evidence));
+  yield* findOriginsAhead(accounts, evidence);
 
   // A missing item is not lost if a dead letter holds it or its input.
-  accounts = accounts.map((account) => excuseDeadLetters(account, reference, evidence));
+  accounts = yield* excuseDeadLetters(accounts, reference, evidence);
   const hasDeadLetters = accounts.some(mayBeDeadLettered);
+  yield;
 
   // An unexpected item is either another version of a missing one, or extra.
-  accounts = accounts.map((account) => pairChangedItems(account, evidence, hasDeadLetters));
+  for (const [index, account] of accounts.entries()) {
+    accounts[index] = yield* pairChangedItems(account, evidence, hasDeadLetters);
+  }
   accounts = accounts.map((account) => classifyExtraItems(account, evidence, hasDeadLetters));
+  yield;
 
   // A missing PUT or DELETE may not matter if a later one replaces it.
   accounts = accounts.map(askAboutSkippedUpdates);
 
   // Kafka guarantees order only within a partition.
   accounts = accounts.map((account) => excuseOrderAcrossPartitions(account, evidence));
+  yield;
 
   // The comparison has left out generated IDs, so check how they relate to each other.
   accounts = checkGeneratedIds(accounts);
+  yield;
   return accounts.map(noteDuplicateIds);
+}
+
+function* findOriginsAhead(accounts: readonly Account[], evidence: Evidence): Steps {
+  yield;
+  const inputs = [...evidence.readTopics].flatMap((topic) => evidence.outputs.get(topic) ?? []);
+  for (const { expected, missing, unexpected, reorderings } of accounts) {
+    if (missing.length + reorderings.length === 0) continue;
+    yield* mapInSteps(inputs, wordsOfInput);
+    yield* mapInSteps([...expected.items, ...unexpected], (item) => originsOf(item, evidence, expected.ignored));
+  }
 }

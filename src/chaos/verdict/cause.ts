@@ -151,9 +151,10 @@ function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evi
 function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   const { traits, crash, readTopics } = evidence;
   const missing = accounts.flatMap((account) => account.missing);
-  const origins = accounts.flatMap(({ missing, expected }) =>
-    missing.map((item) => originsOf(item, evidence, expected.ignored).flat()),
+  const distinctOrigins = new Set(
+    accounts.flatMap(({ missing, expected }) => missing.map((item) => originsOf(item, evidence, expected.ignored))),
   );
+  const origins = Array.from(distinctOrigins, ({ records }) => records);
   // Check whether the loss happened while handling a `--drive` request, before any consumer was involved.
   const isOfRequest =
     missing.some(({ request }) => request !== undefined) &&

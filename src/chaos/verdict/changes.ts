@@ -1,12 +1,14 @@
 /** Classifies the items that the reference does not have. */
-import { pairUp, withoutNumbers } from '../outputs/compare.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type Expected, identifier } from '../outputs/expected.ts';
 import { countItems, describeItem, type Item, isRow, nameOf } from '../outputs/item.ts';
+import { pairUpInSteps, withoutNumbers } from '../outputs/pairs.ts';
+import type { Steps } from '../outputs/steps.ts';
 import type { Trait } from '../run/history.ts';
 import { type Account, accepting, type Question } from './classification.ts';
 import { isDeadLetter } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
-import { originsOf, partitionOf } from './origins.ts';
+import { type Origins, originsOf, partitionOf } from './origins.ts';
 import { hasFailedRequest } from './requests.ts';
 
 /** In these runs the application has seen an error. The reference does not show how it reports one. */
@@ -24,7 +26,7 @@ const ERRORS: readonly Trait[] = [
  * Pairs missing items with similar unexpected ones, to report them as changed rather than lost. Pairing never excuses a
  * missing item.
  */
-export function pairChangedItems(account: Account, evidence: Evidence, hasDeadLetters: boolean): Account {
+export function* pairChangedItems(account: Account, evidence: Evidence, hasDeadLetters: boolean): Steps<Account> {
   const { expected } = account;
   const isMutable = expected.isTable || isRow(expected);
   const hasSkippedInput = hasDeadLetters || evidence.traits.has('bad-record');
@@ -34,7 +36,7 @@ export function pairChangedItems(account: Account, evidence: Evidence, hasDeadLe
   const outdated: Item[] = [];
   const questions = [...account.questions];
   const inQuestion = new Set<Item>();
-  for (const [item, found] of pairUp(account.missing, account.unexpected, expected)) {
+  for (const [item, found] of yield* pairUpInSteps(account.missing, account.unexpected, expected)) {
     const isOutdated = isMutable && isEarlierVersion(found, item, expected, evidence);
     const ask = (name: 'shifted-total' | 'overwritten', question: string): void => {
       const text = `${describeItem(item)} became ${describeItem(found)}. ${question}`;
@@ -66,10 +68,10 @@ export function classifyExtraItems(account: Account, evidence: Evidence, hasDead
   const hasFailedInput = hasDeadLetters || hasFailedRequest(evidence);
   const hasSeenError = ERRORS.some((trait) => evidence.traits.has(trait));
   const identify = identifier(expected);
-  const identities = new Set(expected.items.map(identify));
 
   const changed = [...account.changes.values()];
-  const unpaired = account.unexpected.filter((item) => !changed.includes(item));
+  const paired = new Set(changed);
+  const unpaired = account.unexpected.filter((item) => !paired.has(item));
   const excused: Item[] = [];
   const extra: Item[] = [];
   const questions = [...account.questions];
@@ -80,7 +82,7 @@ export function classifyExtraItems(account: Account, evidence: Evidence, hasDead
       extra.push(item);
     } else if (hasFailedInput) {
       excused.push(item);
-    } else if (identities.has(identify(item))) {
+    } else if (identitiesIn(expected).has(identify(item))) {
       // This is a copy of an expected item with a flaw in an ignored field, such as a reused ID.
       changed.push(item);
     } else if (hasSeenError) {
@@ -114,15 +116,24 @@ function isEarlierVersion(found: Item, item: Item, expected: Expected, evidence:
   if (identity === identify(item)) {
     return false;
   }
-  if ([...expected.superseded, ...expected.items].some((each) => identify(each) === identity)) {
+  if (identitiesIn(expected).has(identity) || supersededIn(expected).has(identity)) {
     return true;
   }
 
-  const earlier = originsOf(found, evidence, expected.ignored).flat();
-  const later = originsOf(item, evidence, expected.ignored).flat();
-  return earlier.length > 0 && earlier.every((first) => later.every((second) => precedes(first, second)));
+  const earlier = offsetRangeOf(originsOf(found, evidence, expected.ignored));
+  const later = offsetRangeOf(originsOf(item, evidence, expected.ignored));
+  return earlier !== null && earlier.partition === later?.partition && earlier.last < later.first;
 }
 
-function precedes(first: Item, second: Item): boolean {
-  return partitionOf(first) === partitionOf(second) && first.offset! < second.offset!;
-}
+const identitiesIn = memoize((expected: Expected) => new Set(expected.items.map(identifier(expected))));
+const supersededIn = memoize((expected: Expected) => new Set(expected.superseded.map(identifier(expected))));
+
+/** Null unless all records are in one partition. */
+const offsetRangeOf = memoize(({ records }: Origins) => {
+  const [partition, ...others] = new Set(records.map(partitionOf));
+  if (partition === undefined || others.length > 0) {
+    return null;
+  }
+  const offsets = records.map(({ offset }) => offset!).sort((a, b) => a - b);
+  return { partition, first: offsets[0]!, last: offsets.at(-1)! };
+});

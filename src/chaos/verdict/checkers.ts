@@ -88,10 +88,10 @@ const nothingLost: Checker = (accounts, evidence) => {
   }
 
   const absent = accounts.flatMap(({ missing, changes }) => missing.filter((item) => !changes.has(item)));
-  const updates = accounts.flatMap((account) => lostUpdates(account, evidence));
+  const updates = new Set(accounts.flatMap((account) => lostUpdates(account, evidence)));
   const lost = [...absent, ...updates];
   const countLost = (items: readonly Item[]): string => {
-    const whole = items.filter((item) => !updates.includes(item));
+    const whole = items.filter((item) => !updates.has(item));
     const updateCount = items.length - whole.length;
     return [countItems(whole), updateCount > 0 && count(updateCount, 'update')].filter(Boolean).join(' and ');
   };
@@ -123,7 +123,8 @@ const nothingChanged: Checker = (accounts, evidence) => {
   const { traits } = evidence;
   const changed = accounts.flatMap((account) => {
     const earlier = [...account.outdated, ...lostUpdates(account, evidence)].map((item) => account.changes.get(item));
-    return account.unexpected.filter((item) => !earlier.includes(item) && !account.extra.includes(item));
+    const reportedElsewhere = new Set([...earlier, ...account.extra]);
+    return account.unexpected.filter((item) => !reportedElsewhere.has(item));
   });
   const extra = traits.has('bad-record') ? [] : accounts.flatMap((account) => account.extra);
   const overwritten = traits.has('two-instances') ? accounts.flatMap(({ outdated }) => outdated) : [];
@@ -143,8 +144,9 @@ const nothingChanged: Checker = (accounts, evidence) => {
 };
 
 function describeChanges(items: readonly Item[], accounts: readonly Account[]): string {
+  const described = new Set(items);
   const fields = accounts.flatMap(({ changes, expected, actual }) => {
-    const pairs = new Map([...changes].filter(([, found]) => items.includes(found)));
+    const pairs = new Map([...changes].filter(([, found]) => described.has(found)));
     const flaws = flawsOf(expected, actual);
     return [
       ...varyingParts([...pairs.keys()], [...pairs.values()], expected),
@@ -173,7 +175,8 @@ function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
     const outputs = accounts.filter(({ expected }) => isOfKind(expected));
     const copies = outputs.flatMap(({ duplicates }) => duplicates);
     const describe = (items: readonly Item[]): string => {
-      const affected = outputs.filter(({ duplicates }) => duplicates.some((item) => items.includes(item)));
+      const described = new Set(items);
+      const affected = outputs.filter(({ duplicates }) => duplicates.some((item) => described.has(item)));
       const hasNewIds = affected.flatMap(idsThatDifferInDuplicates).length > 0;
       return `${countItems(items)} ${problem}${hasNewIds ? ' with different IDs' : ''}`;
     };

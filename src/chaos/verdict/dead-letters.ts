@@ -1,13 +1,15 @@
 /** Looks for missing output among the dead letters, which may be records, rows or calls. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { differenceOf } from '../outputs/compare.ts';
 import { type Expected, identifier } from '../outputs/expected.ts';
-import { describeItem, type Field, fieldsOf, type Item, isRecord, isWithin, keyOf } from '../outputs/item.ts';
+import { describeItem, type Item, isRecord } from '../outputs/item.ts';
 import { outputNameOf } from '../outputs/output-name.ts';
-import { ignoredPaths, isInOutput } from '../outputs/scope.ts';
+import { isInOutput } from '../outputs/scope.ts';
+import { mapInSteps, type Steps } from '../outputs/steps.ts';
 import { type Account, accepting, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
-import { originsOf } from './origins.ts';
+import { contentOf, holdersOf, withDistinctContent, withoutHolders } from './holders.ts';
+import { type Origins, originsOf } from './origins.ts';
 import { assignLetters } from './unmatched-letters.ts';
 
 const CONVENTIONAL_NAME = /(^|[._-])(dlq|dlt|dead[._-]?letters?([._-]?(queue|topic))?)$/i;
@@ -20,6 +22,15 @@ interface Destination {
   readonly items: readonly Item[];
   /** Its items after the reference run. */
   readonly baseline: readonly Item[];
+}
+
+/** The letters that hold a missing item or its input. */
+interface Letters {
+  /** Those that hold the item, and those that hold its input. Items with the same origins share the second list. */
+  readonly lists: readonly (readonly Item[])[];
+  readonly first: Item | undefined;
+  /** False if the letters could also belong to a similar item. */
+  readonly isCertain: boolean;
 }
 
 export function hasDeadLetterName(topic: string): boolean {
@@ -35,13 +46,28 @@ export function mayBeDeadLettered({ deadLettered, questions }: Account): boolean
   return deadLettered.length > 0 || questions.some(({ problem }) => problem === 'lost');
 }
 
-export function excuseDeadLetters(account: Account, reference: readonly Expected[], evidence: Evidence): Account {
-  if (account.missing.length === 0) {
-    return account;
+export function* excuseDeadLetters(
+  accounts: readonly Account[],
+  reference: readonly Expected[],
+  evidence: Evidence,
+): Steps<Account[]> {
+  const hasMissing = ({ missing }: Account): boolean => missing.length > 0;
+  const destinations = accounts.some(hasMissing) ? destinationsIn(reference, evidence) : [];
+  const results: Account[] = [];
+  for (const account of accounts) {
+    results.push(hasMissing(account) ? yield* excuseIn(account, destinations, reference, evidence) : account);
   }
+  return results;
+}
+
+function* excuseIn(
+  account: Account,
+  destinations: readonly Destination[],
+  reference: readonly Expected[],
+  evidence: Evidence,
+): Steps<Account> {
   const { expected } = account;
   const nameOf = (item: Item): string => outputNameOf(item, reference);
-  const destinations = destinationsIn(reference, evidence);
   const declared = destinations.filter(({ isDeclared }) => isDeclared);
   // A topic that the application also reads is a retry topic, so it does not count as a possible dead-letter topic.
   const undeclared = destinations.filter(({ name, isDeclared }) => !isDeclared && !evidence.readTopics.has(name));
@@ -49,25 +75,30 @@ export function excuseDeadLetters(account: Account, reference: readonly Expected
   // Excuse the items that certainly have a dead letter.
   const deadLettered: Item[] = [];
   const excuses = [...account.excuses];
-  const ambiguous = new Map<Item, readonly Item[]>();
-  for (const item of account.missing) {
-    const { letters, isCertain } = findLetters(item, declared, account, evidence);
+  const ambiguous = new Map<Item, Letters['lists']>();
+  const letters = yield* mapInSteps(account.missing, letterFinder(declared, account, evidence));
+  for (const [index, item] of account.missing.entries()) {
+    const { lists, first, isCertain } = letters[index]!;
     if (isCertain) {
       deadLettered.push(item);
-      excuses.push(`good input that went to ${nameOf(letters[0]!)}, from which someone must replay it`);
+      excuses.push(`good input that went to ${nameOf(first!)}, from which someone must replay it`);
     } else {
-      ambiguous.set(item, letters);
+      ambiguous.set(item, lists);
     }
   }
 
   // Ask about those that may have one. The rest are lost, whatever the answers.
-  const unmatched = declared.flatMap((destination) => unmatchedLetters(destination, expected, evidence));
-  const assigned = assignLetters(ambiguous, unmatched, expected, evidence);
+  const unmatched: Item[][] = [];
+  for (const destination of ambiguous.size === 0 ? [] : declared) {
+    unmatched.push(yield* unmatchedLetters(destination, expected, evidence));
+  }
+  const copies = yield* mapInSteps([...ambiguous.keys()], letterFinder(undeclared, account, evidence));
+  const assigned = yield* assignLetters(ambiguous, unmatched.flat(), expected, evidence);
   const missing: Item[] = [];
   const questions = [...account.questions];
-  for (const item of ambiguous.keys()) {
+  for (const [index, item] of [...ambiguous.keys()].entries()) {
     const letter = assigned.get(item);
-    const [copy] = findLetters(item, undeclared, account, evidence).letters;
+    const copy = copies[index]!.first;
     if (letter !== undefined) {
       questions.push(askAboutLetter(item, letter));
     } else if (copy !== undefined) {
@@ -107,83 +138,72 @@ function destinationsIn(reference: readonly Expected[], evidence: Evidence): Des
   });
 }
 
-/**
- * Finds the letters that hold a missing item or its input. Copies that the reference has too do not count. The result is
- * not certain if the letters could also belong to a similar item.
- */
-function findLetters(
-  item: Item,
-  destinations: readonly Destination[],
-  { expected, missing }: Account,
-  evidence: Evidence,
-) {
-  const copiesOf = (original: Item, siblings: readonly Item[], ignored: readonly string[] = []): Item[] => {
-    const holdsOriginal = holderOf(original, siblings, ignored);
-    return destinations
-      .filter(({ name }) => !isInOutput(original, name) && !isInOutput(item, name))
-      .filter(({ baseline }) => !baseline.some(holdsOriginal))
-      .flatMap(({ items }) => items.filter(holdsOriginal));
-  };
-  const ofItem = copiesOf(item, expected.items, expected.ignored);
-  const ofOrigins = originsOf(item, evidence, expected.ignored).map((records) =>
-    records.map((record) => copiesOf(record, evidence.outputs.get(record.topic)!)),
-  );
-  const letters = [...new Set([...ofItem, ...ofOrigins.flat(2)])];
-
-  const coversEveryOrigin = ofOrigins.some((candidates) => candidates.every(({ length }) => length > 0));
-  if (ofItem.length === 0 && !coversEveryOrigin) {
-    return { letters, isCertain: false };
-  }
+/** Returns a function that finds the letters for a missing item of the account. */
+function letterFinder(all: readonly Destination[], { expected, missing }: Account, evidence: Evidence) {
   const identify = identifier(expected);
-  const equalItems = missing.filter((each) => identify(each) === identify(item));
-  return { letters, isCertain: letters.length >= equalItems.length };
+  const byIdentity = groupBy(missing, identify);
+  const inputFinders = new Map<string, ReturnType<typeof inputLetterFinder>>();
+
+  const find = memoize((equalItems: readonly Item[]): Letters => {
+    const item = equalItems[0]!;
+    const destinations = all.filter(({ name }) => !isInOutput(item, name));
+    if (destinations.length === 0) {
+      return { lists: [], first: undefined, isCertain: false };
+    }
+
+    const names = destinations.map(({ name }) => name).join();
+    const findForInput = getOrInsert(inputFinders, names, () => inputLetterFinder(destinations, evidence));
+    const ofInput = findForInput(originsOf(item, evidence, expected.ignored));
+    const ofItem = copiesOf(item, destinations, expected.items, expected.ignored);
+
+    const count = ofInput.letters.length + new Set(ofItem.filter((letter) => !ofInput.has(letter))).size;
+    const isCertain = (ofItem.length > 0 || ofInput.coversEveryOrigin) && count >= equalItems.length;
+    return { lists: [ofItem, ofInput.letters], first: ofItem[0] ?? ofInput.letters[0], isCertain };
+  });
+  return (item: Item): Letters => find(byIdentity.get(identify(item))!);
+}
+
+function inputLetterFinder(destinations: readonly Destination[], { outputs }: Evidence) {
+  return memoize(({ byTopic }: Origins) => {
+    const copies = byTopic.map((records) =>
+      withDistinctContent(records).map((record) => copiesOf(record, destinations, outputs.get(record.topic)!, [])),
+    );
+    const letters = new Set(copies.flat(2));
+    return {
+      letters: [...letters],
+      has: (letter: Item): boolean => letters.has(letter),
+      coversEveryOrigin: copies.some((ofTopic) => ofTopic.every(({ length }) => length > 0)),
+    };
+  });
+}
+
+/** Finds the letters that hold a record. Copies that the reference has too do not count. */
+function copiesOf(
+  record: Item,
+  destinations: readonly Destination[],
+  siblings: readonly Item[],
+  ignored: readonly string[],
+): Item[] {
+  const content = contentOf(record, siblings, ignored);
+  return destinations
+    .filter(({ name, baseline }) => !isInOutput(record, name) && holdersOf(content, baseline).length === 0)
+    .flatMap(({ items }) => holdersOf(content, items));
 }
 
 /** Returns the new dead letters that contain no known record in full, as when they have only its ID. */
-function unmatchedLetters(
+function* unmatchedLetters(
   destination: Destination,
   { items, ignored }: Expected,
   { outputs, readTopics }: Evidence,
-): Item[] {
+): Steps<Item[]> {
   const inputs = [...readTopics].flatMap((topic) => (topic === destination.name ? [] : (outputs.get(topic) ?? [])));
-  const holders = [...inputs, ...items].map((record) => holderOf(record, [], ignored));
-  const isUnmatched = (letter: Item): boolean => !holders.some((holds) => holds(letter));
-
-  const before = destination.baseline.filter(isUnmatched);
-  const after = destination.items.filter(isUnmatched);
+  const contents = yield* mapInSteps([...inputs, ...items], (record) => contentOf(record, [], ignored));
+  const before = withoutHolders(contents, destination.baseline);
+  const after = withoutHolders(contents, destination.items);
   if (after.length <= before.length) {
     return [];
   }
   const { unexpected, duplicates } = differenceOf(before, after);
   // Copy the duplicates, so that equal letters count separately.
   return [...unexpected, ...duplicates.map((letter) => ({ ...letter }))];
-}
-
-/** Returns a predicate for dead letters that contain the record's whole value, unchanged or in an envelope. */
-function holderOf(
-  record: Item,
-  siblings: readonly Item[],
-  ignoreEntries: readonly string[],
-): (letter: Item) => boolean {
-  const { value } = record;
-  const ignored = ignoredPaths(record, ignoreEntries);
-  const fieldsIn = (part: string): Field[] =>
-    fieldsOf(record)
-      .filter(([path]) => isWithin(path, [part]) && !isWithin(path, ignored))
-      .map(([path, json]) => [path.slice(part.length), json]);
-  const keyFields = fieldsIn('key');
-  const valueFields = fieldsIn('value');
-  const base64 = typeof value === 'string' ? Buffer.from(value).toString('base64') : Object(value).base64;
-  const needsKey = () => siblings.some((other) => hasFields(other, valueFields) && keyOf(other) !== keyOf(record));
-
-  return (letter) => {
-    const hasValue = hasFields(letter, valueFields) || hasFields(letter, [['', `"${base64}"`]]);
-    return hasValue && (hasFields(letter, keyFields) || !needsKey());
-  };
-}
-
-/** @param wanted the ends of paths, and their values */
-function hasFields(item: Item, wanted: readonly Field[]): boolean {
-  const has = ([end, value]: Field) => fieldsOf(item).some(([path, json]) => path.endsWith(end) && json === value);
-  return wanted.length > 0 && wanted.every(has);
 }

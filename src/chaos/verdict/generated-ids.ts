@@ -1,19 +1,21 @@
 /** A generated ID may have any value, but IDs that are equal in the reference must be equal in the run (ADR 0291). */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { generatedIdsOf, type IdField, identifier } from '../outputs/expected.ts';
+import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
+import { generatedIdsOf, type IdField, identifier, overlap } from '../outputs/expected.ts';
 import { isPrimaryKey, isSmallNumber } from '../outputs/generated.ts';
 import { describeItem, type Item, isRecord, isWithin, nameOf } from '../outputs/item.ts';
 import type { Account, IdMismatch, Question } from './classification.ts';
 
 /** Tracing gives each attempt its own ID by design. */
 const TRACING = /trace|span/i;
+const NO_VALUES: ReadonlySet<string> = new Set();
 
 /** One generated ID in one item of the reference. */
 interface Occurrence extends IdField {
   readonly item: Item;
   /** The run's versions of the item, and their values for this ID. There are several after a redelivery. */
   readonly versions: readonly Item[];
-  readonly actualValues: readonly string[];
+  /** Occurrences with equal values share one set. */
+  readonly actualValues: ReadonlySet<string>;
 }
 
 export function checkGeneratedIds(accounts: readonly Account[]): Account[] {
@@ -25,13 +27,8 @@ export function checkGeneratedIds(accounts: readonly Account[]): Account[] {
     // An ID that is in the same field of several items may be that of a batch or a process, which a restart changes.
     const isShared = new Set(equal.map(fieldOf)).size < equal.length;
 
-    for (const source of equal) {
-      const targets = mayBeCoincidence ? targetsOfNumber(source, equal) : targetsOfUniqueId(source, equal);
-      if (targets.length === 0 || targets.some((target) => isStillEqual(source, target))) {
-        continue;
-      }
-
-      const mismatch = { item: source.versions[0]!, path: source.path, target: targets[0]!.versions[0]! };
+    for (const [source, target] of divergingPairs(equal, mayBeCoincidence ? targetsOfNumber : targetsOfUniqueId)) {
+      const mismatch = { item: source.versions[0]!, path: source.path, target: target.versions[0]! };
       if (mayBeCoincidence || isShared || TRACING.test(source.path)) {
         questions.push(askAboutMismatch(mismatch));
       } else {
@@ -61,11 +58,14 @@ export function noteDuplicateIds(account: Account): Account {
 }
 
 export function idsThatDifferInDuplicates({ expected, actual, duplicates }: Account): string[] {
+  if (duplicates.length === 0) {
+    return [];
+  }
   const identify = identifier(expected);
   const originals = groupBy(expected.items, identify);
   const copies = groupBy(actual, identify);
 
-  const paths = duplicates.flatMap((item) => {
+  const paths = [...new Set(duplicates)].flatMap((item) => {
     const countValues = (items: readonly Item[] = [], path: string): number => {
       const ids = items.flatMap((each) => generatedIdsOf(each, expected)).filter((id) => id.path === path);
       return new Set(ids.map(({ value }) => value)).size;
@@ -79,8 +79,12 @@ export function idsThatDifferInDuplicates({ expected, actual, duplicates }: Acco
 }
 
 function occurrencesIn({ expected, actual }: Account): Occurrence[] {
+  if (expected.generatedIds.length + expected.masked.length === 0) {
+    return [];
+  }
   const identify = identifier(expected);
   const written = groupBy(actual, identify);
+  const valueSets = new Map<string, ReadonlySet<string>>();
   // Headers describe an attempt rather than an entity.
   const idsOf = (item: Item) => generatedIdsOf(item, expected).filter(({ path }) => !isWithin(path, ['headers']));
 
@@ -90,23 +94,48 @@ function occurrencesIn({ expected, actual }: Account): Occurrence[] {
     if (versions.length < items.length) {
       return [];
     }
-    const actualIds = groupBy(versions.flatMap(idsOf), ({ path }) => path);
-    const valuesAt = (path: string): string[] => (actualIds.get(path) ?? []).map(({ value }) => value);
+    const actualIds = new Map<string, ReadonlySet<string>>();
+    for (const [path, ids] of groupBy(versions.flatMap(idsOf), ({ path }) => path)) {
+      const values = ids.map(({ value }) => value);
+      actualIds.set(
+        path,
+        getOrInsert(valueSets, JSON.stringify(values), () => new Set(values)),
+      );
+    }
     return items.flatMap((item) =>
-      idsOf(item).map((id) => ({ ...id, item, versions, actualValues: valuesAt(id.path) })),
+      idsOf(item).map((id) => ({ ...id, item, versions, actualValues: actualIds.get(id.path) ?? NO_VALUES })),
     );
   });
 }
 
+/** Pairs each occurrence that no longer equals any of its targets with the first of them. */
+function divergingPairs(equal: readonly Occurrence[], targetsOf: typeof targetsOfNumber): [Occurrence, Occurrence][] {
+  if (equal.length === 1) {
+    return [];
+  }
+  return [...groupBy(equal, fieldOf).values()].flatMap((sources) => {
+    const targets = targetsOf(sources[0]!, equal);
+    const byValues = [...groupBy(targets, ({ actualValues }) => actualValues)];
+
+    return sources.flatMap((source): [Occurrence, Occurrence][] => {
+      const isOther = (target: Occurrence): boolean => target !== source;
+      const target = targets.find(isOther);
+      const isStillEqual = byValues.some(
+        ([values, alike]) => alike.some(isOther) && overlap(values, source.actualValues),
+      );
+      return target === undefined || isStillEqual ? [] : [[source, target]];
+    });
+  });
+}
+
 /** All occurrences of a random ID must match the same one: the primary key, if there is one. */
-function targetsOfUniqueId(source: Occurrence, equal: readonly Occurrence[]): Occurrence[] {
-  const target = equal.find(({ path }) => isPrimaryKey(path)) ?? equal[0]!;
-  return target === source ? [] : [target];
+function targetsOfUniqueId(_source: Occurrence, equal: readonly Occurrence[]): Occurrence[] {
+  return [equal.find(({ path }) => isPrimaryKey(path)) ?? equal[0]!];
 }
 
 /**
  * Unrelated sequences have equal values until one skips a number. So primary keys may diverge, and any other ID need
- * only match one of those to which it may refer.
+ * only match one of those to which it may refer. The result is the same for all occurrences in one field.
  */
 function targetsOfNumber(source: Occurrence, equal: readonly Occurrence[]): Occurrence[] {
   if (isPrimaryKey(source.path)) {
@@ -114,12 +143,8 @@ function targetsOfNumber(source: Occurrence, equal: readonly Occurrence[]): Occu
   }
   const elsewhere = equal.filter(({ item }) => item.topic !== source.item.topic);
   const primaryKeys = elsewhere.filter(({ path }) => isPrimaryKey(path));
-  const inSameField = equal.filter((each) => each !== source && fieldOf(each) === fieldOf(source));
+  const inSameField = equal.filter((each) => fieldOf(each) === fieldOf(source));
   return primaryKeys.length > 0 ? primaryKeys : [...elsewhere, ...inSameField];
-}
-
-function isStillEqual(first: Occurrence, second: Occurrence): boolean {
-  return first.actualValues.some((value) => second.actualValues.includes(value));
 }
 
 function fieldOf({ item, path }: Occurrence): string {

@@ -1,10 +1,11 @@
 /** Classifies differences in the order of a key's updates. */
+import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { latestByKey, type Reordering } from '../outputs/compare.ts';
 import { identifier } from '../outputs/expected.ts';
 import { describeItem, type Item, isPutOrDelete, keyOf, nameOf } from '../outputs/item.ts';
 import { type Account, accepting, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
-import { originsOf, partitionOf } from './origins.ts';
+import { type Origins, originsOf, partitionOf } from './origins.ts';
 
 /**
  * Asks about each missing PUT or DELETE whose path ends with the right one. It is not excused, because some APIs use one
@@ -14,8 +15,9 @@ export function askAboutSkippedUpdates(account: Account): Account {
   const { expected, actual } = account;
   const identify = identifier(expected);
   const lastCalls = new Set(latestByKey(actual.filter(isPutOrDelete)).map(identify));
+  const updatesByPath = groupBy(expected.items.filter(isPutOrDelete), keyOf);
   const endsAsExpected = (item: Item): boolean => {
-    const updates = expected.items.filter((each) => keyOf(each) === keyOf(item));
+    const updates = updatesByPath.get(keyOf(item)) ?? [];
     return updates.length > 1 && lastCalls.has(identify(updates.at(-1)!));
   };
 
@@ -26,7 +28,8 @@ export function askAboutSkippedUpdates(account: Account): Account {
     const text = `${describeItem(item)} is missing. Does only the last call to that path matter?`;
     return { problem: 'lost', item, text, answer: accepting('skipped-update', item) };
   });
-  const missing = account.missing.filter((item) => !skipped.includes(item));
+  const inQuestion = new Set(skipped);
+  const missing = account.missing.filter((item) => !inQuestion.has(item));
   return { ...account, missing, questions: [...account.questions, ...questions] };
 }
 
@@ -52,13 +55,18 @@ export function excuseOrderAcrossPartitions(account: Account, evidence: Evidence
   return { ...account, reorderings, questions, excuses };
 }
 
-/** @param origins for each update, its possible input records by topic */
-function countPartitions(origins: readonly Item[][][]): 'one' | 'several' | 'unknown' {
-  const partitions = [...new Set(origins.flat(2).map(partitionOf))];
-  const isCertain = (partition: string): boolean =>
-    origins.every((topics) => topics.some((records) => records.every((each) => partitionOf(each) === partition)));
-  const isPossible = (partition: string): boolean =>
-    origins.every((topics) => topics.flat().some((each) => partitionOf(each) === partition));
+/** The partitions from which an output may stem, and those that hold all of its possible inputs in some topic. */
+const partitionsOf = memoize(({ byTopic }: Origins) => {
+  const ofTopics = byTopic.map((records) => [...new Set(records.map(partitionOf))]);
+  return { possible: ofTopics.flat(), certain: ofTopics.filter(({ length }) => length === 1).flat() };
+});
+
+/** @param origins those of each update */
+function countPartitions(origins: readonly Origins[]): 'one' | 'several' | 'unknown' {
+  const updates = origins.map(partitionsOf);
+  const partitions = [...new Set(updates.flatMap(({ possible }) => possible))];
+  const isCertain = (partition: string): boolean => updates.every(({ certain }) => certain.includes(partition));
+  const isPossible = (partition: string): boolean => updates.every(({ possible }) => possible.includes(partition));
 
   // Without input records, the updates come from requests, which are sent one at a time.
   if (partitions.length === 0 || partitions.some(isCertain)) {

@@ -1,8 +1,9 @@
 /** Compares an output with the reference, given that some `--drive` requests may have failed or been retried. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { compare, pairUp, reorderings } from '../outputs/compare.ts';
+import { compare, reorderings } from '../outputs/compare.ts';
 import { type Expected, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
 import { describeItem, type Item, keyOf, nameOf } from '../outputs/item.ts';
+import { pairUp } from '../outputs/pairs.ts';
 import { type Account, accepting, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 
@@ -26,15 +27,16 @@ export function compareAcknowledged(reference: Expected, evidence: Evidence): Ac
   const uncertain = expected.items.filter(({ contributors }) =>
     contributors?.some((each) => hasFailed(each, evidence)),
   );
-  const missingTotals = missing.filter((item) => uncertain.includes(item));
+  const uncertainItems = new Set(uncertain);
+  const missingTotals = missing.filter((item) => uncertainItems.has(item));
   const actualTotals = new Set(pairUp(missingTotals, unexpected, expected).values());
-  const absent = missing.filter((item) => !uncertain.includes(item));
+  const absent = missing.filter((item) => !uncertainItems.has(item));
 
   // Order is defined only for the effects that must have happened exactly once.
   const certainItems = expected.items.filter(
-    (item) => !isOptional(item) && !isRepeatable(item) && !uncertain.includes(item),
+    (item) => !isOptional(item) && !isRepeatable(item) && !uncertainItems.has(item),
   );
-  const certain = { ...expected, items: certainItems };
+  const certain = certainItems.length === expected.items.length ? expected : { ...expected, items: certainItems };
   const resetFields = shiftedFields.filter((path) => wasReset(path, certain, actual));
 
   const totals = [...shiftedFields, ...uncertain.map((item) => describeItem(item))];
@@ -64,13 +66,14 @@ export function compareAcknowledged(reference: Expected, evidence: Evidence): Ac
 
 /** Finds the requests that were not acknowledged, and have had only some of their effects. */
 export function partialEffects(accounts: readonly Account[]): PartialEffect[] {
-  const unacknowledged = accounts.flatMap((account) => account.unacknowledged);
+  const unacknowledged = new Set(accounts.flatMap((account) => account.unacknowledged));
   const applied = accounts
     .flatMap(({ expected }) => expected.items)
-    .filter((item) => item.contributors === undefined && !unacknowledged.includes(item));
+    .filter((item) => item.contributors === undefined && !unacknowledged.has(item));
+  const appliedByRequest = groupBy(applied, ({ request }) => request);
 
-  return unacknowledged.flatMap((absent) => {
-    const present = applied.find(({ request }) => request === absent.request);
+  return [...unacknowledged].flatMap((absent) => {
+    const present = appliedByRequest.get(absent.request)?.[0];
     return present === undefined ? [] : { absent, present };
   });
 }
