@@ -1,7 +1,6 @@
 /** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0290). */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
-import { varyingParts } from '../outputs/compare.ts';
 import type { Expected } from '../outputs/expected.ts';
 import { type Item, isCall } from '../outputs/item.ts';
 import { ignoreEntry, outputNameOf } from '../outputs/output-name.ts';
@@ -46,7 +45,7 @@ export function adviceOn(
     answers.length === 0 ? null : `Only if ${condition}. ${formatAnswers(answers, reference, flags)}`;
 
   if (problem === 'changed') {
-    return advise('this field may differ between correct runs', accounts.flatMap(ignoringChanges));
+    return advise('this field may differ between correct runs', accounts.flatMap(ignoringIds));
   }
   const intended = problem === null ? undefined : INTENDED[problem];
   if (problem === null || intended === undefined) {
@@ -67,14 +66,11 @@ export function adviceOn(
   return [heading, '', ...entries].join('\n');
 }
 
-function ignoringChanges({ changes, idMismatches, expected }: Account): Answer[] {
-  const fields = [...changes].flatMap(([item, found]) =>
-    varyingParts([item], [found], expected).map((path) => ({ path, item })),
-  );
-  fields.push(...idMismatches);
-  return fields.some(({ path }) => WHOLE_PARTS.includes(path))
+/** Only a generated ID varies without faults. Ignoring any other changed field would hide the bug. */
+function ignoringIds({ idMismatches }: Account): Answer[] {
+  return idMismatches.some(({ path }) => WHOLE_PARTS.includes(path))
     ? []
-    : fields.map(({ path, item }) => ({ option: 'ignore', path, item }));
+    : idMismatches.map(({ path, item }) => ({ option: 'ignore', path, item }));
 }
 
 /** Each line includes the option's current entries, so that it can replace the line in the file. */

@@ -8,6 +8,7 @@ import type { Account } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { repeatedWithNewKey } from './idempotency-keys.ts';
 import { originsOf } from './origins.ts';
+import { changedNumbersIn, type Shift, shiftOf } from './totals.ts';
 
 const CAUSES = {
   earlyCommit:
@@ -58,6 +59,10 @@ const CAUSES = {
     'The application starts at the latest offset, so it skips unfinished records and those that arrive while it is down. Use a group, and commit after processing.',
   repeatedEffect:
     'Records are delivered again after this fault, and processing them twice changes the result. Make the write idempotent, for example with a unique key, or store the offset in the same database transaction.',
+  missingEffect:
+    'A total lacks the effect of some input, so an update was skipped or lost rather than repeated. Store the update before the input is committed or marked as done, or in the same transaction.',
+  doubledEffect:
+    'A total includes the effect of some input twice. Make the update idempotent, for example by storing the ID of the input in the same transaction.',
   eitherEffect:
     'Uncommitted records were delivered again, and the application either applied them twice or skipped them after a dual write. Use --state to see which.',
   commitOrEffect:
@@ -118,7 +123,9 @@ function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evi
   const { traits, crash, isUnfinished } = evidence;
   switch (problem) {
     case 'lost':
-      return causeOfLoss(accounts, evidence);
+      return causeOfChangedTotal(problem, accounts, evidence) ?? causeOfLoss(accounts, evidence);
+    case 'changed':
+      return causeOfChangedTotal(problem, accounts, evidence) ?? causeOfRepetition(problem, accounts, evidence);
     case 'partial':
       return 'dualWrite';
     case 'bad-record':
@@ -148,6 +155,44 @@ function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evi
   }
 }
 
+/** Returns undefined if the problem is not that of a total, or if the history explains it whichever way it has shifted. */
+function causeOfChangedTotal(problem: Problem, accounts: readonly Account[], evidence: Evidence): Cause | undefined {
+  const { traits, crash } = evidence;
+  const numbers = accounts.flatMap(changedNumbersIn);
+  const totals = new Set(numbers.map(({ item }) => item));
+  const hasOtherLoss = accounts.some(({ missing }) => missing.some((item) => !totals.has(item)));
+  const hasLostPosition = traits.has('skipped-input') || (crash !== undefined && traits.has('random-group'));
+  if (totals.size === 0 || hasLostPosition || (problem === 'lost' && hasOtherLoss)) {
+    return undefined;
+  }
+
+  const shift = shiftOf(numbers, evidence);
+  if (shift?.effect === 'missing') return causeOfMissingEffect(shift, accounts, evidence);
+  const ofStateStore = causeInStateStore(evidence);
+  if (ofStateStore !== undefined) return ofStateStore;
+  if (shift === undefined) return problem === 'lost' && crash === undefined ? undefined : 'unknown';
+  if (hasRedelivery(evidence)) return 'repeatedEffect';
+  return traits.has('call-unconfirmed') ? 'blindRetry' : 'doubledEffect';
+}
+
+function causeOfMissingEffect({ suspects }: Shift, accounts: readonly Account[], evidence: Evidence): Cause {
+  const { crash } = evidence;
+  if (crash === undefined) {
+    const cause = causeOfLoss(accounts, evidence);
+    return cause === 'unknown' ? 'missingEffect' : cause;
+  }
+  // A committed record may have been committed too early, or have been added to a total that was only in memory.
+  const isRedelivered = (record: Item): boolean => isBelow(crash.fetched, record) && !isBelow(crash.resumed, record);
+  return suspects.length > 0 && suspects.every(isRedelivered) ? 'skippedAsDone' : 'missingEffect';
+}
+
+function causeInStateStore({ traits, crash }: Evidence): Cause | undefined {
+  if (!traits.has('state-store') || traits.has('transactions') || crash === undefined) {
+    return undefined;
+  }
+  return traits.has('streams') ? 'streams' : 'stateStore';
+}
+
 function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   const { traits, crash, readTopics } = evidence;
   const missing = accounts.flatMap((account) => account.missing);
@@ -159,8 +204,6 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   const isOfRequest =
     missing.some(({ request }) => request !== undefined) &&
     (origins.flat().length === 0 || missing.some(({ topic }) => readTopics.has(topic)));
-  const isBelow = (offsets: ReadonlyMap<string, number> | undefined, { topic, partition = 0, offset = 0 }: Item) =>
-    offset < (offsets?.get(partitionName({ topic, partition })) ?? 0);
   const isCommitted = (origin: Item): boolean => isBelow(crash?.committed, origin);
   const isPassedOver = (origin: Item): boolean => isBelow(crash?.resumed, origin);
   const isRedelivered = (origin: Item): boolean => isBelow(crash?.fetched, origin) && !isPassedOver(origin);
@@ -208,9 +251,8 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
   if (problem === 'repeated' && accounts.some(({ duplicates }) => duplicates.some(isCall))) return 'noIdempotencyKey';
   if (problem !== 'duplicated' && traits.has('call-unconfirmed')) return 'blindRetry';
   if (traits.has('call-failed') && problem === 'changed') return 'ignoredStatus';
-  if (traits.has('state-store') && !isTransactional && crash !== undefined) {
-    return traits.has('streams') ? 'streams' : 'stateStore';
-  }
+  const ofStateStore = causeInStateStore(evidence);
+  if (ofStateStore !== undefined) return ofStateStore;
   if (traits.has('no-generation') && traits.has('two-instances')) return 'noGeneration';
   if (problem === 'duplicated') {
     if (isTransactional) return traits.has('plain-commits') ? 'commitOutside' : 'notFenced';
@@ -221,6 +263,13 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
   return hasRedelivery(evidence) || (problem === 'repeated' && evidence.readTopics.size > 0)
     ? 'repeatedEffect'
     : 'unknown';
+}
+
+function isBelow(
+  offsets: ReadonlyMap<string, number> | undefined,
+  { topic, partition = 0, offset = 0 }: Item,
+): boolean {
+  return offset < (offsets?.get(partitionName({ topic, partition })) ?? 0);
 }
 
 function isRefetched({ topic, partition = 0, offset = 0 }: Item, { rewinds }: Evidence): boolean {
