@@ -1,6 +1,7 @@
 """Services whose output is hard to judge, each with and without one bug: `payments.py DESIGN buggy|fixed`."""
 import json
 import os
+import signal
 import sqlite3
 import sys
 import time
@@ -8,7 +9,7 @@ import urllib.request
 import uuid
 from contextlib import closing, suppress
 
-from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 design = sys.argv[1]
 is_buggy = sys.argv[2] == "buggy"
@@ -123,6 +124,59 @@ def sink(order):
     store_invoice(order, order["cents"])
 
 
+def add_to_total(order):
+    """Marks the order as done and adds it to the total, in one transaction."""
+    with closing(sqlite3.connect("shop.db", timeout=60)) as database, database:
+        if database.execute("INSERT OR IGNORE INTO invoices VALUES (0, ?)", [order["id"]]).rowcount:
+            database.execute("UPDATE totals SET cents = cents + ?", [order["cents"]])
+
+
+def skips_total(order):
+    """The buggy version marks the order as done, charges it, and only then updates the total."""
+    if not is_buggy:
+        retry(charge, order)
+        add_to_total(order)
+    elif sql("INSERT OR IGNORE INTO invoices VALUES (0, ?) RETURNING 1", order["id"]):
+        retry(charge, order)
+        sql("UPDATE totals SET cents = cents + ?", order["cents"])
+
+
+def doubles_total(order):
+    if is_buggy:
+        sql("UPDATE totals SET cents = cents + ?", order["cents"])
+    else:
+        add_to_total(order)
+
+
+def indexer(order):
+    retry(call, "PUT", f"/documents/{order['id']}", order)
+
+
+def bulk(order):
+    """Dead-letters every hundredth order. Halfway through, it pauses, so that it is judged while rows are missing."""
+    if order["cents"] == 5000:
+        time.sleep(4)
+    if order["cents"] % 100 == 99:
+        send("orders.dlq", order)
+    elif order["id"] not in stored:
+        stored.add(order["id"])
+        with open("rows", "a") as rows:
+            print(order["id"], order["cents"], sep="|", file=rows)
+
+
+def frozen(order):
+    """Freezes samsa chaos once, after a failed call, and drops the order as if the broker had evicted the consumer."""
+    if charge(order):
+        return
+    if not os.path.exists("has-frozen"):
+        open("has-frozen", "w").close()
+        os.kill(int(os.environ["SAMSA_PID"]), signal.SIGSTOP)
+        time.sleep(3)
+        os.kill(int(os.environ["SAMSA_PID"]), signal.SIGCONT)
+    elif not is_buggy:
+        retry(charge, order)
+
+
 def parse(record):
     try:
         order = json.loads(record.value())
@@ -130,6 +184,10 @@ def parse(record):
         return None
     return order if "id" in order or (design == "bills-empty" and is_buggy) else None
 
+
+if design == "bulk":
+    with open("rows") as rows:
+        stored = {row.split("|")[0] for row in rows}
 
 if design == "token":
     retry(call, "POST", "/oauth/token", {"grant_type": "client_credentials"})
@@ -143,5 +201,11 @@ while True:
         continue
     if (order := parse(record)) is not None:
         handle(order)
+    elif design == "indexer" and record.value() is None:
+        retry(call, "DELETE", f"/documents/{record.key().decode()}", {})
+    # A commit for each of 10,000 records would be slow.
+    _, end_offset = consumer.get_watermark_offsets(TopicPartition("orders", record.partition()), cached=True)
+    if design == "bulk" and record.offset() + 1 < end_offset:
+        continue
     with suppress(KafkaException):
         consumer.commit(record, asynchronous=False)

@@ -21,7 +21,7 @@ const python = (code: string): string =>
   `python -c "import json, sqlite3, time; db = sqlite3.connect('shop.db', 60); ${code}"`;
 const rowsIn = (table: string): string =>
   python(`[print(*row, sep='|') for row in db.execute('SELECT * FROM ${table}')]`);
-const RESET = `rm -f shop.db*; ${python("db.executescript('CREATE TABLE invoices (id, order_id UNIQUE); CREATE TABLE failed (payload)')")}`;
+const RESET = `rm -f shop.db*; ${python("db.executescript('CREATE TABLE invoices (id, order_id UNIQUE); CREATE TABLE failed (payload); CREATE TABLE totals AS SELECT 0 AS cents')")}`;
 /** Like Elasticsearch, this prints a number that differs each time. */
 const SEARCH = python(
   "print(json.dumps({'took': time.time_ns() % 10**9, 'hits': list(db.execute('SELECT * FROM invoices'))}))",
@@ -32,6 +32,7 @@ interface Service {
   /** The fault that exposes the bug, and the problem that it causes. */
   readonly fault: string;
   readonly problem: string;
+  readonly cause?: RegExp;
   /** The entry that the correct version needs, and the fault after which it is advised, if that is another one. */
   readonly advice?: { readonly option: string; readonly entry: string; readonly fault?: string };
 }
@@ -73,6 +74,18 @@ const SERVICES: Record<string, Service> = {
     problem: 'lost',
     advice: { option: 'accept', entry: 'unmatched-letter in orders.dlq', fault: FAILED_CALL },
   },
+  'skips-total': {
+    config: { state: rowsIn('totals') },
+    fault: 'kill:after-call:1',
+    problem: 'changed',
+    cause: /^The input is marked as done before|^A total lacks the effect/,
+  },
+  'doubles-total': {
+    config: { api: undefined, state: rowsIn('totals') },
+    fault: 'kill:before-commit:1',
+    problem: 'changed',
+    cause: /processing them twice/,
+  },
   sink: {
     config: { api: undefined, state: SEARCH },
     fault: 'kill:after-commit:1',
@@ -81,7 +94,7 @@ const SERVICES: Record<string, Service> = {
   },
 };
 
-async function judge(design: string, version: Version, fault: string, options: object = {}): Promise<Result> {
+async function projectOf(design: string, version: Version, options: object = {}): Promise<Project> {
   const API_PORT = String(await freePort());
   const config = {
     command: ['python', folder(HERE, 'payments.py'), design, version],
@@ -90,15 +103,22 @@ async function judge(design: string, version: Version, fault: string, options: o
     topics: [{ name: 'orders', records: ORDERS }, { name: 'events' }, { name: 'orders.dlq' }],
     ...options,
   };
-  return new Project(config, { API_PORT }).report(chaosWith(targeted ? fault : undefined));
+  return new Project(config, { API_PORT });
+}
+
+async function judge(design: string, version: Version, fault: string, options?: object): Promise<Result> {
+  return (await projectOf(design, version, options)).report(chaosWith(targeted ? fault : undefined));
 }
 
 // The scenarios spend most of their time waiting.
 describe.concurrent('the service', () => {
-  for (const [design, { config, fault, problem, advice }] of Object.entries(SERVICES)) {
+  for (const [design, { config, fault, problem, cause, advice }] of Object.entries(SERVICES)) {
     const options = advice === undefined ? config : { ...config, [advice.option]: [advice.entry] };
-    test(`${design} fails with its bug`, async () =>
-      assertFails(await judge(design, 'buggy', fault, options), problem));
+    test(`${design} fails with its bug`, async () => {
+      const result = await judge(design, 'buggy', fault, options);
+      assertFails(result, problem, cause);
+      if (cause !== undefined) assert.equal(result.runs.at(-1)?.advice, null);
+    });
     test(`${design} passes without it`, async () => assertPasses(await judge(design, 'fixed', fault, options)));
 
     if (advice !== undefined) {
@@ -109,4 +129,44 @@ describe.concurrent('the service', () => {
       });
     }
   }
+
+  for (const [declared, tombstones, warnings] of [
+    ['a tombstone', [{ key: 'order-0', value: null }], []],
+    ['no tombstone', [], ['bad-record']],
+  ] as const) {
+    test(`indexer is ${warnings.length > 0 ? 'warned' : 'not warned'} about a deletion if its input has ${declared}`, async () => {
+      const records = [...ORDERS.map((order) => ({ ...order, key: order.value.json.id })), ...tombstones];
+      const skip = targeted
+        ? ['kill', 'terminate', 'pause', 'hang-call', 'hold-call', 'dependency-down', 'broker-down', 'broker-late']
+        : [];
+      const project = await projectOf('indexer', 'fixed', { topics: [{ name: 'orders', records }], skip });
+      const result = await project.report();
+      assertPasses(result);
+      assert.deepEqual(
+        result.runs.flatMap(({ problem }) => problem ?? []),
+        warnings,
+        result.details,
+      );
+    });
+  }
+
+  for (const version of ['buggy', 'fixed'] as const) {
+    test(`frozen is judged by a run in which the broker was responsive, if it is ${version}`, async () => {
+      const project = await projectOf('frozen', version);
+      const result = await project.report(
+        `SAMSA_PID=$$ exec "$NODE" "$MAIN" chaos --json --replay ${FAILED_CALL} --runs 1`,
+      );
+      assert.match(result.details, /Repeating the run, because samsa chaos and its broker were unresponsive/);
+      if (version === 'buggy') assertFails(result, 'lost');
+      else assertPasses(result);
+    });
+  }
+
+  test('bulk passes with 10,000 records and a dead-letter topic', async () => {
+    const topics = [{ name: 'orders', recordsFile: 'orders.jsonl' }, { name: 'orders.dlq' }];
+    const project = await projectOf('bulk', 'fixed', { api: undefined, state: 'cat rows', before: ': > rows', topics });
+    const values = Array.from({ length: 10_000 }, (_, index) => JSON.stringify({ id: `order-${index}`, cents: index }));
+    project.write('orders.jsonl', values.map((value) => JSON.stringify({ value })).join('\n'));
+    assertPasses(await project.report(chaosWith(targeted ? 'backlog:whole-input:1' : undefined)));
+  });
 });
