@@ -128,8 +128,9 @@ if (!isPlanted) {
       `${totals.losses} losses of ${totals.lostRecords} records in ${totals.withLosses} histories`,
   );
 }
-if (totals.withStallHandovers)
+if (totals.withStallHandovers) {
   console.log(`${totals.withStallHandovers} histories had a handover after a stalled disk`);
+}
 if (crashStates.size > 0) checked.set('distinct crash states', crashStates.size);
 for (const [name, count] of checked) console.log(`${count} ${name} passed`);
 const [passed, failed] = isPlanted
