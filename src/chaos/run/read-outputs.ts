@@ -1,5 +1,6 @@
 /** Reads the outputs of a run: its committed records, the rows of `--state`, and its calls to APIs. */
 import type { Json } from '../../../protocol/json.ts';
+import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { stateCommands } from '../options.ts';
 import { type Item, type Outputs, rowsOf } from '../outputs/item.ts';
 import type { ProcessTree } from '../processes/process-tree.ts';
@@ -21,12 +22,22 @@ export async function readOutputs(run: Run): Promise<Reading> {
   let stateFailure: ProcessTree | undefined;
   for (const [name, command] of stateCommands(run.setup.flags)) {
     const printed = await run.shell(command);
-    if (printed.exit === 0) states.set(name, rowsOf(printed.stdout, name));
+    if (printed.exit === 0) states.set(name, reusingRows(run, name, rowsOf(printed.stdout, name)));
     else stateFailure = printed;
   }
   const rows = [...states.values()].flat();
   if (stateFailure === undefined) run.observeState(rows);
   return { outputs: new Map([...(await readWrites(run)), ...states]), stateFailure };
+}
+
+const latestRows = memoize((_: Run) => new Map<string, readonly Item[]>());
+
+/** Keeps the objects of unchanged rows, so that a large table is not parsed and stored again at each reading. */
+function reusingRows(run: Run, name: string, rows: readonly Item[]): readonly Item[] {
+  const known = groupBy(latestRows(run).get(name) ?? [], ({ value }) => value);
+  const reused = rows.map((row) => known.get(row.value)?.pop() ?? row);
+  latestRows(run).set(name, reused);
+  return reused;
 }
 
 /** The outputs that can still be read after the application has shut down. */
