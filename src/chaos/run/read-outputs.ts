@@ -22,7 +22,7 @@ export async function readOutputs(run: Run): Promise<Reading> {
   let stateFailure: ProcessTree | undefined;
   for (const [name, command] of stateCommands(run.setup.flags)) {
     const printed = await run.shell(command);
-    if (printed.exit === 0) states.set(name, reusingRows(run, name, rowsOf(printed.stdout, name)));
+    if (printed.exit === 0) states.set(name, reusingItems(run, name, rowsOf(printed.stdout, name)));
     else stateFailure = printed;
   }
   const rows = [...states.values()].flat();
@@ -30,13 +30,13 @@ export async function readOutputs(run: Run): Promise<Reading> {
   return { outputs: new Map([...(await readWrites(run)), ...states]), stateFailure };
 }
 
-const latestRows = memoize((_: Run) => new Map<string, readonly Item[]>());
+const latestItems = memoize((_: Run) => new Map<string, readonly Item[]>());
 
-/** Keeps the objects of unchanged rows, so that a large table is not parsed and stored again at each reading. */
-function reusingRows(run: Run, name: string, rows: readonly Item[]): readonly Item[] {
-  const known = groupBy(latestRows(run).get(name) ?? [], ({ value }) => value);
-  const reused = rows.map((row) => known.get(row.value)?.pop() ?? row);
-  latestRows(run).set(name, reused);
+/** Keeps the objects of unchanged items, so that a large output is not parsed and stored again at each reading. */
+function reusingItems(run: Run, name: string, items: readonly Item[]): readonly Item[] {
+  const known = groupBy(latestItems(run).get(name) ?? [], (item) => JSON.stringify(item));
+  const reused = items.map((item) => known.get(JSON.stringify(item))?.pop() ?? item);
+  latestItems(run).set(name, reused);
   return reused;
 }
 
@@ -55,10 +55,15 @@ async function readTopics(run: Run): Promise<Map<string, readonly Item[]>> {
     const stored = await broker.call<{ records: Required<Item>[] }>('GET', route`/topics/${topic}/records`);
     const isEncoded = broker.ready.httpUrl !== null && stored.records.some(mayHaveSchema);
     const records = isEncoded ? await run.unobserved(() => readDecoded(run, topic)) : stored.records;
-    found.set(
+    const items = records.map(({ key, value, headers, partition, offset }) => ({
       topic,
-      records.map(({ key, value, headers, partition, offset }) => ({ topic, key, value, headers, partition, offset })),
-    );
+      key,
+      value,
+      headers,
+      partition,
+      offset,
+    }));
+    found.set(topic, reusingItems(run, topic, items));
   }
   return found;
 }
