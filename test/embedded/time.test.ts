@@ -1,8 +1,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AdjustableClock } from '../../src/common/platform/adjustable-clock.ts';
+import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { type EmbeddedBroker, startBroker, startCluster } from '../../src/index.ts';
+import { linesLogger } from '../support/lines-logger.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
-import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
+import { NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { turnsOfTheLoop } from '../support/turns.ts';
 
 const DAY_MS = 24 * 3_600_000;
@@ -212,6 +214,29 @@ describe.each([
     await samsa.clock.advance(7 * DAY_MS);
     await samsa.waitFor(async () => (await samsa.records('orders')).length === 0, POLL_TIMEOUT_MS);
   });
+});
+
+test('advancing the clock during a write to a real disk does not make the disk look stalled', async () => {
+  const lines: string[] = [];
+  const configs = { 'broker.session.timeout.ms': NEVER_MS };
+  const broker = await startBroker({ storage: 'temporary', configs, logger: linesLogger(lines) });
+  onTestFinished(() => broker.close());
+  await broker.createTopic('orders');
+  await broker.produce('orders', { value: 'tea' });
+
+  let finishWrites!: () => void;
+  const held = new Promise<void>((resolve) => {
+    finishWrites = resolve;
+  });
+  const checkpoints = vi.spyOn(NodeFileSystem.prototype, 'replaceFile').mockReturnValue(held);
+  onTestFinished(() => {
+    checkpoints.mockRestore();
+    finishWrites();
+  });
+  for (let step = 0; step < 50; step++) await broker.clock.advance(NEVER_MS / 30);
+
+  expect(checkpoints).toHaveBeenCalled();
+  expect(lines.filter((line) => line.includes('stalled'))).toEqual([]);
 });
 
 test('waitTimeoutMs sets the default timeout of the wait methods, and still applies after a reset', async () => {

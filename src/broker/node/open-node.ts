@@ -241,7 +241,8 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   const diskStalls = new DiskStalls({
     directories: [...config.logDirs, config.metadataLogDir],
     timeoutMs: config.brokerSessionTimeoutMs,
-    clock: livenessClock,
+    // A real disk works in real time, even while a test advances the node's clock.
+    clock: baseFs instanceof NodeFileSystem ? new SystemClock() : livenessClock,
     logger: loggers.named('samsa.log'),
   });
   running.add('disk stall checks', () => diskStalls.close());
