@@ -12,6 +12,7 @@ const client = struct('0+', {
 const rewind = { offset: int64('0+'), count: int64('0+'), atMs: float64('0+'), intervalMs: float64('0+') };
 const outOfRange = { offset: int64('0+'), logStartOffset: int64('0+'), wasReading: bool('0+'), atMs: float64('0+') };
 const producer = { client, transactionalId: string('0+'), isConnected: bool('0+') };
+const transaction = { sinceMs: float64('0+'), isHanging: bool('0+'), producer: struct('0+', producer, NULLABLE) };
 
 /**
  * Asks another broker what it knows about some topics and clients (ADR 0135). `broker/diagnostics/evidence.ts` documents
@@ -34,7 +35,7 @@ export const READ_EVIDENCE = samsaApi({
       highWatermark: int64('0+'),
       logEndOffset: int64('0+'),
       isTransactional: bool('0+'),
-      transaction: struct('0+', { sinceMs: float64('0+'), producer: struct('0+', producer, NULLABLE) }, NULLABLE),
+      transaction: struct('0+', transaction, NULLABLE),
       reads: array('0+', {
         client,
         firstOffset: int64('0+'),

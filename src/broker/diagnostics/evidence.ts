@@ -52,6 +52,8 @@ export interface TopicReader {
 /** The transaction that holds back a partition's last stable offset. */
 export interface OpenTransaction {
   readonly sinceMs: number;
+  /** Whether no coordinator knows it, so that it never times out. */
+  readonly isHanging: boolean;
   /** Null if it began before this broker started or became leader. */
   readonly producer: {
     readonly client: Sender;

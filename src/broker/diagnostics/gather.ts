@@ -153,6 +153,8 @@ export class Gatherer {
 
   #logOf(partition: Partition, reads: ReadonlyMap<string, Read[]>, nowMs: number): PartitionView {
     const { topicPartition, topicId, log } = partition;
+    const transaction = this.#collectors.writes.openTransaction(partition, nowMs);
+    const { transactionWatch } = this.#ports;
     return {
       ...topicPartition,
       logStartOffset: log.logStartOffset,
@@ -160,7 +162,10 @@ export class Gatherer {
       highWatermark: log.highWatermark,
       logEndOffset: log.logEndOffset,
       isTransactional: hasMarkers(log),
-      transaction: this.#collectors.writes.openTransaction(partition, nowMs),
+      transaction: transaction && {
+        ...transaction,
+        isHanging: transactionWatch.hangsAt(topicPartition, log.lastStableOffset),
+      },
       reads: reads.get(partitionKey({ topicId, partition: topicPartition.partition })) ?? [],
     };
   }

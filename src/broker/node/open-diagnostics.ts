@@ -6,12 +6,15 @@ import type { DiagnosticsPorts } from '../diagnostics/ports.ts';
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import type { OpenNode } from './open-node.ts';
 
-type Parts = Pick<DiagnosticsPorts, 'authorizer' | 'replicas' | 'groups' | 'shares' | 'brokerClient'>;
+type Parts = Pick<
+  DiagnosticsPorts,
+  'authorizer' | 'replicas' | 'groups' | 'shares' | 'brokerClient' | 'transactionWatch'
+>;
 
 /** @param localClient is not called before the broker serves requests */
 export function openDiagnostics(
   { ports, parts: { metadata }, sockets }: OpenNode,
-  { authorizer, replicas, groups, shares, brokerClient }: Parts,
+  { authorizer, replicas, groups, shares, brokerClient, transactionWatch }: Parts,
   localClient: (options: LocalClientOptions) => LocalClient,
   tests: TestDiagnostics | undefined,
   running: RunningParts,
@@ -29,6 +32,7 @@ export function openDiagnostics(
       groups,
       shares,
       brokerClient,
+      transactionWatch,
       // Injected faults spare this client ID.
       localClient: () => localClient({ clientId: brokerClientId(config.nodeId, 'diagnostics') }),
     },

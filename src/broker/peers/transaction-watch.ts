@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../../protocol/errors.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { requestError } from '../../client/errors.ts';
 import type { Brokers, CoordinatorMetadata } from '../../client/resources/coordinator-listing.ts';
@@ -59,6 +59,13 @@ export class TransactionWatch {
     return [
       `read_committed consumers are blocked by ${count(length, 'hanging transaction')}: samsa cluster shows the fix`,
     ];
+  }
+
+  /** Whether the last check found that the transaction which starts at this offset hangs. */
+  hangsAt({ topic, partition }: TopicPartition, offset: number): boolean {
+    return this.#hanging.some(
+      (each) => each.topic === topic && each.partition === partition && each.startOffset === offset,
+    );
   }
 
   findings(): Finding[] {

@@ -123,7 +123,11 @@ const other = (topics: string[], partitions: E.MemberView['partitions']) => ({
 const blocked = (isConnected: boolean, seconds = 6, changes: Partial<E.Read> = {}): Changes => ({
   log: {
     highWatermark: 20,
-    transaction: { sinceMs: ago(seconds), producer: { client: shop, transactionalId: 't', isConnected } },
+    transaction: {
+      sinceMs: ago(seconds),
+      isHanging: false,
+      producer: { client: shop, transactionalId: 't', isConnected },
+    },
     reads: [read(changes)],
   },
 });

@@ -69,7 +69,7 @@ async function afterPowerFailure(settings: Record<string, string> = {}) {
 
   const clock = new StoppedClock(Date.now());
   const lines: string[] = [];
-  // Advancing the clock during a real write must not look like a stalled disk or an expired session.
+  // The broker's session must not expire while the clock advances past a heartbeat that is in flight.
   const configs = { ...ONE_COORDINATOR, 'broker.session.timeout.ms': String(NEVER_MS), ...settings };
   const samsa = await startTestBroker(configs, before.directory, lines, { clock });
   const run = (line: string) => cli(samsa.port, line.split(' '));
@@ -91,6 +91,10 @@ test('a hanging transaction is a problem until the recommended command aborts it
     expect(stdout).toContain('samsa cluster abort-hanging orders');
     expect(code).toBe(1);
   }
+
+  // Once the transaction has blocked the partition for a while, it is also a diagnostics finding.
+  await clock.advance(TWO_CHECKS_MS);
+  expect((await run('doctor')).stdout).toMatch(/\[open-transaction\]\n.*samsa cluster abort-hanging orders/);
 
   expect((await run('cluster abort-hanging --dry-run')).stdout).toContain('would abort 1 hanging transaction');
   expect((await run('cluster abort-hanging orders')).stderr).toContain('add --yes');

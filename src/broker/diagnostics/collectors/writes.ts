@@ -238,7 +238,7 @@ export class WriteCollector {
     this.#incidents.add(subject, { kind: 'short-lived', client, topic, closedMs, atMs });
   }
 
-  openTransaction(partition: Partition, nowMs: number): OpenTransaction | null {
+  openTransaction(partition: Partition, nowMs: number): Omit<OpenTransaction, 'isHanging'> | null {
     const { lastStableOffset, highWatermark, producers } = partition.log;
     if (lastStableOffset >= highWatermark) return null;
     const [oldest] = producers.ongoing();

@@ -1,5 +1,5 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { count } from '../../../common/collections/wording.ts';
+import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { Evidence, GroupPartition, PartitionView, Read } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detector, type Found, found, ownerReads, seconds } from './detector.ts';
@@ -94,6 +94,11 @@ function textFor({ log, reader, openMs, isAbandoned }: BlockedPartition): string
 }
 
 function adviceFor({ log, isAbandoned }: BlockedPartition): string {
+  if (log.transaction?.isHanging === true) {
+    const command = shellCommand`samsa cluster abort-hanging ${log.topic}`;
+    return `Its coordinator has lost the transaction. To abort it, run ${command}`;
+  }
+
   const producer = log.transaction?.producer;
   const { endTransaction, transactionalId, transactionTimeout } = termsOf(producer?.client ?? { family: 'other' });
   if (!isAbandoned) return `End the transaction with ${endTransaction}.`;
