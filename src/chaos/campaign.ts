@@ -16,7 +16,7 @@ import { failureLines, type Report, remarksOn } from './report/format.ts';
 import { type RunResult, resultOf } from './report/result.ts';
 import { favoursOf, gapsOf, summarize } from './report/summary.ts';
 import { unreachedBy } from './report/unreached.ts';
-import { repeatIfFrozen } from './run/freezes.ts';
+import { repeatUnlessPassed } from './run/freezes.ts';
 import { type Outcome, runTrial } from './trial.ts';
 import { severityOf } from './verdict/policy.ts';
 
@@ -114,10 +114,10 @@ export class Campaign {
     const { clock, saveJournal } = this.#setup;
     const startedMs = clock.now();
     const reference = await this.#referenceFor(trial);
-    const outcome = await repeatIfFrozen(
+    const { outcome, excuses } = await repeatUnlessPassed(
       this.#setup,
       () => runTrial(this.#setup, reference, trial),
-      (each) => resultOf(each, reference.outputs, this.#setup.flags).status === 'passed',
+      (each) => resultOf(each, reference.outputs, this.#setup.flags),
     );
     for (const topic of outcome.evidence?.writtenTopics ?? []) {
       this.#writtenTopics.add(topic);
@@ -125,7 +125,13 @@ export class Campaign {
 
     const result = await this.#judge(outcome, reference);
     const durationMs = Math.round(clock.now() - startedMs);
-    const run = { ...result, replay: this.#host.replayCommand(trial.id), logFile: null, durationMs };
+    const run = {
+      ...result,
+      excuses: [...result.excuses, ...excuses],
+      replay: this.#host.replayCommand(trial.id),
+      logFile: null,
+      durationMs,
+    };
     if (run.status === 'passed' || run.status === 'skipped') return run;
     const heading = [`${run.summary} (${run.description})`, run.question ?? [], failureLines(run)].flat();
     return { ...run, logFile: await saveJournal(trial.id, [...heading, '', ...outcome.journal.finish()]) };

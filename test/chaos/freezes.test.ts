@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { UntestableError } from '../../src/chaos/options.ts';
-import { repeatIfFrozen } from '../../src/chaos/run/freezes.ts';
+import { repeatIfFrozen, repeatUnlessPassed } from '../../src/chaos/run/freezes.ts';
 import { SystemClock } from '../../src/common/platform/clock.ts';
 
 /** Time passes only in a freeze, during which no timer fires. */
@@ -32,6 +32,24 @@ test('an accusation counts only if the broker was responsive', async () => {
 
 test('a run that passes despite a freeze is not repeated', async () => {
   expect(await resultOfRuns([20_000, 'passed'], [0, 'lost'])).toBe('passed');
+});
+
+test('a problem that is set aside because of a freeze is disclosed', async () => {
+  const clock = new FreezingClock();
+  const passed = { frozenMs: 0, status: 'passed', summary: '' };
+  const attempts = [
+    { frozenMs: 3000, status: 'skipped', summary: '' },
+    { frozenMs: 3000, status: 'failed', summary: '1 record lost' },
+    passed,
+  ];
+  const makeRun = async (): Promise<typeof passed> => {
+    clock.nowMs += attempts[0]!.frozenMs;
+    return attempts.shift()!;
+  };
+  expect(await repeatUnlessPassed({ clock, onProgress: vi.fn() }, makeRun, (attempt) => attempt)).toEqual({
+    outcome: passed,
+    excuses: ['1 record lost, in an attempt that was repeated because the broker was frozen'],
+  });
 });
 
 test('repeated freezes end in neither a pass nor an accusation', async () => {

@@ -36,6 +36,25 @@ export async function repeatIfFrozen<T>(
   }
 }
 
+/**
+ * Like `repeatIfFrozen`, for a run with a fault. The problem of a discarded attempt may be a real race that the next one
+ * misses, so it is returned as an excuse.
+ */
+export async function repeatUnlessPassed<T>(
+  setup: Pick<Setup, 'clock' | 'onProgress'>,
+  makeRun: () => Promise<T>,
+  judge: (outcome: T) => { readonly status: string; readonly summary: string },
+): Promise<{ outcome: T; excuses: string[] }> {
+  const excuses = new Set<string>();
+  const outcome = await repeatIfFrozen(setup, makeRun, (attempt) => {
+    const { status, summary } = judge(attempt);
+    if (status === 'passed') return true;
+    if (summary !== '') excuses.add(`${summary}, in an attempt that was repeated because the broker was frozen`);
+    return false;
+  });
+  return { outcome, excuses: [...excuses] };
+}
+
 /** Returns a function that stops watching, and returns the longest time for which a timer was overdue. */
 function watchForFreezes(clock: Clock): () => number {
   // The monotonic time of a `StallFreeClock` leaves freezes out.
