@@ -39,6 +39,18 @@ test('a warning says what happened, and not which property was wanted', () => {
   expect(text).not.toContain('no call is repeated');
 });
 
+test('the summary of a failure says that the repeated call had a different idempotency key', () => {
+  const [first, second] = ['a', 'b'].map((idempotencyKey) => ({ ...charge, idempotencyKey }));
+  const text = linesOf('failed', [warned, runWith([first!, second!], [first!])]).join('\n');
+  expect(text).toContain('Warnings:\n  a call was repeated in 1 run: kill [repeated]\n');
+  expect(text).toContain('Failed:\n  a call was repeated with a different idempotency key in 1 run: kill [repeated]\n');
+});
+
+test('a timeout that worked does not read like a problem', () => {
+  const { properties } = verdict([expecting([charge])], [charge], { traits: new Set(['call-timed-out']) });
+  expect(linesOf('passed', [{ ...passed, properties }])).toContain('  it does not wait forever for a call (1 run)');
+});
+
 test('a repeated token request in the first run does not hide a double charge in the second', () => {
   const token = call('POST /token');
   const reference = [token, charge];

@@ -9,6 +9,7 @@ import { type Expected, identifier } from '../outputs/expected.ts';
 import { isRow, nameOf } from '../outputs/item.ts';
 import type { Reference } from '../reference/reference.ts';
 import type { CHECKERS } from '../verdict/checkers.ts';
+import { WITH_NEW_KEY } from '../verdict/idempotency-keys.ts';
 import type { Judgement } from '../verdict/judge.ts';
 import { ONLY_TOTALS, type RunResult } from './result.ts';
 
@@ -27,7 +28,7 @@ const VIOLATIONS: Record<keyof typeof CHECKERS, string> = {
   'requests are all or nothing': 'a request was half applied',
   'it recovers without help': 'the application did not recover',
   'it gets past a bad record': 'a bad record was mishandled',
-  'calls time out': 'a call did not time out',
+  'it does not wait forever for a call': 'a call did not time out',
   'your check passes': 'your check failed',
 };
 
@@ -53,9 +54,11 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
       if (status === 'not-tested') return { property, status, problem, summary };
       if (status === 'held') return { property, status, problem, summary: count(alike.length, 'run') };
 
+      const eventOf = (each: Judgement): string =>
+        each.summary.endsWith(WITH_NEW_KEY) ? `${violation} ${WITH_NEW_KEY}` : violation;
       const byProblem = Array.from(
-        groupBy(alike, (each) => each.problem),
-        ([name, each]) => `${violation} in ${describeRuns(each)} [${name}]`,
+        groupBy(alike, (each) => `${each.problem} ${eventOf(each)}`).values(),
+        (runs) => `${eventOf(runs[0]!)} in ${describeRuns(runs)} [${runs[0]!.problem}]`,
       );
       if (status !== 'undecided') return { property, status, problem, summary: byProblem.join('; ') };
 

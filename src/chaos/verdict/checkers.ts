@@ -7,7 +7,7 @@ import { countItems, describeItem, type Item, isCall, isKeyed, isRecord, isRow }
 import type { Account, Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { idsThatDifferInDuplicates } from './generated-ids.ts';
-import { repeatedWithNewKey } from './idempotency-keys.ts';
+import { repeatedWithNewKey, WITH_NEW_KEY } from './idempotency-keys.ts';
 import { partialEffects } from './requests.ts';
 
 export interface Violation {
@@ -187,8 +187,7 @@ function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
     const withNewKey = new Set(outputs.flatMap(repeatedWithNewKey));
     const meantOnce = copies.filter((item) => withNewKey.has(item));
     const others = copies.filter((item) => !withNewKey.has(item));
-    const describeNewKey = (items: readonly Item[]): string =>
-      `${countItems(items)} repeated with a different idempotency key`;
+    const describeNewKey = (items: readonly Item[]): string => `${countItems(items)} repeated ${WITH_NEW_KEY}`;
     return [
       { ...violatedBy(meantOnce, problem, describeNewKey), isMeantOnce: true },
       violatedBy(others, problem, describe),
@@ -302,6 +301,6 @@ export const CHECKERS = {
   'requests are all or nothing': allOrNothing,
   'it recovers without help': recovers,
   'it gets past a bad record': survivesBadRecords,
-  'calls time out': callsTimeOut,
+  'it does not wait forever for a call': callsTimeOut,
   'your check passes': checkPasses,
 } satisfies Record<string, Checker>;

@@ -4,6 +4,8 @@ import { identifier } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 import type { Account } from './classification.ts';
 
+export const WITH_NEW_KEY = 'with a different idempotency key';
+
 /** Returns the repeated calls that were applied under more idempotency keys than in the reference. */
 export function repeatedWithNewKey({ expected, actual, duplicates }: Account): Item[] {
   if (duplicates.length === 0) {
