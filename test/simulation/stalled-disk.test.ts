@@ -143,6 +143,7 @@ describe.each<StalledOperations>(['all', 'flushes'])('if a disk holds %s operati
 
   it('all three nodes wait if they stall together, and resume with their disks', async () => {
     const world = await StallingCluster.ofThree();
+    const leaderEpochs = world.epochs.slice(0, -1);
     for (const machine of world.machines) machine.stallDisk(holds);
     await world.run(30_000);
     expect(world.logged(STALLED)).toBe(3);
@@ -151,6 +152,8 @@ describe.each<StalledOperations>(['all', 'flushes'])('if a disk holds %s operati
     for (const machine of world.machines) machine.resumeDisk();
     await world.writesResume(10_000);
     await world.expectRecovery();
+    // No request for fencing outlives the stall.
+    expect(world.epochs.slice(0, -1)).toEqual(leaderEpochs);
   });
 
   it.each(['follower', 'controller'] as const)('a stall of 5 s on the quorum %s moves nothing', async (role) => {

@@ -23,7 +23,7 @@ export interface BrokerLifecycleOptions {
    * heartbeats are delayed gets fenced.
    */
   readonly controller: Pick<Controller, 'registerBroker'> & {
-    brokerHeartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
+    brokerHeartbeat(request: () => BrokerHeartbeatRequest): Promise<HeartbeatResult>;
     heartbeatTo(voter: Peer, request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
   };
   /** `broker.heartbeat.interval.ms`. */
@@ -72,7 +72,7 @@ export class BrokerLifecycle {
   #previousEpoch: number;
   #registration: BrokerRegistrationRequest | undefined;
   #logEnds: BrokerIdentity['logEnds'];
-  #wantFence = true;
+  #wantFence = (): boolean => true;
   #wantShutDown = false;
   #offlineDirectories: readonly string[] = [];
   /** Only one heartbeat is sent at a time, so that the controller receives them in order. */
@@ -149,7 +149,7 @@ export class BrokerLifecycle {
    */
   async unfence(): Promise<void> {
     const { metadata } = this.#options;
-    this.#wantFence = false;
+    this.#wantFence = () => false;
     while ((await this.#heartbeatWithRetry()).isFenced) await sleep(this.#options.clock, FAST_HEARTBEAT_MS);
     await metadata.applied(({ brokers }) => brokers.get(metadata.nodeId)?.fenced !== true);
   }
@@ -157,9 +157,10 @@ export class BrokerLifecycle {
   /**
    * Asks one voter to fence this broker, and resolves to whether it has. All later heartbeats ask for the same, until
    * `withdrawFencingRequest`. Rejects with NOT_CONTROLLER unless the voter is the active controller.
+   * @param isStillWanted called for each heartbeat, so that the request can end at any moment
    */
-  async requestFencing(voter: Peer): Promise<boolean> {
-    this.#wantFence = true;
+  async requestFencing(voter: Peer, isStillWanted: () => boolean): Promise<boolean> {
+    this.#wantFence = isStillWanted;
     this.#sessionEndMs = Number.NEGATIVE_INFINITY;
     // Do not wait for an earlier heartbeat, which may be retrying at a controller that has resigned.
     const { isFenced } = await this.#options.controller.heartbeatTo(voter, this.#heartbeatRequest());
@@ -168,7 +169,7 @@ export class BrokerLifecycle {
 
   /** Lets the controller unfence this broker again. */
   withdrawFencingRequest(): void {
-    this.#wantFence = false;
+    this.#wantFence = () => false;
     this.#beatLater(0);
   }
 
@@ -318,7 +319,7 @@ export class BrokerLifecycle {
       brokerId: metadata.nodeId,
       brokerEpoch: this.#epoch,
       currentMetadataOffset: offset,
-      wantFence: this.#wantFence,
+      wantFence: this.#wantFence(),
       wantShutDown: this.#wantShutDown,
       offlineLogDirs: this.#offlineDirectories,
       cordonedDirectories: knowsCordons ? this.#cordonedDirectories() : null,
@@ -332,8 +333,9 @@ export class BrokerLifecycle {
     this.#timer?.cancel();
     const sentMs = clock.monotonic();
     try {
-      const response = await controller.brokerHeartbeat(this.#heartbeatRequest());
-      if (!response.isFenced && !this.#wantFence) this.#sessionEndMs = sentMs + sessionTimeoutMs;
+      const request = this.#heartbeatRequest();
+      const response = await controller.brokerHeartbeat(() => ({ ...request, wantFence: this.#wantFence() }));
+      if (!response.isFenced && !this.#wantFence()) this.#sessionEndMs = sentMs + sessionTimeoutMs;
       return response;
     } finally {
       this.#beatLater();

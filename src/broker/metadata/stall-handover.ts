@@ -9,7 +9,7 @@ import type { MetadataImage } from './image/image.ts';
 import type { MetadataNode } from './metadata-node.ts';
 
 export interface StallHandoverOptions {
-  readonly stalls: Pick<DiskStalls, 'isStalled' | 'onStall'>;
+  readonly stalls: Pick<DiskStalls, 'isStalled' | 'isStillWaiting' | 'onStall'>;
   readonly metadata: MetadataNode;
   readonly life: Pick<BrokerLifecycle, 'requestFencing' | 'withdrawFencingRequest'>;
   /** Whether `unclean.leader.election.enable` is set for the topic. */
@@ -71,6 +71,14 @@ export class StallHandover {
     return this.isOutOfService && metadata.appliedImage().brokers.get(metadata.nodeId)?.fenced === false;
   }
 
+  /**
+   * If all disks stalled together, a controller is elected right after they respond. A request that reached it then
+   * would fence every broker for nothing.
+   */
+  get #needsFencing(): boolean {
+    return this.isOutOfService || this.#options.stalls.isStillWaiting;
+  }
+
   #leave(): void {
     const { metadata, electsUncleanly } = this.#options;
     if (this.#state === 'waiting' && mayHandOver(metadata.image(), metadata.nodeId, electsUncleanly)) {
@@ -88,7 +96,7 @@ export class StallHandover {
     const { metadata, life, disconnectClients, logger } = this.#options;
     this.#asked.add(voter.id);
     try {
-      const isFenced = await life.requestFencing(voter);
+      const isFenced = await life.requestFencing(voter, () => this.#needsFencing);
       if (!isFenced || this.#state !== 'leaving') return;
 
       this.#state = 'fenced';

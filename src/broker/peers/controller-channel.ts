@@ -46,6 +46,9 @@ type ForwardedContext = Pick<
   'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'clientListener' | 'principal'
 >;
 
+/** A request body, or a function that returns the current one for each attempt. */
+type Body<Req extends Message> = Encodable<Req> | (() => Encodable<Req>);
+
 /** The timeout for requests to the controller, which is the same as in Kafka. */
 const REQUEST_TIMEOUT_MS = 60_000;
 /** How many forwarded requests of one client are on their way at a time. Only the others can still be dropped. */
@@ -115,8 +118,10 @@ export class ControllerChannel {
     return this.#request('heartbeats', BROKER_REGISTRATION, request, this.#options.sessionTimeoutMs);
   }
 
-  brokerHeartbeat(heartbeat: BrokerHeartbeatRequest) {
-    return this.#request('heartbeats', BROKER_HEARTBEAT, heartbeatBody(heartbeat), this.#options.sessionTimeoutMs);
+  /** @param heartbeat called for each attempt, so that a retry cannot deliver a withdrawn request for fencing */
+  brokerHeartbeat(heartbeat: () => BrokerHeartbeatRequest) {
+    const body = () => heartbeatBody(heartbeat());
+    return this.#request('heartbeats', BROKER_HEARTBEAT, body, this.#options.sessionTimeoutMs);
   }
 
   /** Sends a heartbeat to one voter, without retrying. Rejects with NOT_CONTROLLER unless it is the active controller. */
@@ -227,7 +232,7 @@ export class ControllerChannel {
   async #request<Req extends Message, Res extends Message>(
     connection: ConnectionName,
     api: Api<Req, Res>,
-    body: Encodable<Req>,
+    body: Body<Req>,
     timeoutMs: number,
   ): Promise<Decoded<Res>> {
     const response = await this.#controller.send(connection, api, body, timeoutMs);
@@ -281,7 +286,7 @@ class ActiveController {
   async send<Req extends Message, Res extends Message>(
     connection: string,
     api: Api<Req, Res>,
-    body: Encodable<Req>,
+    body: Body<Req>,
     timeoutMs: number,
     isRefused: (response: Decoded<Res>) => boolean = hasMoved,
   ): Promise<Decoded<Res>> {
@@ -295,7 +300,7 @@ class ActiveController {
       if (controller !== undefined) {
         this.changed(controller.id);
         try {
-          const response = await nodes.send(controller, api, body, connection);
+          const response = await nodes.send(controller, api, typeof body === 'function' ? body() : body, connection);
           if (!isRefused(response)) return response;
         } catch (failure) {
           if (!(failure instanceof ConnectionError)) throw failure;

@@ -61,7 +61,7 @@ export async function startLife(metadata: MetadataNode, options: MetadataNodeOpt
   const { clock, random, logger, logDirs } = options;
   const controller: BrokerLifecycleOptions['controller'] = {
     registerBroker: (request) => metadata.controller.registerBroker(request),
-    brokerHeartbeat: (request) => metadata.controller.brokerHeartbeat(request),
+    brokerHeartbeat: (request) => metadata.controller.brokerHeartbeat(request()),
     heartbeatTo: (_voter, request) => metadata.controller.brokerHeartbeat(request),
   };
   const times = { heartbeatIntervalMs: 2000, sessionTimeoutMs: 9000, registrationTimeoutMs: 60_000 };

@@ -54,6 +54,10 @@ export class DiskActivity {
     return this.#stuck?.startMs;
   }
 
+  get isStillWaiting(): boolean {
+    return this.#stuck !== undefined && this.#pending.has(this.#stuck);
+  }
+
   get isIdle(): boolean {
     return this.#pending.size === 0;
   }
@@ -136,6 +140,11 @@ export class DiskStalls {
 
   get isStalled(): boolean {
     return this.directories.length > 0;
+  }
+
+  /** Like `isStalled`, but turns false as soon as the disk responds, rather than at the next check. */
+  get isStillWaiting(): boolean {
+    return this.#activities.some(({ isStillWaiting }) => isStillWaiting);
   }
 
   /** Calls `listener` whenever a directory becomes stalled. Returns an unsubscribe function. */
