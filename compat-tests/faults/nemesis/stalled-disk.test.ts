@@ -141,9 +141,10 @@ class Site {
       const sortedMs = writes
         .map(({ sentAt, acknowledgedAt }) => (acknowledgedAt - sentAt) / 1000)
         .sort((a, b) => a - b);
-      const [median, longest] = [sortedMs.length >> 1, -1].map((at) => Math.round(sortedMs.at(at)!));
+      const median = Math.round(sortedMs[Math.floor(sortedMs.length / 2)]!);
+      const longest = Math.round(sortedMs.at(-1)!);
       console.log(`${writes.length} writes of ${client} took ${median} ms (median), ${longest} ms (longest)`);
-      return longest!;
+      return longest;
     });
     return { longestWriteMs: Math.max(...waits), longestPingMs };
   }
