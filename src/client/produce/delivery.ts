@@ -167,7 +167,8 @@ export class Delivery {
           // reuse its sequence numbers.
           waiting.set(partition, [...halves(batch), ...behind]);
         } else if (error !== null && !isRefused(sent[at]!, response) && !this.#isRecordRejected(batch, error)) {
-          const retries = [{ ...batch, unconfirmedUntil: batch.places.at(-1)! }, ...behind];
+          const retry = wasNotSent(error) ? batch : { ...batch, unconfirmedUntil: batch.places.at(-1)! };
+          const retries = [retry, ...behind];
           waiting.delete(partition);
           unsettled.set(partition, retries);
           this.#reportUnsettled(retries, error);
@@ -315,6 +316,11 @@ export function isRefused(batch: Pick<PartitionBatch, 'mayBeWritten'>, response:
   if (batch.mayBeWritten === true || response instanceof KafkaError) return false;
   const error = errorName(response.errorCode);
   return error !== 'NONE' && !isRetriable(error) && error !== 'UNKNOWN_SERVER_ERROR';
+}
+
+/** A throttled client fails a request before sending it (`PacedLink`). No Produce response has this error. */
+function wasNotSent({ error }: KafkaError): boolean {
+  return error === 'THROTTLING_QUOTA_EXCEEDED';
 }
 
 function pending(topic: string, partition: number): KafkaError {
