@@ -1,9 +1,17 @@
+import { sleep } from '../../src/common/async/sleep.ts';
 import { ApiError } from './request.ts';
 
 /** The Java producer's default `delivery.timeout.ms`, which outlasts a leader election. */
 const RETRY_TIMEOUT_MS = 120_000;
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1000;
+
+const browserClock = {
+  after(delayMs: number, callback: () => void) {
+    const handle = setTimeout(callback, delayMs);
+    return { cancel: () => clearTimeout(handle) };
+  },
+};
 
 export interface RetryOptions {
   readonly signal: AbortSignal;
@@ -24,7 +32,7 @@ export async function retrying<Result>(attempt: () => Promise<Result>, options: 
       if (!isTransient(failure) || performance.now() >= deadlineMs) throw failure;
       options.onRetry?.(failure);
     }
-    await new Promise((resolve) => setTimeout(resolve, backoffMs));
+    await sleep(browserClock, backoffMs, options.signal);
   }
 }
 

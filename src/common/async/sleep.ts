@@ -1,8 +1,8 @@
 /** Delays and timeouts that use the injected clock (ADR 0082). */
-import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
+import type { Clock, Timer, TimerKind } from '../platform/clock-port.ts';
 
 /** Resolves after `ms` milliseconds. If `signal` is aborted first, rejects immediately with the abort reason. */
-export function sleep(clock: Clock, ms: number, signal?: AbortSignal, kind?: TimerKind): Promise<void> {
+export function sleep(clock: Pick<Clock, 'after'>, ms: number, signal?: AbortSignal, kind?: TimerKind): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const abort = (): void => {
