@@ -18,7 +18,7 @@ const NEIGHBOURS = 20;
 /** A consumer that dies without a final commit may have been far ahead of its committed offset. */
 const MAX_UNCOMMITTED = 1000;
 
-/** The findings that count at the end of a test even if they have only just begun (ADR 0230). */
+/** The findings that count at the end of a test even if they have only just begun (ADR 0135). */
 export const FINAL_CODES: ReadonlySet<FindingCode> = new Set([
   'starts-at-latest',
   'missing-topic',

@@ -242,7 +242,7 @@ export interface BlockedQueue extends TopicPartition {
 
 export interface Evidence {
   readonly nowMs: number;
-  /** Whether a test has ended or given up, so that what has not happened yet never will (ADR 0230). */
+  /** Whether a test has ended or given up, so that what has not happened yet never will (ADR 0135). */
   readonly isFinal: boolean;
   /** How long a state must have lasted to be reported. It is 0 if `isFinal`. */
   readonly settleMs: number;

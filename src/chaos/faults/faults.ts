@@ -30,13 +30,13 @@ const NOTICE_MS = 4000;
 /** In the backlog fault, calls to dependencies are delayed by this much per record, up to `MAX_SLOW_MS` in total. */
 const SLOW_RECORD_MS = 100;
 const MAX_SLOW_MS = 60_000;
-/** A backlog in waves takes many fetches, so it also fills a queue whose limit is a number of batches (ADR 0251). */
+/** A backlog in waves takes many fetches, so it also fills a queue whose limit is a number of batches (ADR 0141). */
 const BACKLOG_WAVES = 100;
 const BACKLOG_WAVE_MS = 20;
 const BUSY_REBALANCES = 3;
 /**
  * The interval between records during those rebalances. At a higher rate, a consumer that buffers spends its time
- * flushing, and handles a revocation right after a flush, when its buffer is empty (ADR 0285).
+ * flushing, and handles a revocation right after a flush, when its buffer is empty (ADR 0141).
  */
 const TRICKLE_MS = 200;
 /** Limits the time that it takes to release the rest of a very large input afterwards. */

@@ -77,7 +77,7 @@ const WITHOUT_PRODUCE = (profile: Profile) => !takes(profile, 'produce');
 
 /**
  * The combinations of fault and moment, with those that most often find a bug first. Entries with `isDefault` are
- * usually redundant (ADR 0251), so the default plan includes them only if that function returns true.
+ * usually redundant (ADR 0141), so the default plan includes them only if that function returns true.
  */
 const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Profile) => boolean])[] = [
   ['kill', 'after-commit'],

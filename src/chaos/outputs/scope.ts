@@ -1,4 +1,4 @@
-/** Matches items against the output that an `accept`, `ignore` or `dead-letters` entry names (ADR 0290). */
+/** Matches items against the output that an `accept`, `ignore` or `dead-letters` entry names (ADR 0141). */
 import { splitScope } from '../options.ts';
 import { type Item, isCall, nameOf } from './item.ts';
 

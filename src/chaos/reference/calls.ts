@@ -1,4 +1,4 @@
-/** Finds the distinct API calls of an input, each of which may be made by different code (ADR 0285). */
+/** Finds the distinct API calls of an input, each of which may be made by different code (ADR 0141). */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { fieldsOf, type Item } from '../outputs/item.ts';

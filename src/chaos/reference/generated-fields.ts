@@ -1,4 +1,4 @@
-/** Decides which of the fields that differ between runs without faults are IDs or timestamps (ADR 0291). */
+/** Decides which of the fields that differ between runs without faults are IDs or timestamps (ADR 0141). */
 import { valuesByPath } from '../outputs/compare.ts';
 import { type Expected, ignoring, mayHoldId, withGeneratedIds } from '../outputs/expected.ts';
 import {

@@ -1,4 +1,4 @@
-/** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0290). */
+/** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0141). */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
 import type { Expected } from '../outputs/expected.ts';

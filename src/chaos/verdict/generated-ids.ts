@@ -1,4 +1,4 @@
-/** A generated ID may have any value, but IDs that are equal in the reference must be equal in the run (ADR 0291). */
+/** A generated ID may have any value, but IDs that are equal in the reference must be equal in the run (ADR 0141). */
 import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
 import { generatedIdsOf, type IdField, identifier, overlap } from '../outputs/expected.ts';
 import { isPrimaryKey, isSmallNumber } from '../outputs/generated.ts';

@@ -1,6 +1,6 @@
 /**
  * `samsa chaos`: runs an application with one fault at a time, and compares the results (docs/guides/testing/chaos.md,
- * ADR 0210).
+ * ADR 0141).
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';

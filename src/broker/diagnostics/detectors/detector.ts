@@ -17,7 +17,7 @@ export interface Stop extends TopicPartition {
   readonly wasKilled: boolean;
 }
 
-/** `stops` is set only at the end of a test, which then looks for malformed records there (ADR 0230). */
+/** `stops` is set only at the end of a test, which then looks for malformed records there (ADR 0135). */
 export type Found = Omit<ApplicationFinding, 'sinceMs'> & { readonly stops?: readonly Stop[] };
 export type Detector = (evidence: Evidence) => Found[];
 
