@@ -32,7 +32,7 @@ export const RESTORE_MIRROR = 'restore';
 
 /**
  * Whether a restore is still copying records into the topic. While that is the case, a consumer that read the topic
- * might see only part of a transaction (ADR 0104).
+ * might see only part of a transaction (ADR 0095).
  */
 export function isBeingRestored(state: MirrorTopicState | null): boolean {
   return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;

@@ -154,7 +154,7 @@ export const describedAssignment = {
 
 /**
  * A Samsa extension with the state of the records from the start offset onwards, as in `__share_group_state`. It lets a
- * copy of a queue skip the finished records behind an unfinished one (ADR 0131).
+ * copy of a queue skip the finished records behind an unfinished one (ADR 0130).
  */
 export const recordStates = (tag: number) =>
   array(

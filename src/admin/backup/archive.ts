@@ -290,7 +290,7 @@ export class Archive {
     return this.store.delete(CHECKPOINT_KEY);
   }
 
-  /** Records that these segments are about to be deleted, so that no new backup refers to them (ADR 0104). */
+  /** Records that these segments are about to be deleted, so that no new backup refers to them (ADR 0095). */
   beginPruning(keys: readonly string[]): Promise<void> {
     return this.#write(PRUNING_KEY, { keys }, PRUNING_SHAPE);
   }

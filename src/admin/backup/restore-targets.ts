@@ -226,7 +226,7 @@ export async function configureUnfinished(
 
 /**
  * Rejects if a topic that the operator has not named would become part of one of this cluster's queues. An edited
- * archive could otherwise add jobs to that queue, and let its editor read the failed ones (ADR 0127).
+ * archive could otherwise add jobs to that queue, and let its editor read the failed ones (ADR 0130).
  */
 export async function checkLocalQueues(
   cluster: Cluster,

@@ -290,7 +290,7 @@ function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOf
 /**
  * Leaves out the configs of groups that are running, that consume other topics of this cluster, or whose topics the user
  * cannot see. An edited archive could otherwise send their records to a dead-letter topic that its editor can read
- * (ADR 0127).
+ * (ADR 0093).
  */
 async function withoutLocalGroups(
   cluster: Cluster,

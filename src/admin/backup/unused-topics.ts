@@ -1,4 +1,4 @@
-/** A restore replaces topics that have never been used, such as those of an init file (ADR 0231). */
+/** A restore replaces topics that have never been used, such as those of an init file (ADR 0095). */
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';

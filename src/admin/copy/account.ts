@@ -1,6 +1,6 @@
 /**
  * Collects the final report of a backup, restore, mirror or promotion: its warnings, and what it did not copy and why
- * (ADR 0133).
+ * (ADR 0093).
  */
 export class Account {
   readonly #warnings = new Set<string>();

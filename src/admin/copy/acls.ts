@@ -66,7 +66,7 @@ export function isPattern({ patternType, resourceName }: Acl): boolean {
 }
 
 /**
- * Returns a function that confines an ACL to the given topics and groups (ADR 0127). A wildcard or prefixed ACL becomes
+ * Returns a function that confines an ACL to the given topics and groups (ADR 0093). A wildcard or prefixed ACL becomes
  * a literal one for each name that it matches, and an ACL on any other resource is dropped.
  */
 export function confinerTo(topics: Iterable<string>, groups: Iterable<string>): (acl: Acl) => Acl[] {

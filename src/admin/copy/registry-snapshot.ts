@@ -36,7 +36,7 @@ const QUALIFIED = /^:(\.[^:]*|\*(?=:)):?(.*)$/s;
 
 /**
  * The current state of a schema registry, built from its topic. Copies compare states rather than histories, so the
- * result does not depend on which registry wrote the records, or on what compaction has removed (ADR 0132).
+ * result does not depend on which registry wrote the records, or on what compaction has removed (ADR 0093).
  */
 export class RegistrySnapshot {
   /** By key, in the order of their first records. */

@@ -1,5 +1,5 @@
 /**
- * Chooses the records that a mirror or restore appends to this cluster's schema registry (ADR 0132). Two registries are
+ * Chooses the records that a mirror or restore appends to this cluster's schema registry (ADR 0093). Two registries are
  * never merged: if this one has schemas that the source lacks, the copy only reserves the source's IDs.
  */
 import { highestIdsRecord, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';

@@ -16,7 +16,7 @@ const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP,
 const FILTERS_PER_REQUEST = 500;
 
 /**
- * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0103).
+ * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0093).
  */
 export class AclSync {
   readonly #source: Cluster;

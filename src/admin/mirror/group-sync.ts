@@ -1,4 +1,4 @@
-/** Makes the offsets and configs of mirrored groups match the source (ADR 0132). */
+/** Makes the offsets and configs of mirrored groups match the source (ADR 0094). */
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
@@ -64,7 +64,7 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
   const groups = new Set(offsets.map(({ group }) => group));
   const shared = new Set(localOffsets.filter(({ topic }) => !sync.ownTopics.has(topic)).map(({ group }) => group));
-  // Warn if a local group uses a retry or dead-letter topic that the mirror had created earlier (ADR 0128).
+  // Warn if a local group uses a retry or dead-letter topic that the mirror had created earlier (ADR 0130).
   const claimed = [...shared].filter(
     (group) => sync.ownTopics.has(retryTopicOf(group)) || ledger.has(configItem(group, CONFIG_OF.deadLetterTopic)),
   );

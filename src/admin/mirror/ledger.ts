@@ -13,7 +13,7 @@ const HASHES_PER_CONFIG = 2000;
 
 /**
  * Lists the ACLs, group offsets and group configs that a mirror has created, so that it can tell them
- * from this cluster's own after a restart (ADR 0132). The list is stored as hashes in cluster-wide broker configs. An
+ * from this cluster's own after a restart (ADR 0094). The list is stored as hashes in cluster-wide broker configs. An
  * entry is added before its item is created, and removed after the item is deleted. Each `add` or `remove` can rewrite
  * the whole list, so batch the items.
  */

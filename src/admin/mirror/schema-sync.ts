@@ -6,7 +6,7 @@ import { type MirrorDefinition, selectsTopic } from './definition.ts';
 
 type Outcome = Omit<SchemaSelection, 'records'>;
 
-/** Keeps this cluster's schema registry in step with that of a mirror's source (ADR 0132). */
+/** Keeps this cluster's schema registry in step with that of a mirror's source (ADR 0093). */
 export class SchemaSync {
   readonly #source: Cluster;
   readonly #destination: Cluster;

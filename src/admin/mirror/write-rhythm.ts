@@ -1,4 +1,4 @@
-/** Distinguishes a stopped producer from a slow one by the pauses between its recent writes (ADR 0133). */
+/** Distinguishes a stopped producer from a slow one by the pauses between its recent writes (ADR 0094). */
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';

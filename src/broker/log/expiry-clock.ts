@@ -42,7 +42,7 @@ const MAX_STEP_MS = 10 * MINUTE_MS;
 const MAX_DOWNTIME_MS = 24 * 60 * MINUTE_MS;
 /**
  * The largest jump after which overdue delayed messages are delivered immediately. A virtual machine that wakes from
- * sleep sees a jump, and users wait for overdue jobs, whereas nobody waits for data to expire (ADR 0128).
+ * sleep sees a jump, and users wait for overdue jobs, whereas nobody waits for data to expire (ADR 0098).
  */
 const MAX_DELIVERY_STEP_MS = 7 * MAX_DOWNTIME_MS;
 const CHECK_INTERVAL_MS = MINUTE_MS;

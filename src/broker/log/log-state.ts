@@ -340,7 +340,7 @@ export class LogState {
 
   /**
    * The size below which an append rolls the active segment only if it has run out of offsets. The source of a copy
-   * chooses its configs, timestamps and producers, so a segment must outweigh what it costs (ADR 0128).
+   * chooses its configs, timestamps and producers, so a segment must outweigh what it costs (ADR 0093).
    */
   get minSegmentBytes(): number {
     const { mirror } = this.#config;

@@ -1,4 +1,4 @@
-/** Decides when a mirror has copied everything from a source that has stopped receiving records (ADR 0133). */
+/** Decides when a mirror has copied everything from a source that has stopped receiving records (ADR 0094). */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { delayedMessageCount, mayReadScheduler, schedulerEndOffsets } from '../../admin/mirror/delayed-messages.ts';

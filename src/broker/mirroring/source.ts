@@ -1,4 +1,4 @@
-/** Decides which addresses and credentials this broker uses for a mirror's source (ADR 0103). */
+/** Decides which addresses and credentials this broker uses for a mirror's source (ADR 0094). */
 import { join } from 'node:path';
 import { checkUnprivileged, parseDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';

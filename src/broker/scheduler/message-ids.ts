@@ -1,6 +1,6 @@
 /**
  * Message IDs are random, so that they cannot be guessed, and so that a restored or promoted cluster does not issue the
- * IDs of its predecessor again (ADR 0130).
+ * IDs of its predecessor again (ADR 0098).
  */
 import { createHash } from 'node:crypto';
 import type { Random } from '../../common/platform/random.ts';

@@ -20,7 +20,7 @@ export interface Account extends Amount {
 
 /**
  * The payer for all messages from restores and mirrors. Their owner is only a claim of the source, which must not be able
- * to use up a local user's share, or to gain a share for each name that it invents (ADR 0128). No client has this key.
+ * to use up a local user's share, or to gain a share for each name that it invents (ADR 0130). No client has this key.
  */
 export const COPIES = '(copies)';
 

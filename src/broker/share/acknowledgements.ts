@@ -15,7 +15,7 @@ export interface Acknowledgement extends OffsetRange {
   readonly type: number;
   /** The error message that the consumer reported for these records. */
   readonly error?: Buffer | undefined;
-  /** True for a RELEASE acknowledgement if the consumer never passed the records to its message handler (ADR 0109). */
+  /** True for a RELEASE acknowledgement if the consumer never passed the records to its message handler (ADR 0053). */
   readonly isUnused?: boolean;
 }
 

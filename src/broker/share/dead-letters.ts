@@ -292,7 +292,7 @@ function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: R
 /**
  * Returns the candidate dead-letter records for an original record, from the most to the least detailed. Only Samsa's
  * clients report an error message, so for other clients the dead-letter records are the same as in Kafka. With an
- * authorizer they too get the original's headers, because a retry may then use only the letter (ADR 0127).
+ * authorizer they too get the original's headers, because a retry may then use only the letter (ADR 0099).
  */
 function lettersFor(
   bare: NewRecord & Pick<Record, 'headers'>,

@@ -236,7 +236,7 @@ export class SharePartition {
   /**
    * Whether a member may acquire records before it is ready to process them. If the member crashed, each prefetched
    * record would lose one delivery attempt, so prefetching is allowed only for first deliveries, and only if several
-   * attempts remain (ADR 0109).
+   * attempts remain (ADR 0053).
    */
   get allowsPrefetch(): boolean {
     if (this.#isRetryTopic || this.group.settings().deliveryCountLimit < MIN_ATTEMPTS_FOR_PREFETCH) return false;

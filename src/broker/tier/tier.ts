@@ -252,7 +252,7 @@ interface LeftoversPorts
 /**
  * Deletes the remote segments of topics that have been deleted or are no longer tiered. For each partition, this is
  * done by the broker that leads the corresponding `__remote_log_metadata` partition. The segments of a deleted topic
- * are kept for a grace period first (ADR 0096).
+ * are kept for a grace period first (ADR 0059).
  */
 async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Promise<void> {
   const { clock, expiryClock, logger, config, metadata, deletion, image } = ports;

@@ -1,4 +1,4 @@
-/** The maximum number of messages that a worker fetches and locks before its handler is ready for them (ADR 0109). */
+/** The maximum number of messages that a worker fetches and locks before its handler is ready for them (ADR 0053). */
 
 const MAX_PREFETCH = 32;
 /** Prefetching begins after this many consecutive handler calls have been fast. */

@@ -199,7 +199,7 @@ function stateOf(message: ConsumedMessage): State {
 /**
  * Returns the part of a state record for another topic ID that applies to this topic. A copy has the same timestamps as
  * its original, whereas a recreated topic has only later ones, and so does a copy after its last copied record (ADR
- * 0131). An older state record has no span, but is newer than the dead letters that it covers.
+ * 0130). An older state record has no span, but is newer than the dead letters that it covers.
  */
 async function inheritedRanges(cluster: Cluster, log: DeadLetterLog, partition: number, state: State) {
   const [firstMs, lastMs] = state.span;

@@ -468,7 +468,7 @@ class Originals {
   /**
    * Whether records of this topic may be copied to the retry topic. The user may be more privileged than the queue's
    * workers, who can forge dead letters and read the retry topic. Nothing proves what they may read elsewhere, not even
-   * the queue's offsets (ADR 0127).
+   * the queue's offsets (ADR 0099).
    */
   async #mayCopyFrom(topic: string): Promise<boolean> {
     if (topic === retryTopicOf(this.#queue)) return true;

@@ -41,7 +41,7 @@ export interface ShareConsumerOptions {
   /** Whether to create missing topics if `auto.create.topics.enable` allows it. Default: false. */
   readonly createsTopics?: boolean;
   /**
-   * Returns how many messages to prefetch and lock while the queue has a backlog (ADR 0109). By default, nothing is
+   * Returns how many messages to prefetch and lock while the queue has a backlog (ADR 0053). By default, nothing is
    * prefetched.
    */
   readonly prefetch?: () => number;

@@ -140,7 +140,7 @@ export class ShareSession {
    * Fetches up to `maxRecords` records, or more when prefetching. If the request fails, the session is closed and the
    * next call opens a new one.
    * @param piggybacks whether to send the queued acknowledgements too; see `canPiggyback`
-   * @param prefetchRecords how many additional records the broker may deliver (ADR 0109)
+   * @param prefetchRecords how many additional records the broker may deliver (ADR 0053)
    */
   async fetch(
     partitions: readonly TopicIdPartition[],

@@ -71,7 +71,7 @@ export const MIRROR_NAME = /^[\w-]{1,64}$/;
 export const MIRROR_FIELDS = ['definition', 'promoting', 'stopping'] as const;
 export type MirrorField = (typeof MIRROR_FIELDS)[number];
 
-/** The prefix of the numbered cluster-wide broker configs that list what a mirror has created (ADR 0132). */
+/** The prefix of the numbered cluster-wide broker configs that list what a mirror has created (ADR 0094). */
 export function ledgerPrefix(mirror: string): string {
   return `${PREFIX}${mirror}.ledger.`;
 }

@@ -1,4 +1,4 @@
-/** Tests prefetching (ADR 0109) in virtual time, where a handler takes no time unless it sleeps. */
+/** Tests prefetching (ADR 0053) in virtual time, where a handler takes no time unless it sleeps. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { PacedLink } from '../../../src/client/connection/paced-link.ts';

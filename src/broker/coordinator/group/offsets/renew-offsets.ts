@@ -1,6 +1,6 @@
 /**
  * Keeps the offsets of mirror topics from expiring, so that most of their retention period is left at a promotion
- * (ADR 0132). Each step reads and rewrites offsets in one operation, so it cannot overwrite a consumer's commit.
+ * (ADR 0094). Each step reads and rewrites offsets in one operation, so it cannot overwrite a consumer's commit.
  */
 import { ConfigResourceType } from '../../../../../protocol/constants.ts';
 import { MIRROR_TOPIC_KEYS } from '../../../../common/config/mirror-keys.ts';
