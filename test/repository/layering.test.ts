@@ -250,7 +250,7 @@ const fetchers = [
 
 /**
  * Parsing JSON takes 20 times its size and cannot pause, so all other files must use `parseRecordJson`, which limits the
- * number of values (ADR 0149).
+ * number of values (ADR 0125).
  */
 const jsonParsers = [
   'common/collections/untrusted-json.ts',

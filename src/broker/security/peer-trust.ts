@@ -1,4 +1,4 @@
-/** Checks that other nodes would accept a renewed certificate, assuming that they are configured alike (ADR 0270). */
+/** Checks that other nodes would accept a renewed certificate, assuming that they are configured alike (ADR 0220). */
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { ClientTls } from '../../common/platform/network/network.ts';

@@ -1,4 +1,4 @@
-/** Lets `samsa produce --resume` continue an import without gaps or duplicates (ADR 0295). */
+/** Lets `samsa produce --resume` continue an import without gaps or duplicates (ADR 0261). */
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

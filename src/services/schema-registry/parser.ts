@@ -1,6 +1,6 @@
 /**
  * Collects a schema's references and parses the schema in the sandbox. Parsed schemas never leave the sandbox, so the
- * main thread does not hold them (ADR 0077).
+ * main thread does not hold them (ADR 0076).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { SchemaContent } from '../../client/schemas/schema-content.ts';

@@ -1,5 +1,5 @@
 /**
- * Defines the sandbox tasks that do all processing of schemas and values (ADR 0077). Inputs and outputs are plain data.
+ * Defines the sandbox tasks that do all processing of schemas and values (ADR 0076). Inputs and outputs are plain data.
  * The size of every output is limited, because it is copied on the main thread.
  */
 import { createHash } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** The TLS files of three mTLS nodes are replaced while a producer writes (ADR 0270). */
+/** The TLS files of three mTLS nodes are replaced while a producer writes (ADR 0220). */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * Charges the messages that the HTTP server holds to the client that they are for (ADR 0149). A record of 200 compressed
+ * Charges the messages that the HTTP server holds to the client that they are for (ADR 0125). A record of 200 compressed
  * bytes can take 4 MB once it is read, and six times as much as JSON, for as long as the client does not read it.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';

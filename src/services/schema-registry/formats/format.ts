@@ -1,6 +1,6 @@
 /**
  * The interface that the Avro, JSON Schema and Protobuf formats implement. Implementations run in the sandbox, which
- * limits their running time and heap size (ADR 0077).
+ * limits their running time and heap size (ADR 0076).
  */
 import { invalidSchema, invalidValue, type RegistryError } from '../errors.ts';
 

@@ -55,6 +55,8 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     async (request): Promise<FromSchema<typeof clusterHistory>> => {
       context.checkClusterAccess(request, 'DESCRIBE');
       const { cluster } = context.clientOf(request);
+      // Kafka's protocol has no request for throughput or request times, so this uses Samsa's DescribeBrokerStatus.
+      // Apache Kafka brokers, and brokers without `http.listeners`, have no history.
       const reports = await fromBrokers(cluster, TIMEOUT, async (id) =>
         id === context.config.nodeId ? history.columns() : readReport(cluster, id, 'history'),
       );

@@ -2,7 +2,7 @@
  * Matches JSON Schema regular expressions without backtracking. RE2 handles most patterns. Those that it does not
  * support, such as lookarounds, are evaluated here: each part of the pattern maps a set of start positions to a set of
  * end positions. JavaScript's regex engine must never run a whole pattern, even in the sandbox, because its compiler
- * cannot be interrupted, can take exponential time, and crashes the process if its stack overflows (ADR 0077).
+ * cannot be interrupted, can take exponential time, and crashes the process if its stack overflows (ADR 0076).
  */
 import { compileRe2 } from '../../../../common/patterns/re2.ts';
 import { MAX_DEPTH } from '../format.ts';
