@@ -21,7 +21,7 @@ export interface Hole {
 }
 
 /**
- * The ranges of offsets that a log has lost to disk damage (ADR 0120). Each hole is recorded by an empty
+ * The ranges of offsets that a log has lost to disk damage (ADR 0043). Each hole is recorded by an empty
  * `.log.damaged` file that is named after its first offset, and an empty batch covers it in the log. Consumers and
  * followers get an error there, until the replica has refetched the records or the operator accepts the loss.
  */

@@ -224,7 +224,7 @@ export function alterResource(
 /**
  * Clears the eligible leader replicas (ELR) after `min.insync.replicas` changes, because leaders may now commit records
  * that those replicas do not have. Unlike Kafka, this skips leaderless partitions: they cannot commit anything, and
- * clearing their ELR would leave no replica to elect (ADR 0084).
+ * clearing their ELR would leave no replica to elect (ADR 0089).
  * @param topicName the topic whose config changed, or '' for all topics
  */
 function elrChanges(state: MetadataImage, topicName: string): MetadataRecord[] {

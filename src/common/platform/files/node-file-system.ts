@@ -229,7 +229,8 @@ class SystemCalls implements FileSystem {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    // Windows flushes a directory only through a handle with write access, and only on some file systems.
+    // Windows flushes a directory only through a handle with write access, and only on some file systems. The
+    // others, such as FAT, give no guarantee after a power failure.
     const isWindows = process.platform === 'win32';
     try {
       const directory = await this.#openFile(path, isWindows ? fs.constants.O_RDWR : fs.constants.O_RDONLY);

@@ -19,12 +19,12 @@ const SHARING_TIMEOUT_MS = 60_000;
 const MAX_BACKOFF_MS = 100;
 
 /**
- * Makes renames and removals work on every platform, whatever the caller has open (ADR 0116).
+ * Makes renames and removals work on every platform, whatever the caller has open.
  *
  * Windows refuses to rename a directory that contains an open file, or to replace an open file, and a deleted file
- * keeps its name until it is closed. This layer therefore closes the affected files first, on all platforms. A renamed
- * file is reopened on its next use. Other programs, such as virus scanners, hold files open too, so a refused operation
- * is retried.
+ * keeps its name until it is closed (see KAFKA-1194). This layer therefore closes the affected files first, so that no
+ * caller has to. It does so on all platforms, so that tests on Linux cover the same code. A renamed file is reopened on
+ * its next use. Other programs, such as virus scanners, hold files open too, so a refused operation is retried.
  */
 export class PortableFileSystem extends FileSystemLayer {
   readonly #waits: SharingWaits | undefined;
