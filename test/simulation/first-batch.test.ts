@@ -1,4 +1,4 @@
-/** A producer's second batch reaches a new leader before the retry of its first one (ADR 0223). */
+/** A producer's second batch reaches a new leader before the retry of its first one (ADR 0112). */
 import { expect, it } from 'vitest';
 import { errorName } from '../../protocol/errors.ts';
 import { produced, valuesIn } from '../broker/log/fixture.ts';

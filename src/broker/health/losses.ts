@@ -6,7 +6,7 @@ import type { LogManager } from '../log/directories/log-manager.ts';
 import { logsWithLostRecords } from './data-safety.ts';
 import { type FaultSources, type Loss, partitionFaults } from './partition-faults.ts';
 
-/** The broker's side of `samsa cluster accept-loss` (ADR 0160). */
+/** The broker's side of `samsa cluster accept-loss` (ADR 0043). */
 export class Losses {
   readonly #sources: FaultSources & { readonly logs: LogManager; readonly logger: Logger };
   readonly #accepting = new Mutex();

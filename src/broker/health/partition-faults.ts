@@ -1,6 +1,6 @@
 /**
  * Finds the partitions that this broker cannot serve. `/health`, the metrics, the findings of `samsa cluster`,
- * `samsa doctor` and the console, and `samsa cluster accept-loss` all read this one list (ADR 0160).
+ * `samsa doctor` and the console, and `samsa cluster accept-loss` all read this one list (ADR 0043).
  */
 
 import { NO_LEADER } from '../../../protocol/constants.ts';

@@ -524,7 +524,7 @@ export class LogState {
 
   /**
    * The recovery point to checkpoint. Startup trusts the indexes of all segments below it, so it stays below a
-   * segment's end until that segment's index files are durable (ADR 0021). It is never in a gap at the end of the log,
+   * segment's end until that segment's index files are durable (ADR 0221). It is never in a gap at the end of the log,
    * because startup takes a log that ends below it for damaged.
    */
   get recoveryPointCheckpoint(): number {

@@ -1,4 +1,4 @@
-/** AcceptLoss: gives up lost records, so that their partition works again (ADR 0160). */
+/** AcceptLoss: gives up lost records, so that their partition works again (ADR 0043). */
 
 import { ACCEPT_LOSS } from '../../../../protocol/samsa/schema/accept-loss.ts';
 import { handler } from '../handler.ts';

@@ -90,7 +90,7 @@ export function checkRetryOrder(session: ClientSession, target: Target, batch: A
 
 /**
  * Rejects an unknown producer once if it does not start at sequence number 0, because the previous leader may have
- * rejected its first batch (ADR 0223). The retry is accepted in any case, since the producer may simply have expired.
+ * rejected its first batch (ADR 0112). The retry is accepted in any case, since the producer may simply have expired.
  * @throws NOT_ENOUGH_REPLICAS
  */
 export function checkFirstBatch(

@@ -1,6 +1,6 @@
 /**
  * Finds segments that compaction has merged into an earlier one, but whose files are back. That happens if a partition
- * is copied twice without deleting the files that have gone in between (ADR 0222).
+ * is copied twice without deleting the files that have gone in between (ADR 0120).
  */
 import { isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import { batchFault } from '../appends/batch-fault.ts';

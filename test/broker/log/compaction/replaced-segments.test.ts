@@ -1,4 +1,4 @@
-/** A partition is copied before and after a compaction, without deleting the files that are gone (ADR 0222). */
+/** A partition is copied before and after a compaction, without deleting the files that are gone (ADR 0120). */
 import { expect, it } from 'vitest';
 import { scanSealed } from '../../../../src/broker/log/recovery/segment-scan.ts';
 import { MemoryFileSystem } from '../../../../src/common/platform/files/memory-file-system.ts';
