@@ -1,7 +1,7 @@
 /** Maps scenario names to the reason why Samsa's response intentionally differs from Apache Kafka's. */
 export const knownDifferences = new Map([
   ['metadata by name (Metadata v12)', 'Apache Kafka returns missing topics in hash order, Samsa in request order'],
-  ...named('the default of consumer.assignment.interval.ms is 0 in Samsa, 1000 in Apache Kafka (ADR 0046)', [
+  ...named('the default of consumer.assignment.interval.ms is 0 in Samsa, 1000 in Apache Kafka (ADR 0072)', [
     'configs of a group with defaults (DescribeConfigs v4)',
     'configs of a group (DescribeConfigs v4)',
   ]),

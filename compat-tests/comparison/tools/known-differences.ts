@@ -67,7 +67,7 @@ export const knownDifferences: KnownDifference[] = [
   {
     command: /--group readers --describe --all/,
     samsa: (block) => block.map(withoutAssignmentInterval),
-    why: 'Consumer groups of Samsa are assigned without a delay (ADR 0046).',
+    why: 'Consumer groups of Samsa are assigned without a delay (ADR 0072).',
   },
   {
     command: /--broker 1 --describe --all/,

@@ -1,6 +1,6 @@
 /**
  * Lets new controllers that have the same `controller.quorum.bootstrap.servers` bootstrap a cluster together (ADR
- * 0039). Each controller queries the others. If any of them already belongs to a cluster, it joins that cluster. If all
+ * 0035). Each controller queries the others. If any of them already belongs to a cluster, it joins that cluster. If all
  * of them are new, the one with the lowest node ID bootstraps a cluster with all of them as voters.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';

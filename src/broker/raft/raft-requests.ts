@@ -193,7 +193,7 @@ export class RaftRequests {
     const { state } = core;
     if (state.name !== 'leader') {
       // Before the first election, list the voters in the response, because that is how the other initial voters learn
-      // the voter set (ADR 0039).
+      // the voter set (ADR 0035).
       const nodes = core.nextOffset === 0 ? core.voters : [];
       const unknown = { logEndOffset: -1, lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
       const voters = nodes.map((voter) => ({ ...voterKey(voter), ...unknown }));

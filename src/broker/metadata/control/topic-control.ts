@@ -132,7 +132,7 @@ function checkNewTopicName(state: MetadataImage, name: string, existing: Collidi
 
 /**
  * Chooses a `min.insync.replicas` for a new topic so that every acknowledged record is stored on two replicas, provided
- * that the topic would still accept writes with one replica down (ADR 0086).
+ * that the topic would still accept writes with one replica down (ADR 0061).
  */
 function safeMinIsr(
   state: MetadataImage,
