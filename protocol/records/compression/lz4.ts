@@ -1,6 +1,6 @@
 /**
  * Reads and writes LZ4 frames. The frame format is read here, because it must accept exactly what Kafka's own reader
- * accepts (ADR 0271). Libraries compress and decompress the blocks.
+ * accepts (ADR 0032). Libraries compress and decompress the blocks.
  */
 import { nativeOr } from '../package-require.ts';
 import { corrupt, outputTooLarge, tooLarge } from './failures.ts';
@@ -41,6 +41,9 @@ const BLOCK_DESCRIPTOR = 0x40;
 /**
  * Compresses data into an LZ4 frame. Set `brokenChecksum` for magic 0 messages, whose header checksum incorrectly
  * includes the frame's magic number.
+ *
+ * This always uses the fast encoder, as Kafka does at its default level. `compression.lz4.level` is ignored: it would
+ * apply only to batches that the broker recompresses, which does not justify a second encoder.
  */
 export function compressLz4(data: Buffer, brokenChecksum = false, maxBytes = Number.POSITIVE_INFINITY): Buffer {
   library ??= nativeOr<Lz4>('lz4-napi', { compressFrameSync: portableFrame });

@@ -1,6 +1,6 @@
 /**
  * Output memory for records that are read once, right after decompression. Leaving a buffer per batch to the garbage
- * collector would cost more than decompressing it (ADR 0280).
+ * collector would cost more than decompressing it (ADR 0032).
  */
 
 const MIN_BYTES = 256 * 1024;

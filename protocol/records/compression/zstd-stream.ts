@@ -1,7 +1,7 @@
 /**
  * Decompresses zstd frames with one long-lived stream of `node:zlib`. Node's synchronous API creates a stream, a window
  * and an output buffer for each call, which costs as much as decompressing an ordinary batch. Reusing a stream
- * synchronously needs two undocumented properties, so callers need another decoder to fall back to (ADR 0280).
+ * synchronously needs two undocumented properties, so callers need another decoder to fall back to (ADR 0032).
  */
 import type { Transform } from 'node:stream';
 

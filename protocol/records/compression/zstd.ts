@@ -122,7 +122,7 @@ export function nodeZstd(wasm = wasmZstd()): Zstd | undefined {
 
 /**
  * Whether a streaming decoder's result depends only on the frame. That holds while the content fits the frame's window,
- * and a declared content size fits the output. Decoding in one piece has no such conditions (ADR 0280).
+ * and a declared content size fits the output. Decoding in one piece has no such conditions (ADR 0032).
  */
 function isStreamable({ bound, windowBytes, contentBytes = 0 }: ZstdFrame, maxBytes: number): boolean {
   return bound <= Math.min(windowBytes, MAX_STREAMED_BYTES) && contentBytes <= Math.min(bound, maxBytes);

@@ -1,6 +1,9 @@
 /**
- * Produce (KIP-98, KIP-516). Kafka serves versions 3–13 but advertises 0–13 for librdkafka compatibility (KAFKA-18659).
- * Versions 0–2 fail with UNSUPPORTED_VERSION. Samsa's additions to this API are in `produce-extensions/`.
+ * Produce (KIP-98, KIP-516). Samsa's additions to this API are in `produce-extensions/`.
+ *
+ * Like Kafka, Samsa serves versions 3–13 but advertises 0–13, because old librdkafka versions would otherwise disable
+ * compression (KAFKA-18659). Kafka closes the connection on versions 0–2. Samsa responds with UNSUPPORTED_VERSION, so
+ * that the client's log names the cause.
  */
 
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';

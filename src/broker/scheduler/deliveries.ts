@@ -141,7 +141,7 @@ interface Progress {
  * Appends due messages to their target partitions exactly once. Before a batch is sent, the producer ID and sequence
  * number that it will use are committed to the scheduler's log. After a failover, the new leader resends the same
  * batch, and the target partition discards it if it is a duplicate. Targets are handled independently, but share a
- * limited number of permits, of which each owner gets a share (ADR 0151).
+ * limited number of permits, of which each owner gets a share (ADR 0008).
  */
 export class Deliveries {
   readonly #state: SchedulerState;

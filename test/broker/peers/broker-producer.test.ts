@@ -1,4 +1,4 @@
-/** Tests that a broker's own writes do not wait for clients' batches (ADR 0151). */
+/** Tests that a broker's own writes do not wait for clients' batches (ADR 0008). */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';

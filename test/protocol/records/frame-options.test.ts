@@ -1,4 +1,4 @@
-/** Samsa must not acknowledge a batch that Java consumers cannot read (ADR 0271). `FrameOptions.java` wrote the cases. */
+/** Samsa must not acknowledge a batch that Java consumers cannot read (ADR 0032). `FrameOptions.java` wrote the cases. */
 import { readFileSync } from 'node:fs';
 import { crc32, gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';

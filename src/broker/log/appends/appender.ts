@@ -39,7 +39,7 @@ export interface AppendListener {
   readonly client?: string;
   /**
    * Whether a client append may overtake others that wait for a preparation. This is for the broker's own writes, which
-   * hold connections and permits that all users share. They must not depend on each other's order (ADR 0151).
+   * hold connections and permits that all users share. They must not depend on each other's order (ADR 0008).
    */
   readonly isUrgent?: boolean;
   /** Called, possibly more than once, when all earlier appends have been staged or rejected. It may throw to reject. */

@@ -22,7 +22,7 @@ const RESUMED_AT_ONCE = 256;
 /**
  * Client appends whose preparation had not finished when they reached the front of the log's work queue. They wait
  * outside that queue, so only later client appends wait for them. They are checked against the log's state when they
- * resume (ADR 0151).
+ * resume (ADR 0008).
  */
 export class WaitingAppends<A extends Append> {
   readonly #options: WaitingAppendsOptions<A>;
