@@ -2,7 +2,7 @@
  * `node scripts/run.mjs bench/micro/chaos-judging.ts [RECORDS]`: how long `samsa chaos` takes to judge a large run while
  * it lasts. Its broker shares the event loop, and is blocked for one step at a time.
  */
-import { accountInSteps } from '../../src/chaos/verdict/account.ts';
+import { diffOutputsInSteps } from '../../src/chaos/verdict/diff-outputs.ts';
 import { evidenceOf } from '../../test/chaos/items.ts';
 import { LARGE_RUNS } from '../../test/chaos/large-runs.ts';
 
@@ -11,7 +11,7 @@ const records = Number(process.argv[2] ?? 10_000);
 console.log(`${`${records} records`.padEnd(36)}  total CPU, ms  longest step: CPU, ms  wall, ms`);
 for (const [name, create] of Object.entries(LARGE_RUNS)) {
   const { reference, items, facts } = create(records);
-  const steps = measure(accountInSteps(reference, evidenceOf(reference, items, facts)));
+  const steps = measure(diffOutputsInSteps(reference, evidenceOf(reference, items, facts)));
   const total = steps.reduce((sum, { cpuMs }) => sum + cpuMs, 0).toFixed(0);
   const cpu = Math.max(...steps.map(({ cpuMs }) => cpuMs)).toFixed(0);
   const wall = Math.max(...steps.map(({ wallMs }) => wallMs)).toFixed(0);

@@ -1,7 +1,7 @@
 import { Button, Modal, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { unitOf, withUnit } from '../../src/common/config/units.ts';
-import { changeQuotas, listQuotas, listThrottled, type Quota, type Throttled } from '../api/access.ts';
+import { changeQuotas, listQuotas, listThrottled, type Quota, type ThrottledClient } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
@@ -81,11 +81,11 @@ const THROTTLED_EVERY_MS = 3000;
 function ThrottledClients() {
   const { data = [] } = useLoaded('throttled', listThrottled, THROTTLED_EVERY_MS);
   if (data.length === 0) return null;
-  const nameOf = (each: Throttled): string =>
+  const nameOf = (each: ThrottledClient): string =>
     OWNERS.flatMap(([part, label]) => (each[part] === '' ? [] : [`${label.toLowerCase()} ${each[part]}`])).join(
       ' with ',
     ) || 'no client ID';
-  const columns: Column<Throttled>[] = [
+  const columns: Column<ThrottledClient>[] = [
     {
       title: 'Client',
       by: nameOf,
@@ -107,10 +107,10 @@ function ThrottledClients() {
       cell: ({ throttleMs }) => `${(throttleMs / 1000).toFixed(1)} s`,
     },
   ];
-  const keyOf = (each: Throttled): string => `${each.broker} ${each.quota} ${nameOf(each)}`;
+  const keyOf = (each: ThrottledClient): string => `${each.broker} ${each.quota} ${nameOf(each)}`;
   return (
     <>
-      <h2>Throttled clients</h2>
+      <h2>ThrottledClient clients</h2>
       <DataTable label="Throttled clients" columns={columns} rows={data} keyOf={keyOf} empty="" />
     </>
   );

@@ -35,9 +35,9 @@ export function listQuotas(signal?: AbortSignal): Promise<FromSchema<typeof quot
   return get('quotas', { signal });
 }
 
-export type Throttled = FromSchema<typeof throttledList>['clients'][number];
+export type ThrottledClient = FromSchema<typeof throttledList>['clients'][number];
 
-export async function listThrottled(signal?: AbortSignal): Promise<readonly Throttled[]> {
+export async function listThrottled(signal?: AbortSignal): Promise<readonly ThrottledClient[]> {
   return (await get<FromSchema<typeof throttledList>>('cluster/throttled', { signal })).clients;
 }
 

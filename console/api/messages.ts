@@ -61,13 +61,13 @@ export async function readMessage(topic: string, id: string, signal: AbortSignal
 
 export type SchemaChoice = FromSchema<typeof schemaChoice>;
 type NewMessage = FromSchema<typeof record> & Partial<Record<'keySchema' | 'valueSchema', SchemaChoice | undefined>>;
-export type Written = FromSchema<typeof writtenOffsets>['offsets'][number];
+export type WrittenOffset = FromSchema<typeof writtenOffsets>['offsets'][number];
 
 /**
  * Produces a message, and resolves once it has been written. Checks first that the topic exists, because the broker
  * would otherwise create it automatically.
  */
-export async function produce(topic: string, message: NewMessage, partitioner?: Partitioner): Promise<Written> {
+export async function produce(topic: string, message: NewMessage, partitioner?: Partitioner): Promise<WrittenOffset> {
   await describeTopic(topic);
   const { offsets } = await post<FromSchema<typeof writtenOffsets>>('produce', { topic, partitioner, ...message });
   const [written] = offsets;
@@ -95,7 +95,7 @@ export interface CopyRequest {
 
 interface CopyResponse {
   /** The outcome of each message. */
-  readonly offsets: readonly Written[];
+  readonly offsets: readonly WrittenOffset[];
   /** Whether the broker remembered an earlier attempt with the same key. */
   readonly isRecognized: boolean;
 }

@@ -3,7 +3,7 @@ import { createContext, useContext, useState } from 'react';
 import { type Cluster, describeCluster } from '../api/cluster.ts';
 import { ApiError } from '../api/request.ts';
 import { href } from './navigation.ts';
-import { type Loaded, useLoaded } from './use-loaded.ts';
+import { type LoadState, useLoaded } from './use-loaded.ts';
 
 const WATCHED_MS = 1000;
 const IN_BACKGROUND_MS = 3000;
@@ -13,9 +13,13 @@ const IN_BACKGROUND_MS = 3000;
  */
 const FEW_REPLICAS = 5000;
 
-export const HealthContext = createContext<Loaded<Cluster>>({ data: undefined, failure: undefined, reload: () => {} });
+export const HealthContext = createContext<LoadState<Cluster>>({
+  data: undefined,
+  failure: undefined,
+  reload: () => {},
+});
 
-export function useHealth(): Loaded<Cluster> {
+export function useHealth(): LoadState<Cluster> {
   return useContext(HealthContext);
 }
 
@@ -23,7 +27,7 @@ export function useHealth(): Loaded<Cluster> {
  * Polls the cluster's health for the layout that all pages share. Polling stops if the user is not authorized to
  * describe the cluster.
  */
-export function useLoadedHealth(isWatched: boolean): Loaded<Cluster> {
+export function useLoadedHealth(isWatched: boolean): LoadState<Cluster> {
   const [isForbidden, setIsForbidden] = useState(false);
   const [slowness, setSlowness] = useState(1);
   const everyMs = isForbidden ? undefined : slowness * (isWatched ? WATCHED_MS : IN_BACKGROUND_MS);

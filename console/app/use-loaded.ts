@@ -1,7 +1,7 @@
 /** A hook that loads data from the broker. */
 import { useCallback, useLayoutEffect, useRef, useState } from 'react';
 
-export interface Loaded<Data> {
+export interface LoadState<Data> {
   /** The most recently loaded data. It stays available while a reload is in progress, and if a reload fails. */
   readonly data: Data | undefined;
   readonly failure: Error | undefined;
@@ -20,7 +20,7 @@ export function useLoaded<Data>(
   name: string,
   load: (signal: AbortSignal) => Promise<Data>,
   everyMs?: number,
-): Loaded<Data> {
+): LoadState<Data> {
   const [state, setState] = useState<{ name: string; data?: Data; failure?: Error }>({ name });
   const [turn, setTurn] = useState(0);
   const latest = useRef(load);

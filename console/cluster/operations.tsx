@@ -15,7 +15,7 @@ import {
   stopOperation,
 } from '../api/operations.ts';
 import { canWrite } from '../app/mode.ts';
-import { type Loaded, useLoaded } from '../app/use-loaded.ts';
+import { type LoadState, useLoaded } from '../app/use-loaded.ts';
 import { bytes, counted } from '../format/numbers.ts';
 import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -131,7 +131,7 @@ export function Operations() {
 
 interface PartProps<Data> {
   readonly title: string;
-  readonly loaded: Loaded<Data>;
+  readonly loaded: LoadState<Data>;
   readonly buttons?: ReactNode;
   readonly children: (data: Data) => ReactNode;
 }

@@ -3,7 +3,7 @@ import { isOrdinary } from '../../protocol/samsa/finding-codes.ts';
 import { groupBy } from '../../src/common/collections/get-or-insert.ts';
 import { type ApplicationFinding, listFindings } from '../api/diagnostics.ts';
 import { href } from '../app/navigation.ts';
-import { type Loaded, useLoaded } from '../app/use-loaded.ts';
+import { type LoadState, useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { FindingCard } from './finding-card.tsx';
@@ -12,10 +12,10 @@ import { TITLES, worstFirst } from './titles.ts';
 
 const REFRESH_MS = 3000;
 
-export const FindingsContext = createContext<Partial<Loaded<readonly ApplicationFinding[]>>>({});
+export const FindingsContext = createContext<Partial<LoadState<readonly ApplicationFinding[]>>>({});
 
 /** Polls the findings for the layout that all pages share. */
-export function useLoadedFindings(): Loaded<readonly ApplicationFinding[]> {
+export function useLoadedFindings(): LoadState<readonly ApplicationFinding[]> {
   return useLoaded('findings', (signal) => listFindings(signal).then(worstFirst), REFRESH_MS);
 }
 

@@ -3,7 +3,7 @@
  * history, so the trend covers only the period since the page was opened.
  */
 import { describeTimeLags, type Group, listGroups } from '../api/groups.ts';
-import { type Loaded, useLoaded } from '../app/use-loaded.ts';
+import { type LoadState, useLoaded } from '../app/use-loaded.ts';
 import { useFindings } from '../findings/application-findings.tsx';
 import { type LagSample, lagSentence, type TimeLag, timeLagOf, trendOf, withSample } from './lag-trend.ts';
 
@@ -38,7 +38,7 @@ export interface LaggingGroup extends Group {
  * Loads the groups together with their recent lag samples. For the groups with the highest lag, the time lag is loaded
  * as well.
  */
-export function useGroups(topic?: string): Loaded<readonly LaggingGroup[]> {
+export function useGroups(topic?: string): LoadState<readonly LaggingGroup[]> {
   const load = async (signal: AbortSignal) =>
     (await listGroups(signal, topic)).map((each) => ({ ...each, samples: sampleLag(each.group, each.lag, topic) }));
   const groups = useLoaded(`lags ${topic ?? ''}`, load, LIST_REFRESH_MS);

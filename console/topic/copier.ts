@@ -1,5 +1,12 @@
 import { HELD_BACK, isRejection } from '../../src/client/produce/rejections.ts';
-import { type CopyRequest, idOf, type Message, type Placement, produceCopies, type Written } from '../api/messages.ts';
+import {
+  type CopyRequest,
+  idOf,
+  type Message,
+  type Placement,
+  produceCopies,
+  type WrittenOffset,
+} from '../api/messages.ts';
 import { ApiError } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
 import { describeTopic } from '../api/topics.ts';
@@ -83,7 +90,7 @@ export class Copier {
   }
 
   /** Resolves only if each message is known to be either written or not written. */
-  async #attempt(request: CopyRequest): Promise<readonly Written[]> {
+  async #attempt(request: CopyRequest): Promise<readonly WrittenOffset[]> {
     // The broker would create a missing topic automatically.
     await describeTopic(request.target);
 

@@ -9,7 +9,7 @@ import { formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts'
 
 const FLUSH_MS = 200;
 
-export interface Arrived {
+export interface NewMessages {
   /** The messages that arrived, newest first. */
   readonly messages: readonly Message[];
   /**
@@ -24,7 +24,7 @@ export interface LiveTailOptions {
   readonly from: Offsets;
   /** If more messages than this arrive between two updates, only the newest `max` are kept. */
   readonly max: number;
-  readonly onArrived: (arrived: Arrived) => void;
+  readonly onArrived: (arrived: NewMessages) => void;
   readonly onFailure: (sentence: string) => void;
 }
 

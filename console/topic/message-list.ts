@@ -2,7 +2,7 @@
 import { headersOf, type Message, type Position, readMessages } from '../api/messages.ts';
 import { describeTopic, type Partition } from '../api/topics.ts';
 import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
-import { type Arrived, followTopic } from './live-tail.ts';
+import { followTopic, type NewMessages } from './live-tail.ts';
 import { openTransactionNote } from './open-transactions.ts';
 
 const PAGE = 50;
@@ -183,7 +183,7 @@ export class MessageList {
     }
   }
 
-  #add({ messages: arrived, skippedTo }: Arrived): void {
+  #add({ messages: arrived, skippedTo }: NewMessages): void {
     if (skippedTo !== undefined) this.#resumeBefore(skippedTo);
     const all = skippedTo === undefined ? [...arrived, ...this.#state.messages] : arrived;
     let characters = 0;

@@ -113,10 +113,10 @@ export interface MirrorReport {
     readonly waitingFor: string | null;
   } | null;
   /** Set only in the last report of a mirror, by the broker that has promoted it. */
-  readonly account?: PromotionAccount;
+  readonly summary?: PromotionSummary;
 }
 
-export interface PromotionAccount {
+export interface PromotionSummary {
   /** The numbers of groups with copied offsets, of copied ACLs and schema subjects, and of pending delayed messages. */
   readonly copied: {
     readonly groups: number;

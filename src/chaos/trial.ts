@@ -13,9 +13,9 @@ import { assumingSequences } from './reference/sequences.ts';
 import type { Entry } from './run/history.ts';
 import { readOutputs, readWrites } from './run/read-outputs.ts';
 import { failureOf, Run } from './run/run.ts';
-import { type Ending, type Outstanding, seconds } from './run/timing.ts';
-import { accountInSteps } from './verdict/account.ts';
-import type { Account } from './verdict/classification.ts';
+import { type PendingOutput, seconds, type WaitOutcome } from './run/timing.ts';
+import type { OutputDiff } from './verdict/classification.ts';
+import { diffOutputsInSteps } from './verdict/diff-outputs.ts';
 import type { Evidence } from './verdict/evidence.ts';
 import { withoutAccepted } from './verdict/policy.ts';
 import { partialEffects } from './verdict/requests.ts';
@@ -66,7 +66,7 @@ interface Observation {
   readonly evidence: Evidence;
   readonly stateFailure: ProcessTree | undefined;
   readonly checkLog: readonly string[];
-  readonly outstanding: Outstanding | undefined;
+  readonly outstanding: PendingOutput | undefined;
 }
 
 /** Does for the application what a supervisor would: restarts it when it exits, or when its liveness probe fails. */
@@ -143,7 +143,7 @@ class Recovery {
     return traits.has('backlog') && evictions >= MAX_EVICTIONS;
   }
 
-  async #describe(ending: Ending): Promise<string> {
+  async #describe(ending: WaitOutcome): Promise<string> {
     const run = this.#run;
     if (ending === 'exited') return `the application ${endOf(run.app)}`;
     if (ending === 'unhealthy') return 'its liveness probe failed';
@@ -164,7 +164,7 @@ class Recovery {
     return (await run.backlog()) === undefined;
   }
 
-  async #letWork(): Promise<Ending> {
+  async #letWork(): Promise<WaitOutcome> {
     const run = this.#run;
     const { outputs, startupMs, exits } = this.#reference;
     const failsProbe = livenessProbe(run, this.#reference);
@@ -211,19 +211,19 @@ class Recovery {
       rewinds,
       crash,
     };
-    const outstanding: Outstanding | undefined =
+    const outstanding: PendingOutput | undefined =
       stateFailure === undefined ? await this.#outstandingIn(evidence) : { what: '--state to succeed', due: 'late' };
     return { evidence, stateFailure, checkLog: checked?.exit ? checked.log : [], outstanding };
   }
 
   /** The differences from the reference that may disappear if the application gets more time. */
-  async #outstandingIn(evidence: Evidence): Promise<Outstanding | undefined> {
+  async #outstandingIn(evidence: Evidence): Promise<PendingOutput | undefined> {
     const { crash, mayStillSend, isCheckPassed, traits } = evidence;
-    const all = await this.#account(evidence);
-    const accounts = all.map((account) => withoutAccepted(account, this.#run.setup.flags));
+    const all = await this.#diff(evidence);
+    const diffs = all.map((diff) => withoutAccepted(diff, this.#run.setup.flags));
     // A changed value is only a warning if a paused instance or a repeated input has caused it.
     const isRepeated = traits.has('duplicate-input');
-    const missing = accounts.flatMap(({ missing, outdated, changes }) => {
+    const missing = diffs.flatMap(({ missing, outdated, changes }) => {
       const overwritten = new Set(traits.has('two-instances') ? outdated : []);
       return missing.filter((item) => !(isRepeated ? changes : overwritten).has(item));
     });
@@ -232,16 +232,16 @@ class Recovery {
     const due = hasDatabase(this.#run.setup.flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
     if (missing.length > 0) return { what: `${countItems(missing)} of the reference`, due };
     if (isCheckPassed === false) return { what: '--check to pass', due: isRepeated ? 'soon' : due };
-    const others = accounts.flatMap(({ expected, unexpected, duplicates, reorderings, idMismatches, questions }) =>
+    const others = diffs.flatMap(({ expected, unexpected, duplicates, reorderings, idMismatches, questions }) =>
       [unexpected, reorderings, idMismatches, questions, isRow(expected) ? duplicates : []].flat(),
     );
-    const differs = others.length + partialEffects(accounts).length > 0;
+    const differs = others.length + partialEffects(diffs).length > 0;
     return differs ? { what: 'the output to match the reference', due: 'soon' } : undefined;
   }
 
   /** Lets the broker and the proxies, which share the event loop, respond between the steps. */
-  async #account(evidence: Evidence): Promise<Account[]> {
-    const steps = accountInSteps(this.#reference.outputs.map(assumingSequences), evidence);
+  async #diff(evidence: Evidence): Promise<OutputDiff[]> {
+    const steps = diffOutputsInSteps(this.#reference.outputs.map(assumingSequences), evidence);
     for (;;) {
       const step = steps.next();
       if (step.done) return step.value;

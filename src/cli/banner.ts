@@ -16,7 +16,7 @@ export interface Terminal {
   write?(text: string): unknown;
 }
 
-export interface Started {
+export interface StartupInfo {
   readonly config: BrokerConfig;
   readonly readyMs: number;
   /** The address of each broker, in `host:port` form. */
@@ -27,7 +27,7 @@ export interface Started {
   readonly env: NodeJS.ProcessEnv;
 }
 
-export function printBanner(stdout: Terminal, started: Started): void {
+export function printBanner(stdout: Terminal, started: StartupInfo): void {
   if (stdout.isTTY !== true) return;
   const style = (format: 'bold' | 'cyan' | 'dim', text: string): string =>
     stdout.hasColors?.() === true ? styleText(format, text, { validateStream: false }) : text;
@@ -45,7 +45,7 @@ export function printShutdown(stdout: Terminal): void {
   if (stdout.isTTY === true) stdout.write?.('\n  Shutting down gracefully. Press Ctrl-C again to exit immediately.\n');
 }
 
-function rowsOf({ config, addresses, httpUrl, joinAddress, env }: Started): [label: string, value: string][] {
+function rowsOf({ config, addresses, httpUrl, joinAddress, env }: StartupInfo): [label: string, value: string][] {
   const data = config.logDirs.map((directory) => resolve(directory)).join(', ');
   if (!config.roles.broker) {
     const { host, port } = config.controllerEndpoints[0]!;

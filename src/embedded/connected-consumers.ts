@@ -13,7 +13,7 @@ import { SHARE_GROUP_HEARTBEAT } from '../../protocol/schema/76-share-group-hear
 import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../protocol/schema/88-streams-group-heartbeat.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
-import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
+import type { InterceptedRequest } from '../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
@@ -145,7 +145,7 @@ export class ConnectedConsumers {
   }
 
   /** Tracks consumers, and evicts them during a reset. See `Interceptor`. */
-  intercept({ handler, context, observed }: Intercepted): Promise<void> | undefined {
+  intercept({ handler, context, observed }: InterceptedRequest): Promise<void> | undefined {
     // In-process clients end with the reset, and brokers are not consumers.
     if (context.clientPort === 0 || context.clientId === OWN_CLIENT_ID || isReplication(observed)) return undefined;
     // Clients report a missing topic to the application, so hide the moment in which theirs do not exist.
@@ -368,7 +368,7 @@ interface MemberRequest {
   readonly isStreamsGroup?: boolean;
 }
 
-function memberRequestOf(observed: Intercepted['observed']): MemberRequest {
+function memberRequestOf(observed: InterceptedRequest['observed']): MemberRequest {
   const { groupId, memberId } = observed.summary();
   const common = { groupId: groupId ?? '', memberIds: [memberId ?? ''], timeoutMs: HEARTBEAT_TIMEOUT_MS };
   if (observed.is(JOIN_GROUP)) return { ...common, step: 'join', timeoutMs: REACTION_TIMEOUT_MS };
@@ -391,7 +391,7 @@ function stepOf(memberEpoch: number): MemberRequest['step'] {
   return memberEpoch > 0 ? 'stay' : memberEpoch === 0 ? 'join' : 'leave';
 }
 
-function isReplication(observed: Intercepted['observed']): boolean {
+function isReplication(observed: InterceptedRequest['observed']): boolean {
   return observed.is(FETCH) && Math.max(observed.request.replicaId, observed.request.replicaState.replicaId) >= 0;
 }
 

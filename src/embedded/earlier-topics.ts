@@ -2,7 +2,7 @@ import { AclOperation } from '../../protocol/acls.ts';
 import { produceRequest } from '../../protocol/schema/00-produce.ts';
 import { deleteTopicsRequest } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
-import type { Intercepted } from '../broker/dispatch/dispatcher.ts';
+import type { InterceptedRequest } from '../broker/dispatch/dispatcher.ts';
 import { mayDoToCluster, mayDoToTopic } from '../broker/handlers/access/access.ts';
 
 /**
@@ -18,7 +18,7 @@ export class EarlierTopics {
   }
 
   /** Recreates the remembered topics that a request writes to, before the request is handled. See `Interceptor`. */
-  intercept({ handler, request, context, broker, observed }: Intercepted): Promise<void> | undefined {
+  intercept({ handler, request, context, broker, observed }: InterceptedRequest): Promise<void> | undefined {
     if (this.#names.size === 0) return undefined;
     if (handler.request.apiKey === deleteTopicsRequest.apiKey) {
       // Do not recreate explicitly deleted topics, so that clients see the same behaviour as in Kafka.
@@ -33,14 +33,14 @@ export class EarlierTopics {
     return names.length === 0 ? undefined : this.#make(names, broker);
   }
 
-  #isMissing(name: string, broker: Intercepted['broker']): boolean {
+  #isMissing(name: string, broker: InterceptedRequest['broker']): boolean {
     return this.#names.has(name) && !broker.image().topicsByName.has(name);
   }
 
   /**
    * Creates the missing topics. If a topic cannot be created, the request gets the usual error for an unknown topic.
    */
-  async #make(names: readonly string[], broker: Intercepted['broker']): Promise<void> {
+  async #make(names: readonly string[], broker: InterceptedRequest['broker']): Promise<void> {
     await broker.topics.createMissing(names);
     for (const name of names) this.#names.delete(name);
   }

@@ -8,7 +8,7 @@ import {
   type TraceFilter,
 } from '../../protocol/samsa/diagnostics.ts';
 import { isOrdinary } from '../../protocol/samsa/finding-codes.ts';
-import type { Found } from '../broker/diagnostics/detectors/detector.ts';
+import type { Detection } from '../broker/diagnostics/detectors/detector.ts';
 import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
@@ -370,7 +370,7 @@ export abstract class EmbeddedClient {
     rejectUnknown('assertNoFindings', options, ['ignore', 'strict']);
     const { ignore = [], strict = false } = options;
     checkCodes(ignore);
-    const counts = ({ status, code }: Found): boolean =>
+    const counts = ({ status, code }: Detection): boolean =>
       (strict || status === 'warning') && !ignore.includes(code) && !isOrdinary(code);
     const unresolved = async () =>
       (await this.#suspicions()).filter((each) => FINAL_CODES.has(each.code) && counts(each));
@@ -382,14 +382,14 @@ export abstract class EmbeddedClient {
     }
   }
 
-  async #suspicions(): Promise<Found[]> {
+  async #suspicions(): Promise<Detection[]> {
     const found = await Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.suspicions()));
     // If the group or its records have been deleted, a finding stands as it is.
     const examined = found.flat().map((finding) => this.#withRecords(finding).catch(() => finding));
     return this.#runnable(mergeFindings(await Promise.all(examined)));
   }
 
-  async #withRecords(finding: Found): Promise<Found> {
+  async #withRecords(finding: Detection): Promise<Detection> {
     for (const stop of finding.stops ?? []) {
       const malformed = malformedRecord(finding, stop, await this.consume(stop.topic, rangeAround(stop)));
       if (malformed !== undefined) return withMalformedRecord(finding, stop, malformed);
@@ -397,7 +397,7 @@ export abstract class EmbeddedClient {
     return finding;
   }
 
-  #runnable<F extends Found>(findings: readonly F[]): F[] {
+  #runnable<F extends Detection>(findings: readonly F[]): F[] {
     const invocation = { env: process.env, address: this.addresses[0] };
     return findings.map((each) => ({ ...each, advice: withRunnableCommands(each.advice, invocation) }));
   }

@@ -6,7 +6,7 @@ import {
   type FindingCode,
 } from '../../protocol/samsa/diagnostics.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
-import { type Found, type Stop, showAndSkip, showRecord } from '../broker/diagnostics/detectors/detector.ts';
+import { type Detection, type Stop, showAndSkip, showRecord } from '../broker/diagnostics/detectors/detector.ts';
 import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import { didYouMean } from '../common/collections/closest-name.ts';
 import { parseRecordJson } from '../common/collections/untrusted-json.ts';
@@ -59,7 +59,7 @@ type Malformed = { readonly offset: number; readonly fault: string };
  * record where the consumer has stopped that is malformed, unlike those around it.
  */
 export function malformedRecord(
-  { library }: Found,
+  { library }: Detection,
   stop: Stop,
   records: readonly ConsumedMessage[],
 ): Malformed | undefined {
@@ -80,7 +80,7 @@ export function malformedRecord(
   return lacksField ? { offset: next.offset, fault: 'lacks a field that its neighbours have' } : undefined;
 }
 
-export function withMalformedRecord(finding: Found, stop: Stop, { offset, fault }: Malformed): Found {
+export function withMalformedRecord(finding: Detection, stop: Stop, { offset, fault }: Malformed): Detection {
   const text = `${finding.text} In ${partitionName(stop)}, the record at offset ${offset} ${fault}.`;
   const committed = `The group has already committed that record. See it with: ${showRecord(stop, offset)}`;
   const remedy = offset < stop.offset ? committed : showAndSkip(finding.groupId!, stop, offset);

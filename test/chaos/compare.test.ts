@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { compare, reorderings, varyingParts } from '../../src/chaos/outputs/compare.ts';
-import type { Expected } from '../../src/chaos/outputs/expected.ts';
+import type { ExpectedOutput } from '../../src/chaos/outputs/expected.ts';
 import { describeItem, type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
 import { withProvenSequences } from '../../src/chaos/reference/sequences.ts';
 import { expecting, record } from './items.ts';
 
-const difference = (expected: Item[], actual: Item[], options: Partial<Expected> = {}) =>
+const difference = (expected: Item[], actual: Item[], options: Partial<ExpectedOutput> = {}) =>
   compare(expecting(expected, options), actual);
 
 const NONE = { missing: [], unexpected: [], duplicates: [] };

@@ -1,5 +1,5 @@
 import type { ChaosFlags } from '../../src/chaos/options.ts';
-import { type Expected, exactly } from '../../src/chaos/outputs/expected.ts';
+import { type ExpectedOutput, exactly } from '../../src/chaos/outputs/expected.ts';
 import type { Item } from '../../src/chaos/outputs/item.ts';
 import { resultOf } from '../../src/chaos/report/result.ts';
 import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
@@ -14,7 +14,7 @@ export function call(line: string, body: object = {}): Item {
   return { ...record(line, body), topic: '(api)' };
 }
 
-export function expecting(items: readonly Item[], options: Partial<Expected> = {}): Expected {
+export function expecting(items: readonly Item[], options: Partial<ExpectedOutput> = {}): ExpectedOutput {
   return { ...exactly(items[0]!.topic, items), ...options };
 }
 
@@ -22,7 +22,7 @@ export const inTopic = (topic: string, ...items: Item[]): Item[] =>
   items.map((item, offset) => ({ partition: 0, offset, ...item, topic }));
 
 /** The evidence of a run that has left `items` in its topics and its state. */
-export function evidenceOf(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}): Evidence {
+export function evidenceOf(reference: ExpectedOutput[], items: Item[], facts: Partial<Evidence> = {}): Evidence {
   const outputs = groupBy(items, ({ topic }) => topic);
   return {
     outputs,
@@ -43,7 +43,12 @@ export function evidenceOf(reference: Expected[], items: Item[], facts: Partial<
 }
 
 /** Judges a run that has left `items` in its topics and its state. */
-export function verdict(reference: Expected[], items: Item[], facts: Partial<Evidence> = {}, flags: ChaosFlags = {}) {
+export function verdict(
+  reference: ExpectedOutput[],
+  items: Item[],
+  facts: Partial<Evidence> = {},
+  flags: ChaosFlags = {},
+) {
   const evidence = evidenceOf(reference, items, facts);
   const trial = {
     id: 'kill:after-fetch:1',

@@ -1,12 +1,12 @@
 /** Runs with a large input, in the shapes that can make judging quadratic. The benchmark uses them too. */
-import type { Expected } from '../../src/chaos/outputs/expected.ts';
+import type { ExpectedOutput } from '../../src/chaos/outputs/expected.ts';
 import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
 import { call, expecting, inTopic, record } from './items.ts';
 
 interface LargeRun {
-  readonly reference: Expected[];
+  readonly reference: ExpectedOutput[];
   readonly items: Item[];
   readonly facts?: Partial<Evidence>;
   readonly status: string;

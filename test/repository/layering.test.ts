@@ -474,7 +474,7 @@ describe('layering', () => {
     ['services/schema-registry/registry.ts', 'services/http/context.ts'],
     ['embedded/serve-http.ts', 'cli/main.ts'],
     ['chaos/reference/sample.ts', 'chaos/faults/plan.ts'],
-    ['chaos/faults/faults.ts', 'chaos/verdict/account.ts'],
+    ['chaos/faults/faults.ts', 'chaos/verdict/diff-outputs.ts'],
   ])('%s may not import %s', (from, to) => {
     expect(forbiddenImports(new Map([[`src/${from}`, [`src/${to}`]]]))).toEqual([`src/${from} imports src/${to}`]);
   });

@@ -55,7 +55,7 @@ export function recordsOn(disk: Disk): Set<string> {
  * The record values that a broker serves, keyed by partition name (such as `orders-0`). A partition without a leader
  * maps to `offline`.
  */
-export type Served = Map<string, ReadonlySet<string> | 'offline'>;
+export type PartitionContents = Map<string, ReadonlySet<string> | 'offline'>;
 
 /** @param clusterId the cluster ID for new directories; random by default */
 export async function startOn(fs: FileSystem, settings: Record<string, string>, clusterId = ''): Promise<Broker> {
@@ -69,10 +69,10 @@ export async function startOn(fs: FileSystem, settings: Record<string, string>, 
 /**
  * Reads the record values that the broker serves for each partition. A partition without a leader maps to `offline`.
  */
-export async function served(broker: Broker): Promise<Served> {
+export async function served(broker: Broker): Promise<PartitionContents> {
   const client = broker.localClient();
   const { topics } = await client.metadata(null);
-  const found: Served = new Map();
+  const found: PartitionContents = new Map();
   for (const { name, partitions } of topics) {
     for (const { partitionIndex: partition, leaderId } of partitions) {
       const [response] = await client.fetch({ partitions: [{ topic: name!, partition, offset: 0 }] });

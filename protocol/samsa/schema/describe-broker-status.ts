@@ -41,7 +41,7 @@ const mirrorSync = {
   waitingFor: string('0+', NULLABLE),
 };
 
-const promotionAccount = {
+const promotionSummary = {
   copied: struct('0+', { groups: int32('0+'), acls: int32('0+'), subjects: int32('0+'), delayedMessages: int64('0+') }),
   notCopied: array('0+', 'string'),
 };
@@ -54,7 +54,7 @@ const mirror = {
   lag: float64('0+'),
   topics: array('0+', { topic: string('0+'), lag: float64('0+'), problem: string('0+', NULLABLE) }),
   sync: struct('0+', mirrorSync, NULLABLE),
-  account: struct('0+', promotionAccount, NULLABLE),
+  summary: struct('0+', promotionSummary, NULLABLE),
 };
 
 const history = {
@@ -169,11 +169,11 @@ function mirrorToWire(report: MirrorReport) {
   };
 }
 
-function mirrorFromWire({ account, ...report }: StructOut<typeof mirror>): MirrorReport {
+function mirrorFromWire({ summary, ...report }: StructOut<typeof mirror>): MirrorReport {
   return {
     ...report,
     lag: nanToNull(report.lag),
     topics: report.topics.map((topic) => ({ ...topic, lag: nanToNull(topic.lag) })),
-    ...(account !== null && { account }),
+    ...(summary !== null && { summary }),
   };
 }

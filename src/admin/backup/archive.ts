@@ -9,7 +9,7 @@ import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { keyOf } from '../../common/storage/manifest.ts';
 import { bytesSource, type PutOptions, type Store, StoreError } from '../../common/storage/store.ts';
-import { deletedBefore } from '../copy/account.ts';
+import { deletedBefore } from '../copy/copy-summary.ts';
 import type { GroupConfigs } from '../copy/group-configs.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import type { TopicDefinition } from '../copy/topics.ts';

@@ -21,7 +21,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
-import { Account, type AccountResult, deletedBefore } from '../copy/account.ts';
+import { type CopyOutcome, CopySummary, deletedBefore } from '../copy/copy-summary.ts';
 import { incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import { withMessagesOf } from '../copy/pending-messages.ts';
 import { forbiddenTopics, readTopics, type TopicDefinition, topicMatcher, userTopicNames } from '../copy/topics.ts';
@@ -69,7 +69,7 @@ export interface BackupOptions extends TransferOptions {
   readonly segmentBytes?: number;
 }
 
-export interface BackupResult extends AccountResult {
+export interface BackupResult extends CopyOutcome {
   /** The ID of the new backup, or null for a dry run. */
   readonly id: string | null;
   readonly previousId: string | null;
@@ -119,7 +119,7 @@ const NEVER_BACKED_UP =
 
 /** What the passes of one backup have done so far. */
 interface Passes {
-  readonly account: Account;
+  readonly summary: CopySummary;
   /** By topic ID. */
   readonly newOffsets: Map<string, number>;
   copiedBytes: number;
@@ -139,7 +139,7 @@ interface Pass {
   readonly options: BackupOptions;
   /** Whether `--topics` limits the backup. */
   readonly isSelection: boolean;
-  readonly account: Account;
+  readonly summary: CopySummary;
   /** The IDs of the backups in the archive, oldest first. */
   readonly ids: readonly string[];
   readonly previousId: string | null;
@@ -165,7 +165,7 @@ interface Snapshot {
 
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
   const passes: Passes = {
-    account: new Account(),
+    summary: new CopySummary(),
     newOffsets: new Map(),
     startOffsets: new Map(),
     refusals: new Map(),
@@ -185,8 +185,8 @@ async function takePass(
   options: BackupOptions,
   passes: Passes,
 ): Promise<BackupResult | undefined> {
-  const pass = await beginPass(cluster, store, options, passes.account);
-  const { archive, clusterId, account } = pass;
+  const pass = await beginPass(cluster, store, options, passes.summary);
+  const { archive, clusterId, summary } = pass;
 
   const selected = await selectAndCheckTopics(pass);
   const snapshot = await takeSnapshot(pass, selected);
@@ -206,7 +206,7 @@ async function takePass(
   // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during
   // the backup, the copied records may belong to the new topic.
   const topicIds = await currentTopicIds(cluster);
-  const existing = withoutDeleted(snapshot.topics, topicIds, account);
+  const existing = withoutDeleted(snapshot.topics, topicIds, summary);
   if (pass.previous === undefined) reportDeletedOffsets(jobs, passes);
 
   const copiedJobs = jobs.filter((job) => topicIds.has(job.topicId) && !unreadable.has(job.definition));
@@ -220,7 +220,7 @@ async function takePass(
   const copied = { ...snapshot, topics: existing.filter((topic) => !unreadable.has(topic)) };
   const backup = backupMetadata(pass, copied, truncated);
   await commit(archive, backup);
-  await unlessRefused(cluster, 'the time of this backup was not recorded in the cluster', account.warn, () =>
+  await unlessRefused(cluster, 'the time of this backup was not recorded in the cluster', summary.warn, () =>
     recordBackup(cluster, timeMs),
   );
 
@@ -232,21 +232,21 @@ async function takePass(
   };
 }
 
-async function beginPass(cluster: Cluster, store: Store, options: BackupOptions, account: Account): Promise<Pass> {
+async function beginPass(cluster: Cluster, store: Store, options: BackupOptions, summary: CopySummary): Promise<Pass> {
   const archive = new Archive(store);
   const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
-  const { ids, previous } = await openArchive(archive, clusterId, account.warn);
+  const { ids, previous } = await openArchive(archive, clusterId, summary.warn);
 
   const previousId = ids.at(-1) ?? null;
   const isSelection = (options.topics ?? []).length > 0;
-  return { cluster, clusterId, archive, options, isSelection, account, ids, previousId, previous, omissions: [] };
+  return { cluster, clusterId, archive, options, isSelection, summary, ids, previousId, previous, omissions: [] };
 }
 
 /** Returns the topics to back up. Rejects if their backup must not supersede the previous one. */
-async function selectAndCheckTopics({ cluster, archive, options, account, ids, previous }: Pass): Promise<Topic[]> {
-  const topics = await selectTopics(cluster, options, account.omit);
+async function selectAndCheckTopics({ cluster, archive, options, summary, ids, previous }: Pass): Promise<Topic[]> {
+  const topics = await selectTopics(cluster, options, summary.omit);
   for (const name of await forbiddenTopics(cluster, [options.schemasTopic ?? SCHEMAS_TOPIC])) {
-    account.note(`schemas are not backed up, because this user may not describe ${name}`);
+    summary.note(`schemas are not backed up, because this user may not describe ${name}`);
   }
 
   if (previous !== undefined) {
@@ -257,19 +257,19 @@ async function selectAndCheckTopics({ cluster, archive, options, account, ids, p
 }
 
 async function takeSnapshot(pass: Pass, selected: readonly Topic[]): Promise<Snapshot> {
-  const { cluster, account, isSelection } = pass;
+  const { cluster, summary, isSelection } = pass;
   const names = selected.filter(({ role }) => role === 'data').map(({ name }) => name);
-  const pending = await countDelayedMessages(cluster, names, account.warn);
+  const pending = await countDelayedMessages(cluster, names, summary.warn);
 
   // Group offsets are read before the end offsets, so they never point past the archived records.
   const state = await readClusterState(cluster, new Set(names), (sentence) => recordOmission(pass, sentence));
   const queueTopics = await newQueueTopics(pass, selected, state);
   const topics = [...selected, ...queueTopics];
-  if (isSelection) await reportUnselected(cluster, names, state, account);
+  if (isSelection) await reportUnselected(cluster, names, state, summary);
 
   const cutAfterMs = Math.floor(cluster.ports.clock.now());
   const jobs = await captureOffsets(cluster, topics);
-  const existing = withoutDeleted(topics, new Set(jobs.map(({ topicId }) => topicId)), account);
+  const existing = withoutDeleted(topics, new Set(jobs.map(({ topicId }) => topicId)), summary);
   const timeMs = chooseBackupTime(pass);
   return { topics: existing, jobs, state, pending, cutAfterMs, timeMs };
 }
@@ -279,7 +279,7 @@ async function takeSnapshot(pass: Pass, selected: readonly Topic[]): Promise<Sna
  * retry or dead letter is stored, which may have created a topic.
  */
 async function newQueueTopics(
-  { cluster, options, account }: Pass,
+  { cluster, options, summary }: Pass,
   selected: readonly Topic[],
   state: ClusterState,
 ): Promise<Topic[]> {
@@ -292,12 +292,12 @@ async function newQueueTopics(
   const hasShareGroups = state.offsets.some(({ isShareGroup }) => isShareGroup);
   if (!hasShareGroups) return [];
 
-  const current = await selectTopics(cluster, options, account.omit);
+  const current = await selectTopics(cluster, options, summary.omit);
   return current.filter(isNew);
 }
 
 /** Reports and leaves out the topics that no longer exist. */
-function withoutDeleted(topics: readonly Topic[], topicIds: ReadonlySet<string>, { omit }: Account): Topic[] {
+function withoutDeleted(topics: readonly Topic[], topicIds: ReadonlySet<string>, { omit }: CopySummary): Topic[] {
   for (const { name, topicId } of topics) {
     if (!topicIds.has(topicId)) omit(`${name} was deleted during the backup`);
   }
@@ -305,14 +305,14 @@ function withoutDeleted(topics: readonly Topic[], topicIds: ReadonlySet<string>,
 }
 
 /** Returns the current time, or a later one if that is needed to keep the backups in order. */
-function chooseBackupTime({ cluster, account, previousId }: Pass): number {
+function chooseBackupTime({ cluster, summary, previousId }: Pass): number {
   const timeMs = Math.max(
     Math.floor(cluster.ports.clock.now()),
     previousId === null ? 0 : backupTimeMs(previousId) + 1,
   );
 
   if (timeMs > cluster.ports.clock.now() + MAX_CLOCK_SKEW_MS) {
-    account.warn(
+    summary.warn(
       `backup ${previousId} is dated in the future, and so is this one. Check the clock, because --at relies on these dates`,
     );
   }
@@ -325,7 +325,7 @@ async function resumeFromArchive(
   { jobs, timeMs }: Snapshot,
   passes: Passes,
 ): Promise<{ checkpoint: Checkpoint; truncated: string[] }> {
-  const { cluster, archive, options, isSelection, account, previousId, previous } = pass;
+  const { cluster, archive, options, isSelection, summary, previousId, previous } = pass;
 
   const isFull = options.full === true;
   const found = passes.checkpoint ?? (await archive.readCheckpoint());
@@ -340,7 +340,7 @@ async function resumeFromArchive(
     archive,
     jobs,
     { previous, checkpoint, timeMs, resumesScheduler },
-    account.warn,
+    summary.warn,
   );
   return { checkpoint, truncated };
 }
@@ -352,12 +352,12 @@ function countNewOffsets(jobs: readonly Job[], { newOffsets }: Passes): void {
 }
 
 /** Reports the offsets that were deleted after the first pass chose its ranges, but before they were copied. */
-function reportDeletedOffsets(jobs: readonly Job[], { account, startOffsets }: Passes): void {
+function reportDeletedOffsets(jobs: readonly Job[], { summary, startOffsets }: Passes): void {
   for (const job of jobs) {
     const { log } = job;
     const startOffset = getOrInsert(startOffsets, partitionKey(job), () => job.startOffset);
     if (log.startOffset > startOffset) {
-      account.omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
+      summary.omit(deletedBefore('backed up', partitionName(job), startOffset, log.startOffset));
     }
   }
 }
@@ -376,9 +376,9 @@ function recordUnrestorable(pass: Pass, exposed: ReadonlySet<string>, { refusals
   if (refusal !== undefined) recordOmission(pass, `${someOf(refusals.keys())} cannot be restored: ${refusal}`);
 }
 
-/** Like `Account.omit`, but also stores the sentence in the backup, so that `verify` and a restore repeat it. */
-function recordOmission({ account, omissions }: Pass, sentence: string): void {
-  account.omit(sentence);
+/** Like `CopySummary.omit`, but also stores the sentence in the backup, so that `verify` and a restore repeat it. */
+function recordOmission({ summary, omissions }: Pass, sentence: string): void {
+  summary.omit(sentence);
   omissions.push(sentence.slice(0, MAX_OMISSION_CHARS));
 }
 
@@ -402,14 +402,14 @@ function backupMetadata(
 }
 
 /** Reports what the backup lacks, and returns the part of the result that a dry run also has. */
-function summarize({ account, previousId, previous }: Pass, snapshot: Snapshot, { newOffsets }: Passes) {
+function summarize({ summary, previousId, previous }: Pass, snapshot: Snapshot, { newOffsets }: Passes) {
   const { topics, state, pending } = snapshot;
 
   if (pending > 0 && !hasScheduler(topics)) {
-    account.omit(`this backup leaves out ${count(pending, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`);
+    summary.omit(`this backup leaves out ${count(pending, 'delayed message')}, because ${SCHEDULER_PERMISSIONS}`);
   }
-  for (const { sentence } of missedOffsets(previous, { topics: archivedTopics(snapshot) })) account.omit(sentence);
-  account.note(NEVER_BACKED_UP);
+  for (const { sentence } of missedOffsets(previous, { topics: archivedTopics(snapshot) })) summary.omit(sentence);
+  summary.note(NEVER_BACKED_UP);
 
   return {
     previousId,
@@ -424,7 +424,7 @@ function summarize({ account, previousId, previous }: Pass, snapshot: Snapshot, 
     acls: state.acls.length,
     delayedMessages: hasScheduler(topics) ? pending : 0,
     hasSchemas: topics.some(({ role }) => role === 'schemas'),
-    ...account.result,
+    ...summary.result,
   };
 }
 
@@ -548,11 +548,11 @@ async function checkSelection(cluster: Cluster, previous: Backup, patterns: read
   );
 }
 
-async function reportUnselected(cluster: Cluster, names: readonly string[], state: ClusterState, account: Account) {
+async function reportUnselected(cluster: Cluster, names: readonly string[], state: ClusterState, summary: CopySummary) {
   const selected = new Set(names);
   const others = new Set((await userTopicNames(cluster)).filter((name) => !selected.has(name)));
-  if (others.size > 0) account.note(`--topics does not select ${someOf(others)}`);
-  incompleteQueues(state.offsets, state.groupConfigs, (topic) => others.has(topic)).forEach(account.omit);
+  if (others.size > 0) summary.note(`--topics does not select ${someOf(others)}`);
+  incompleteQueues(state.offsets, state.groupConfigs, (topic) => others.has(topic)).forEach(summary.omit);
 }
 
 /**
@@ -714,7 +714,7 @@ async function copyLogs(
   jobs: readonly Job[],
   checkpoint: Checkpoint,
   options: BackupOptions,
-  { account: { warn, omit }, refusals }: Passes,
+  { summary: { warn, omit }, refusals }: Passes,
 ) {
   const { clock } = cluster.ports;
   const { segmentBytes = SEGMENT_BYTES } = options;

@@ -2,7 +2,7 @@
 import { partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { countWhile } from '../../common/collections/binary-search.ts';
-import type { Account } from '../copy/account.ts';
+import type { CopySummary } from '../copy/copy-summary.ts';
 import {
   type Copies,
   type CopyOfTarget,
@@ -31,7 +31,7 @@ export async function findDelayedMessages(
   names: ReadonlyMap<SourceTopic, string>,
   { scans }: Cut,
   { atMs, signal }: { readonly atMs?: number | undefined; readonly signal: AbortSignal },
-  account: Account,
+  summary: CopySummary,
 ): Promise<DelayedMessages> {
   const all = new Map<string, CopyOfTarget>();
   const endingEarly = new Map<string, CopyOfTarget>();
@@ -53,7 +53,7 @@ export async function findDelayedMessages(
         let offset = partition.earlierOffset;
         for await (const chunk of readBatches(partition, 0, () => {}, signal)) {
           for (const batch of chunk) {
-            if (atMs !== undefined && batch.nextOffset - offset > batch.count) account.omit(COMPACTED);
+            if (atMs !== undefined && batch.nextOffset - offset > batch.count) summary.omit(COMPACTED);
             offset = Math.max(offset, batch.nextOffset);
           }
           yield chunk;
@@ -66,7 +66,7 @@ export async function findDelayedMessages(
 
     const offsets = await findPending(log, copies);
     found.push({ log, copies, offsets });
-    if (partition.endsEarly && offsets.length > 0 && endingEarly.size < all.size) account.warn(OUTDATED);
+    if (partition.endsEarly && offsets.length > 0 && endingEarly.size < all.size) summary.warn(OUTDATED);
 
     // A message that is pending in both logs is sent twice, but stored once.
     const known = counted.get(partition.partition) ?? [];

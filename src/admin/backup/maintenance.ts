@@ -188,7 +188,7 @@ export interface PruneOptions extends TransferOptions {
   readonly dryRun?: boolean | undefined;
 }
 
-export interface Pruned {
+export interface PruneResult {
   readonly kept: readonly string[];
   readonly deleted: readonly string[];
   readonly deletedSegments: number;
@@ -200,7 +200,7 @@ export interface Pruned {
  * Verifies the backups that will be kept. Then deletes the old backups, along with the segments that no remaining
  * backup needs.
  */
-export async function prune(store: Store, options: PruneOptions): Promise<Pruned> {
+export async function prune(store: Store, options: PruneOptions): Promise<PruneResult> {
   const archive = new Archive(store);
   const { ids, clusterId, damagedIndex } = await archive.contents();
   if (damagedIndex !== undefined) {

@@ -12,8 +12,8 @@ import {
   SCHEMAS_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
-import type { Account } from '../copy/account.ts';
 import { aclKey, confinerTo, readAcls } from '../copy/acls.ts';
+import type { CopySummary } from '../copy/copy-summary.ts';
 import { type GroupConfigs, incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import { clampedTo, type GroupOffset } from '../copy/group-offsets.ts';
 import type { RegistrySnapshot } from '../copy/registry-snapshot.ts';
@@ -58,7 +58,7 @@ interface Planning {
   readonly source: RestoreSource;
   readonly targets: readonly Target[];
   readonly options: RestoreOptions;
-  readonly account: Account;
+  readonly summary: CopySummary;
   readonly isWhole: boolean;
   /** The new name of each restored topic. */
   readonly names: ReadonlyMap<string, string>;
@@ -74,28 +74,28 @@ export async function planRestore(
   source: RestoreSource,
   targets: readonly Target[],
   options: RestoreOptions,
-  account: Account,
+  summary: CopySummary,
 ): Promise<RestorePlan> {
   const isWhole = (options.topics ?? []).length === 0;
   const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));
   const current = await cluster.retrying(() => cluster.metadata(null));
   const currentTopics = new Map(current.topics.map(({ topicId, name }) => [topicId, name]));
-  const planning = { cluster, source, targets, options, account, isWhole, names, currentTopics };
+  const planning = { cluster, source, targets, options, summary, isWhole, names, currentTopics };
 
   const logs = await selectLogs(planning);
   const { cut, endOf } = await scanLogs(planning, logs);
   const restored = targets.map((target) => target.source);
-  const state = stateAt(source, restored, account.warn);
+  const state = stateAt(source, restored, summary.warn);
   const groupScans = logs.groups.map((each) => cut.scans.get(each)!);
   const offsets = await planOffsets(planning, state, groupScans, endOf);
   const newNames = new Map(targets.map((target) => [target.source, target.topic.name]));
-  const delayed = await findDelayedMessages(logs.scheduler, logs.earlierScheduler, newNames, cut, options, account);
+  const delayed = await findDelayedMessages(logs.scheduler, logs.earlierScheduler, newNames, cut, options, summary);
   reportIncompleteQueues(planning, state, offsets);
   const acls = await planAcls(planning, state, offsets);
   const quotas = planQuotas(planning, state);
-  const users = isWhole ? await missingUsers(cluster, state.users, account.warn) : [];
+  const users = isWhole ? await missingUsers(cluster, state.users, summary.warn) : [];
   if (users.length > 0) {
-    account.omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
+    summary.omit(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
   }
   const [log] = logs.schemas;
   const schemas =
@@ -109,14 +109,14 @@ type Logs = Readonly<
 
 /** Returns the archived partitions that the restore reads. */
 async function selectLogs(planning: Planning): Promise<Logs> {
-  const { source, targets, options, account } = planning;
+  const { source, targets, options, summary } = planning;
   const histories = options.history === false ? [] : source.topics.filter(({ role }) => role === 'history');
   const historyOf = (topic: string) => histories.findLast(({ name }) => name === topic)?.partitions ?? [];
   const registry = await selectRegistry(planning);
   if (options.history === false && source.topics.some(({ name }) => name === SCHEDULED_MESSAGES_TOPIC)) {
-    account.omit('delayed messages are not restored, because of --no-history');
+    summary.omit('delayed messages are not restored, because of --no-history');
   }
-  for (const { warnings } of registry ? [...histories, registry] : histories) warnings.forEach(account.omit);
+  for (const { warnings } of registry ? [...histories, registry] : histories) warnings.forEach(summary.omit);
   const data = targets.flatMap((target) => target.source.partitions);
   const needsEarlierLog = options.history !== false && data.some(({ endsEarly }) => endsEarly);
   return {
@@ -131,19 +131,19 @@ async function selectLogs(planning: Planning): Promise<Logs> {
 
 /** Returns the archived schema registry, unless there is none or it is not restored. */
 async function selectRegistry(planning: Planning): Promise<SourceTopic | undefined> {
-  const { cluster, source, options, account, currentTopics } = planning;
+  const { cluster, source, options, summary, currentTopics } = planning;
   const registry = source.topics.findLast(({ role }) => role === 'schemas');
   if (registry === undefined) return undefined;
-  if (options.schemasTopic === null) return void account.note('schemas are not restored, because of --no-schemas');
+  if (options.schemasTopic === null) return void summary.note('schemas are not restored, because of --no-schemas');
   if (!currentTopics.has(registry.topicId)) return registry;
   // The original registry is newer than the backup, and schemas that were deleted since then must stay deleted.
   const original = await cluster.retrying(() => offsetRangeOf(cluster, options.schemasTopic ?? SCHEMAS_TOPIC));
   if (original === undefined || original.start === original.end) return registry;
-  return void account.note('schemas are not restored, because the original registry still exists');
+  return void summary.note('schemas are not restored, because the original registry still exists');
 }
 
 /** Verifies the logs and finds where each ends. Reports the records that are lost by ending there. */
-async function scanLogs({ source, targets, options, account }: Planning, logs: Logs) {
+async function scanLogs({ source, targets, options, summary }: Planning, logs: Logs) {
   const { data, groups, schemas, scheduler, earlierScheduler, transactions } = logs;
   const hasUnevenEnds = source.backupId === null && options.partialTransactions !== true;
   const cut = await findCut([...data, ...groups, ...schemas, ...scheduler, ...earlierScheduler], {
@@ -152,7 +152,7 @@ async function scanLogs({ source, targets, options, account }: Planning, logs: L
     hasUnevenEnds,
   });
   if (hasUnevenEnds) checkPartitionCounts(cut, options);
-  cut.warnings.forEach(account.omit);
+  cut.warnings.forEach(summary.omit);
 
   const scanOf = (partition: SourcePartition): PartitionScan => cut.scans.get(partition)!;
   const endOf = (partition: SourcePartition): number =>
@@ -162,7 +162,7 @@ async function scanLogs({ source, targets, options, account }: Planning, logs: L
 
   for (const { source: partition, cutOff, plainEnd } of data.map(scanOf).filter((scan) => scan.cutOff.count > 0)) {
     const name = partitionName(partition);
-    account.omit(
+    summary.omit(
       `${name} is cut off at offset ${plainEnd}, which has a later timestamp, although ${cutOff.count} of the records ` +
         `after it do not. To include them, add --end-offset ${name}=${cutOff.endOffset}`,
     );
@@ -174,7 +174,7 @@ async function scanLogs({ source, targets, options, account }: Planning, logs: L
     (each) => scanOf(each).firstGap <= endOf(each) && endOf(each) < each.endOffset,
   );
   if (thinned.length > 0) {
-    account.omit(
+    summary.omit(
       `compaction has removed records of ${someOf(thinned.map(partitionName))} before they were backed up, so keys that were ` +
         'written again after the restore point may be stale or missing. To get the keys as an earlier backup has them, use --backup alone',
     );
@@ -198,7 +198,7 @@ function checkPartitionCounts({ scans }: Cut, { partitionCounts }: RestoreOption
 
 /** Returns the group offsets at the restore point, under the topics' new names. */
 async function planOffsets(
-  { source, targets, options, account, names }: Planning,
+  { source, targets, options, summary, names }: Planning,
   state: RestoredState,
   groupScans: readonly PartitionScan[],
   endOf: RestorePlan['endOf'],
@@ -212,7 +212,7 @@ async function planOffsets(
   const recreated = new Set(restored.filter(isRecreated).map(({ name }) => name));
   const history = await offsetHistory(groupScans, options, restored, recreated);
   const isRestored = (each: GroupOffset) => ends.has(partitionName(each));
-  return offsetsAtCut(state, restored, history, isRestored, account.warn).map((each) => ({
+  return offsetsAtCut(state, restored, history, isRestored, summary.warn).map((each) => ({
     ...clampedTo(ends.get(partitionName(each))!, each),
     topic: names.get(each.topic)!,
   }));
@@ -271,19 +271,19 @@ function offsetsAtCut(
 }
 
 function reportIncompleteQueues(
-  { source, account, names, currentTopics }: Planning,
+  { source, summary, names, currentTopics }: Planning,
   { groupConfigs }: RestoredState,
   offsets: readonly GroupOffset[],
 ): void {
   const present = new Set([...names.keys(), ...currentTopics.values()]);
   const archived = new Set(source.topics.map(({ name }) => name));
   const isLeftOut = (topic: string) => !present.has(topic) && archived.has(topic);
-  incompleteQueues(offsets, groupConfigs, isLeftOut).forEach(account.omit);
+  incompleteQueues(offsets, groupConfigs, isLeftOut).forEach(summary.omit);
 }
 
 /** Returns the ACLs to create. Without `--all-acls`, they are confined to the restored topics and the new groups. */
 async function planAcls(planning: Planning, state: RestoredState, offsets: readonly GroupOffset[]): Promise<Acl[]> {
-  const { cluster, source, targets, options, account, isWhole, names, currentTopics } = planning;
+  const { cluster, source, targets, options, summary, isWhole, names, currentTopics } = planning;
   const existing = await readAcls(cluster);
   const exists = ({ topicId }: SourceTopic) => currentTopics.has(topicId);
   const surviving = new Set(source.topics.filter(exists).map(({ name }) => name));
@@ -294,7 +294,7 @@ async function planAcls(planning: Planning, state: RestoredState, offsets: reado
   const archived = [...aclsToRestore(state.acls, existing ?? [], names, surviving, isRebuilt)];
   if (existing === null) {
     if (archived.length > 0) {
-      account.omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
+      summary.omit('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
     }
     return [];
   }
@@ -305,7 +305,7 @@ async function planAcls(planning: Planning, state: RestoredState, offsets: reado
   const copies = archived.map(confine);
   const confinedCount = archived.filter((acl, at) => copies[at]![0] !== acl).length;
   if (confinedCount > 0) {
-    account.omit(
+    summary.omit(
       `${count(confinedCount, 'ACL')} of the backup would reach beyond the restored topics and groups, and will be confined to them. ` +
         'Review all ACLs with --dry-run --all-acls, and restore them with --all-acls',
     );
@@ -313,13 +313,13 @@ async function planAcls(planning: Planning, state: RestoredState, offsets: reado
 
   const acls = [...new Map(copies.flat().map((acl) => [aclKey(acl), acl])).values()];
   warnOfUnprotectedJobs(planning, state, [...existing, ...acls]);
-  warnOfClusterGrants(account, existing, acls);
+  warnOfClusterGrants(summary, existing, acls);
   return acls;
 }
 
 /** A queue's topics are protected without ACLs of their own, but only under their name and with their group. */
 function warnOfUnprotectedJobs(
-  { account, isWhole, names }: Planning,
+  { summary, isWhole, names }: Planning,
   state: RestoredState,
   acls: readonly Acl[],
 ): void {
@@ -329,13 +329,13 @@ function warnOfUnprotectedJobs(
     const isOfQueue = ofQueues.has(from) || from.startsWith(RETRY_TOPIC_PREFIX);
     const isProtected = to.startsWith(RETRY_TOPIC_PREFIX) || (isWhole && from === to);
     if (!isOfQueue || isProtected || rulesOf(to).length > 0) continue;
-    account.warn(
+    summary.warn(
       `no ACL covers ${to}, which has a queue's failed jobs. With allow.everyone.if.no.acl.found, add one before anyone reads it`,
     );
   }
 }
 
-function warnOfClusterGrants({ warn }: Account, existing: readonly Acl[], added: readonly Acl[]): void {
+function warnOfClusterGrants({ warn }: CopySummary, existing: readonly Acl[], added: readonly Acl[]): void {
   const existingKeys = new Set(existing.map(aclKey));
   const principals = added
     .filter((acl) => acl.resourceType === ResourceType.CLUSTER && acl.permissionType === AclPermission.ALLOW)
@@ -348,10 +348,10 @@ function warnOfClusterGrants({ warn }: Account, existing: readonly Acl[], added:
 }
 
 /** Quotas need `--all-acls`, because one can lock out any user, or exempt a user from the default quota. */
-function planQuotas({ options, account, isWhole }: Planning, { quotas }: RestoredState): readonly Quota[] {
+function planQuotas({ options, summary, isWhole }: Planning, { quotas }: RestoredState): readonly Quota[] {
   if (!isWhole || quotas.length === 0) return [];
   if (options.allAcls === true) return quotas;
-  account.omit(
+  summary.omit(
     'quotas apply to the whole cluster, so they are restored only with --all-acls. Review them with --dry-run --all-acls',
   );
   return [];

@@ -5,8 +5,8 @@ import { type BatchView, batches, records } from '../../../protocol/records/batc
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
-import { deletedBefore } from '../copy/account.ts';
 import { aclKey, confinerTo, isPattern } from '../copy/acls.ts';
+import { deletedBefore } from '../copy/copy-summary.ts';
 import { RegistrySnapshot } from '../copy/registry-snapshot.ts';
 import { topicMatcher } from '../copy/topics.ts';
 import {

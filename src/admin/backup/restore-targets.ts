@@ -11,7 +11,7 @@ import { alterConfigs } from '../../client/resources/configs.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { isPortableConfig } from '../../common/config/topic-keys.ts';
-import type { Account } from '../copy/account.ts';
+import type { CopySummary } from '../copy/copy-summary.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { readTopics, topicMatcher } from '../copy/topics.ts';
@@ -26,7 +26,11 @@ export interface Target {
   readonly topic: NewMirrorTopic;
 }
 
-export function selectTargets(source: RestoreSource, options: RestoreOptions, { warn, omit, note }: Account): Target[] {
+export function selectTargets(
+  source: RestoreSource,
+  options: RestoreOptions,
+  { warn, omit, note }: CopySummary,
+): Target[] {
   const { topics: patterns = [], renames = new Map<string, string>(), configs = new Map<string, string>() } = options;
   const data = source.topics.filter(({ role }) => role === 'data');
   const selects = (pattern: string, { name, topicId }: SourceTopic) =>
@@ -128,7 +132,7 @@ function withRequestedEnds(topics: readonly SourceTopic[], endOffsets: ReadonlyM
  * Returns the topics left by an interrupted run of this restore, and the unused topics that it replaces, with their
  * replication factors. Rejects if any other target topic already exists.
  */
-export async function findUnfinished(cluster: Cluster, targets: readonly Target[], { warn, omit }: Account) {
+export async function findUnfinished(cluster: Cluster, targets: readonly Target[], { warn, omit }: CopySummary) {
   const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
   const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
   const restores = mirrors.filter(({ mirror }) => mirror === RESTORE_MIRROR);
@@ -188,7 +192,7 @@ export async function configureUnfinished(
   targets: readonly Target[],
   unfinished: ReadonlySet<string>,
   { configs: overrides = new Map(), dryRun }: RestoreOptions,
-  { warn, omit }: Account,
+  { warn, omit }: CopySummary,
 ): Promise<Map<string, ReadonlyMap<string, string>>> {
   if (unfinished.size === 0) return new Map();
 

@@ -11,8 +11,8 @@ import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { someOf } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
-import { Account, type AccountResult } from '../copy/account.ts';
 import { addAcls } from '../copy/acls.ts';
+import { type CopyOutcome, CopySummary } from '../copy/copy-summary.ts';
 import { type GroupConfigs, withKnownConfigs, withoutLocalDeadLetters } from '../copy/group-configs.ts';
 import {
   type GroupOffset,
@@ -62,7 +62,7 @@ import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
 import { deleteUnused } from './unused-topics.ts';
 
-export interface RestoreResult extends AccountResult {
+export interface RestoreResult extends CopyOutcome {
   /** The ID of the restored backup, or null if the source was a tiered storage bucket. */
   readonly backupId: string | null;
   readonly topics: readonly {
@@ -92,24 +92,24 @@ interface RestoreContext {
   readonly cluster: Cluster;
   readonly targets: readonly Target[];
   readonly options: RestoreOptions;
-  readonly account: Account;
+  readonly summary: CopySummary;
 }
 
 export async function restore(cluster: Cluster, store: Store, options: RestoreOptions): Promise<RestoreResult> {
   const source = await openSource(store, options);
-  const account = new Account();
-  source.warnings.forEach(account.omit);
-  const targets = selectTargets(source, options, account);
-  const context: RestoreContext = { cluster, targets, options, account };
+  const summary = new CopySummary();
+  source.warnings.forEach(summary.omit);
+  const targets = selectTargets(source, options, summary);
+  const context: RestoreContext = { cluster, targets, options, summary };
 
   await checkMirrorSupport(cluster);
-  const existing = await findUnfinished(cluster, targets, account);
+  const existing = await findUnfinished(cluster, targets, summary);
   // If an interrupted run had begun to promote the topics, it has already copied everything.
   const { unfinished, isPromoting, deleted } = existing;
   if (!isPromoting) await checkLocalQueues(cluster, targets, options);
   const missing = isPromoting ? [] : await validateMissingTopics(context, existing);
 
-  const plan = await planRestore(cluster, source, targets, options, account);
+  const plan = await planRestore(cluster, source, targets, options, summary);
   const topics = describeTopics(targets, plan);
   const names = topics.map(({ topic }) => topic);
   const lack = isPromoting ? null : await lackOfRoom(cluster, plan.delayed.count, names);
@@ -120,25 +120,25 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const groupConfigs = await selectGroupConfigs(context, plan, groups);
 
   // The steps from here on change the cluster, unless this is a dry run.
-  const resumed = await configureUnfinished(cluster, targets, unfinished, options, account);
+  const resumed = await configureUnfinished(cluster, targets, unfinished, options, summary);
   warnOfExpiredRecords(context, plan, resumed);
-  const schemaRecords = await restoreSchemas(cluster, source, plan.schemas, targets, options, account);
+  const schemaRecords = await restoreSchemas(cluster, source, plan.schemas, targets, options, summary);
 
   if (options.dryRun !== true) {
     options.signal.throwIfAborted();
     if (!isPromoting) {
       const replaced = await deleteUnusedTopics(context, existing);
       await restoreTopics(context, plan, [...missing, ...replaced]);
-      await addQuotas(cluster, plan.quotas, account.omit);
-      await addGroupConfigs(cluster, groupConfigs, account.omit);
+      await addQuotas(cluster, plan.quotas, summary.omit);
+      await addGroupConfigs(cluster, groupConfigs, summary.omit);
       await plan.delayed.copyTo(cluster);
       await restoreGroupOffsets(context, plan, groups);
     }
     await promoteTopics(cluster, isPromoting ? [...unfinished] : names);
   }
 
-  if (!plan.isWhole) account.note('with --topics, quotas and the configs and ACLs of other resources are not restored');
-  account.note(NEVER_RESTORED);
+  if (!plan.isWhole) summary.note('with --topics, quotas and the configs and ACLs of other resources are not restored');
+  summary.note(NEVER_RESTORED);
   return {
     backupId: source.backupId,
     topics: topics.filter(({ topic }) => !deleted.has(topic)),
@@ -148,7 +148,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     quotas: plan.quotas,
     schemaRecords,
     delayedMessages: plan.delayed.count,
-    ...account.result,
+    ...summary.result,
   };
 }
 
@@ -198,7 +198,7 @@ function describeTopics(targets: readonly Target[], plan: RestorePlan): RestoreR
 
 /** Removes the skipped groups from `groups` and reports them. Throws if one of them must not be skipped. */
 function skipGroups(
-  { targets, options, account }: RestoreContext,
+  { targets, options, summary }: RestoreContext,
   { offsets }: RestorePlan,
   groups: Set<string>,
   skipped: readonly SkippedGroup[],
@@ -207,30 +207,30 @@ function skipGroups(
 
   for (const { group, reason } of skipped) {
     groups.delete(group);
-    account.omit(`the offsets of group ${group} are not restored, because ${reason}; see samsa group reset`);
+    summary.omit(`the offsets of group ${group} are not restored, because ${reason}; see samsa group reset`);
   }
 }
 
 async function selectGroupConfigs(
-  { cluster, targets, account }: RestoreContext,
+  { cluster, targets, summary }: RestoreContext,
   plan: RestorePlan,
   groups: ReadonlySet<string>,
 ): Promise<GroupConfigs[]> {
   const archivedConfigs = plan.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
-  const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, account);
+  const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, summary);
   return newConfigs.filter(({ configs }) => Object.keys(configs).length > 0);
 }
 
 /** @param resumed the configs of the topics that an interrupted run has created */
 function warnOfExpiredRecords(
-  { cluster, targets, account }: RestoreContext,
+  { cluster, targets, summary }: RestoreContext,
   { cut }: RestorePlan,
   resumed: ReadonlyMap<string, ReadonlyMap<string, string>>,
 ): void {
   for (const { source: from, topic } of targets) {
     const scans = from.partitions.map((each) => cut.scans.get(each)!);
     if (hasExpiredRecords(resumed.get(topic.name) ?? topic.configs, scans, cluster.ports.clock.now())) {
-      account.warn(
+      summary.warn(
         `${topic.name} has records older than its retention period, so they will soon be deleted. To keep them, restore with -c retention.ms=-1`,
       );
     }
@@ -296,7 +296,7 @@ async function withoutLocalGroups(
   cluster: Cluster,
   archived: readonly GroupConfigs[],
   targets: readonly Target[],
-  { note, omit }: Account,
+  { note, omit }: CopySummary,
 ): Promise<readonly GroupConfigs[]> {
   if (archived.length === 0) return [];
 
@@ -334,7 +334,7 @@ async function restoreSchemas(
   archived: RegistrySnapshot | undefined,
   targets: readonly Target[],
   { schemasTopic, topics = [], signal, dryRun }: RestoreOptions,
-  account: Account,
+  summary: CopySummary,
 ): Promise<number> {
   const registry = source.topics.findLast(({ role }) => role === 'schemas');
   const backup = source.later ?? source.earlier;
@@ -355,14 +355,14 @@ async function restoreSchemas(
     } catch (failure) {
       // `--no-schemas` is also the way to restore a backup whose registry is damaged.
       signal.throwIfAborted();
-      account.warn(`the IDs of the archived schemas may be given to other schemas: ${Object(failure).message}`);
+      summary.warn(`the IDs of the archived schemas may be given to other schemas: ${Object(failure).message}`);
     }
   }
 
   if (archived === undefined) return 0;
   const { records, skipped, omission, notCopied } = await copy(archived, 'restore');
-  notCopied.forEach(account.note);
-  for (const sentence of [skipped, omission]) if (sentence !== undefined) account.omit(sentence);
+  notCopied.forEach(summary.note);
+  for (const sentence of [skipped, omission]) if (sentence !== undefined) summary.omit(sentence);
   return records.length;
 }
 

@@ -20,7 +20,7 @@ const PARALLEL_READS = 16;
 /** A stray object with a large partition number would otherwise make a restore allocate that many partitions. */
 const MAX_PARTITIONS = 500_000;
 
-interface Found extends TopicIdPartition {
+interface SegmentObjects extends TopicIdPartition {
   /** The object key prefix that all of the segment's objects share. Each object adds its own suffix, such as `.log`. */
   readonly stem: string;
   readonly startOffset: number;
@@ -41,7 +41,7 @@ export async function tierSource(
   signal: AbortSignal,
   partitionCounts: ReadonlyMap<string, number> = new Map(),
 ): Promise<RestoreSource> {
-  const found = new Map<string, Found>();
+  const found = new Map<string, SegmentObjects>();
   for await (const { key } of store.list('', signal)) {
     const [, stem, topic = '', topicId = '', partition, offset, suffix] = OBJECT_KEY.exec(key) ?? [];
     if (stem === undefined) continue;
@@ -73,7 +73,7 @@ export async function tierSource(
     if (each.hasManifest) each.description = await readManifest(store, each, signal).catch(damage);
   });
 
-  const uploadedMs = (segments: readonly Found[]) =>
+  const uploadedMs = (segments: readonly SegmentObjects[]) =>
     copiesIn(segments).reduce((newest, { eventTimestampMs }) => Math.max(newest, eventTimestampMs), 0);
   return {
     backupId: null,
@@ -88,7 +88,11 @@ export async function tierSource(
   };
 }
 
-async function readManifest(store: Store, { stem, startOffset }: Found, signal: AbortSignal): Promise<StoredSegment> {
+async function readManifest(
+  store: Store,
+  { stem, startOffset }: SegmentObjects,
+  signal: AbortSignal,
+): Promise<StoredSegment> {
   const key = `${stem}.rsm-manifest`;
   const bytes = await readObject(store, key, undefined, signal);
   let description: StoredSegment;
@@ -102,17 +106,21 @@ async function readManifest(store: Store, { stem, startOffset }: Found, signal: 
   throw new DamagedObject(store, key, `is corrupt: it has start offset ${description.startOffset}`);
 }
 
-function copiesIn(segments: readonly Found[]): Copy[] {
+function copiesIn(segments: readonly SegmentObjects[]): Copy[] {
   return segments.flatMap(({ stem, description }) =>
     description === undefined || description instanceof DamagedObject ? [] : [{ ...description, stem }],
   );
 }
 
-function uploadedPartitions(segments: readonly Found[]): number {
+function uploadedPartitions(segments: readonly SegmentObjects[]): number {
   return 1 + segments.reduce((last, { partition }) => Math.max(last, partition), 0);
 }
 
-function topicOf(store: Store, segments: readonly Found[], partitionCounts: ReadonlyMap<string, number>): SourceTopic {
+function topicOf(
+  store: Store,
+  segments: readonly SegmentObjects[],
+  partitionCounts: ReadonlyMap<string, number>,
+): SourceTopic {
   const { topic, topicId } = segments[0]!;
   const damaged = segments.flatMap(({ description }) => (description instanceof DamagedObject ? [description] : []));
   const warnings: string[] = [];

@@ -1,6 +1,6 @@
 import type { BrokerLayout, Layout, PartitionLayout, Reason } from './layout.ts';
 
-export interface Placed {
+export interface PartitionPlacement {
   readonly before: PartitionLayout;
   /**
    * Whether balancing may move the partition: it has a leader, all remaining replicas are in sync, and it was not
@@ -14,7 +14,7 @@ export interface Placed {
 /** The load of a broker that is up and accepts new replicas. */
 export interface Load {
   readonly id: number;
-  readonly partitions: Set<Placed>;
+  readonly partitions: Set<PartitionPlacement>;
   readonly replicasByTopic: Map<string, number>;
   bytes: number;
   traffic: number;
@@ -27,7 +27,7 @@ export interface Load {
 
 /** The balancer's working copy of a layout, with the load of each broker. */
 export class Placement {
-  readonly partitions: readonly Placed[];
+  readonly partitions: readonly PartitionPlacement[];
   /** The load of each broker that is up and accepts new replicas, keyed by broker ID. */
   readonly loads = new Map<number, Load>();
   readonly #brokers: ReadonlyMap<number, BrokerLayout>;
@@ -62,7 +62,7 @@ export class Placement {
   }
 
   /** Change in the number of racks a partition spans if its replica moves from `from` to `to`: −1, 0 or 1. */
-  rackGain({ replicas }: Placed, from: number, to: number): number {
+  rackGain({ replicas }: PartitionPlacement, from: number, to: number): number {
     const isShared = (id: number): boolean => {
       const rack = this.#brokers.get(id)?.rack ?? null;
       return rack !== null && replicas.some((other) => other !== from && this.#brokers.get(other)?.rack === rack);
@@ -74,7 +74,7 @@ export class Placement {
    * Returns the partitions whose replica can move from broker `from` to broker `to` without reducing the number of
    * racks that the partition spans.
    */
-  movable(from: Load, to: Load): Placed[] {
+  movable(from: Load, to: Load): PartitionPlacement[] {
     return [...from.partitions].filter(
       (placed) =>
         placed.isHealthy &&
@@ -84,14 +84,14 @@ export class Placement {
     );
   }
 
-  move(placed: Placed, from: number, to: number, reason: Reason): void {
+  move(placed: PartitionPlacement, from: number, to: number, reason: Reason): void {
     placed.replicas[placed.replicas.indexOf(from)] = to;
     placed.reason ??= reason;
     this.#count(placed, from, -1);
     this.#count(placed, to, 1);
   }
 
-  #count(placed: Placed, id: number, sign: 1 | -1): void {
+  #count(placed: PartitionPlacement, id: number, sign: 1 | -1): void {
     const load = this.loads.get(id);
     if (load === undefined) return;
     const { topic, bytes, traffic, replicas } = placed.before;
@@ -105,7 +105,7 @@ export class Placement {
 }
 
 /** Whether a broker has enough disk space for a replica. */
-export function fits({ before }: Placed, { id, availableBytes }: Load): boolean {
+export function fits({ before }: PartitionPlacement, { id, availableBytes }: Load): boolean {
   return before.bytes < availableBytes || before.replicas.includes(id);
 }
 

@@ -6,7 +6,7 @@
  */
 import type { Layout, Move, Plan, Search } from './layout.ts';
 import { evenLeaders } from './leaders.ts';
-import { fits, type Load, type Placed, Placement, unevenPairs } from './placement.ts';
+import { fits, type Load, type PartitionPlacement, Placement, unevenPairs } from './placement.ts';
 import { evenBytesOnce, evenLeaderTrafficOnce, evenTrafficOnce } from './swaps.ts';
 
 /** Plans the moves that drain leaving brokers and balance the rest. */
@@ -31,7 +31,7 @@ export function* planRemoval(layout: Layout): Search {
   return { moves: movesOf(moved.sort((a, b) => a.before.isr.length - b.before.isr.length)), stuck };
 }
 
-function movesOf(partitions: readonly Placed[]): Move[] {
+function movesOf(partitions: readonly PartitionPlacement[]): Move[] {
   return partitions.flatMap(({ before, replicas: to, isHealthy, reason = 'leaders' }) => {
     const { topic, partition, replicas: from, leader } = before;
     const added = to.filter((id) => !from.includes(id)).length;
@@ -97,7 +97,7 @@ function* spreadOverRacks(placement: Placement): Search<void> {
 }
 
 /** The brokers that could host a new replica of the partition, least loaded first. */
-function targetsOf({ loads }: Placement, placed: Placed): Load[] {
+function targetsOf({ loads }: Placement, placed: PartitionPlacement): Load[] {
   return [...loads.values()]
     .filter((load) => !load.partitions.has(placed) && fits(placed, load))
     .sort((a, b) => a.partitions.size - b.partitions.size || a.bytes - b.bytes);
@@ -109,7 +109,7 @@ function targetsOf({ loads }: Placement, placed: Placed): Load[] {
 function evenReplicasOnce(placement: Placement): boolean {
   for (const [from, to] of unevenPairs(placement, ({ partitions }) => partitions.size, 1)) {
     const idealBytes = (from.bytes - to.bytes) / (from.partitions.size - to.partitions.size);
-    let best: { placed: Placed; surplus: number; miss: number } | undefined;
+    let best: { placed: PartitionPlacement; surplus: number; miss: number } | undefined;
     for (const placed of placement.movable(from, to)) {
       const { topic, bytes } = placed.before;
       const surplus = from.replicasByTopic.get(topic)! - (to.replicasByTopic.get(topic) ?? 0);

@@ -5,7 +5,7 @@
 
 import { comparePartitions } from '../../../protocol/topic-partition.ts';
 import { prefer } from './leaders.ts';
-import { type Load, type Placed, type Placement, unevenPairs } from './placement.ts';
+import { type Load, type PartitionPlacement, type Placement, unevenPairs } from './placement.ts';
 
 /**
  * Allowed imbalance: a fraction of the average load or a small absolute amount, whichever is larger. The fraction is
@@ -22,15 +22,15 @@ type Measure = keyof typeof TOLERANCES;
 
 /** An exchange of replicas between two brokers. `returned` is null for a one-way move. */
 interface Swap {
-  readonly given: Placed;
-  readonly returned: Placed | null;
+  readonly given: PartitionPlacement;
+  readonly returned: PartitionPlacement | null;
 }
 
 /** Swaps a large replica for a small one. Returns false if no swap helps. */
 export function evenBytesOnce(placement: Placement): boolean {
   const tolerance = toleranceOf(placement, 'bytes');
-  const bytesOf = (placed: Placed | null): number => amountOf(placed, 'bytes');
-  const bySize = (a: Placed | null, b: Placed | null): number => bytesOf(a) - bytesOf(b);
+  const bytesOf = (placed: PartitionPlacement | null): number => amountOf(placed, 'bytes');
+  const bySize = (a: PartitionPlacement | null, b: PartitionPlacement | null): number => bytesOf(a) - bytesOf(b);
   for (const [from, to] of unevenPairs(placement, ({ bytes }) => bytes, tolerance)) {
     const gap = from.bytes - to.bytes;
     const returns = returnsOf(placement, from, to).sort(bySize);
@@ -90,7 +90,8 @@ export function evenTrafficOnce(placement: Placement): boolean {
  * Returns false if no swap helps.
  */
 export function evenLeaderTrafficOnce(placement: Placement): boolean {
-  const led = ({ id, partitions }: Load): Placed[] => [...partitions].filter(({ replicas }) => replicas[0] === id);
+  const led = ({ id, partitions }: Load): PartitionPlacement[] =>
+    [...partitions].filter(({ replicas }) => replicas[0] === id);
   const sums = new Map<Load, number>();
   for (const load of placement.loads.values()) {
     sums.set(
@@ -100,7 +101,7 @@ export function evenLeaderTrafficOnce(placement: Placement): boolean {
   }
   const trafficOf = (load: Load): number => sums.get(load)!;
   const tolerance = toleranceOf(placement, 'traffic', trafficOf);
-  const shared = (from: Load, to: Load): Placed[] =>
+  const shared = (from: Load, to: Load): PartitionPlacement[] =>
     led(from).filter((each) => each.isHealthy && to.partitions.has(each));
   for (const [from, to] of unevenPairs(placement, trafficOf, tolerance)) {
     const gap = trafficOf(from) - trafficOf(to);
@@ -115,11 +116,11 @@ export function evenLeaderTrafficOnce(placement: Placement): boolean {
 }
 
 function bestForTraffic(
-  givens: Placed[],
-  returns: readonly (Placed | null)[],
+  givens: PartitionPlacement[],
+  returns: readonly (PartitionPlacement | null)[],
   { gap, tolerance, isAllowed }: { gap: number; tolerance: number; isAllowed: (swap: Swap) => boolean },
 ): Swap | undefined {
-  const miss = ({ before }: Placed): number => Math.abs(before.traffic - gap / 2);
+  const miss = ({ before }: PartitionPlacement): number => Math.abs(before.traffic - gap / 2);
   // Break ties by partition name, so that the order is deterministic and planning again on the resulting layout tries
   // the same partitions.
   const busy = givens
@@ -152,7 +153,7 @@ function toleranceOf({ loads }: Placement, measure: Measure, of = (load: Load): 
   return Math.max(negligible, Math.round((part * total) / loads.size));
 }
 
-function amountOf(placed: Placed | null, measure: Measure): number {
+function amountOf(placed: PartitionPlacement | null, measure: Measure): number {
   return placed?.before[measure] ?? 0;
 }
 
@@ -160,7 +161,7 @@ function amountOf(placed: Placed | null, measure: Measure): number {
  * Returns the partitions that broker `to` could give to broker `from` in a swap. If `from` has more replicas, the list
  * also includes null, which stands for a one-way move.
  */
-function returnsOf(placement: Placement, from: Load, to: Load): (Placed | null)[] {
+function returnsOf(placement: Placement, from: Load, to: Load): (PartitionPlacement | null)[] {
   return [...(from.partitions.size > to.partitions.size ? [null] : []), ...placement.movable(to, from)];
 }
 

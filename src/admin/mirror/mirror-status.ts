@@ -74,15 +74,15 @@ export async function describeMirrors(
       name,
       fields.get(name),
       topics.filter(({ mirror }) => mirror === name),
-      reports.filter((report) => report.name === name && report.account === undefined),
+      reports.filter((report) => report.name === name && report.summary === undefined),
     ),
   );
 }
 
-/** Returns the account of a finished promotion, or undefined if the broker that has it cannot be reached. */
-export async function readPromotionAccount(cluster: Cluster, name: string, timeoutMs: number) {
+/** Returns the summary of a finished promotion, or undefined if the broker that has it cannot be reached. */
+export async function readPromotionSummary(cluster: Cluster, name: string, timeoutMs: number) {
   const responses = await fromBrokers(cluster, { timeoutMs }, (id) => readReport(cluster, id, 'mirrors'));
-  return responses.flatMap(({ report }) => report ?? []).find((each) => each.name === name && each.account)?.account;
+  return responses.flatMap(({ report }) => report ?? []).find((each) => each.name === name && each.summary)?.summary;
 }
 
 function statusOf(

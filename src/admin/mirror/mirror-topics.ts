@@ -19,7 +19,7 @@ import { count, someOf } from '../../common/collections/wording.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { findTopicKey, isPortableConfig } from '../../common/config/topic-keys.ts';
-import { deletedBefore } from '../copy/account.ts';
+import { deletedBefore } from '../copy/copy-summary.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
 
 export const CLUSTER_SPECIFIC_NOTE =

@@ -4,7 +4,7 @@
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
+import type { PromotionSummary } from '../../../protocol/samsa/broker-reports.ts';
 import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
@@ -14,7 +14,7 @@ import { someOf } from '../../common/collections/wording.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { randomUuid } from '../../common/platform/random.ts';
-import { Account, type AccountResult } from '../copy/account.ts';
+import { type CopyOutcome, CopySummary } from '../copy/copy-summary.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
@@ -32,7 +32,7 @@ import {
   describeMirrors,
   type MirrorStatus,
   readMirrorFields,
-  readPromotionAccount,
+  readPromotionSummary,
   UNFINISHED_RESTORE_ADVICE,
 } from './mirror-status.ts';
 import {
@@ -59,7 +59,7 @@ export interface StartOptions {
   readonly dryRun?: boolean | undefined;
 }
 
-export interface StartResult extends AccountResult {
+export interface StartResult extends CopyOutcome {
   /** The topics that the mirror selects at present. Null if the source was not checked. */
   readonly topics: readonly TopicDefinition[] | null;
 }
@@ -96,30 +96,30 @@ export async function startMirror(
   const stored = hasConfigDir ? { ...definition, properties: { 'bootstrap.servers': servers } } : definition;
 
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
-  const account = new Account();
-  const topics = canCheck ? await checkSource(cluster, name, definition, source, account) : null;
+  const summary = new CopySummary();
+  const topics = canCheck ? await checkSource(cluster, name, definition, source, summary) : null;
 
   const selects = selectsTopic(definition);
   const kept = (topics ?? []).map((topic) => topic.name).filter((topic) => !selects(topic));
   if (kept.length > 0) {
-    account.warn(
+    summary.warn(
       `the mirror keeps copying ${someOf(kept)}, which it no longer selects; to drop a topic, delete it here`,
     );
   }
 
   for (const topic of topics ?? []) {
-    adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(account.omit);
+    adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(summary.omit);
   }
   if (canCheck) {
-    (await delayedMessageWarnings(source, cluster, topics?.map((topic) => topic.name) ?? [])).forEach(account.warn);
+    (await delayedMessageWarnings(source, cluster, topics?.map((topic) => topic.name) ?? [])).forEach(summary.warn);
   }
-  neverMirrored(definition).forEach(account.note);
+  neverMirrored(definition).forEach(summary.note);
 
   // `coordinatorToken` expects the ID at the end.
   const text = JSON.stringify({ ...stored, id: randomUuid(cluster.ports.random) });
   const fields = { definition: text, promoting: null, stopping: null };
   await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
-  return { topics, ...account.result };
+  return { topics, ...summary.result };
 }
 
 /**
@@ -146,7 +146,7 @@ async function checkSource(
   name: string,
   definition: MirrorDefinition,
   source: Cluster,
-  account: Account,
+  summary: CopySummary,
 ) {
   const local = await cluster.retrying(() => cluster.metadata(null));
   const own = (await listMirrorTopics(cluster)).filter(({ mirror }) => mirror === name);
@@ -167,7 +167,7 @@ async function checkSource(
   const names = topics.filter(isNew).map((topic) => topic.name);
   // The brokers repeat this check, and the status reports their result, so a user who cannot read the queues may go on.
   const withheld = await topicsOfLocalQueues(cluster, names, [...taken]).catch(() => new Set<string>());
-  for (const topic of withheld) account.omit(`${topic} is not copied, because it would change a queue of this cluster`);
+  for (const topic of withheld) summary.omit(`${topic} is not copied, because it would change a queue of this cluster`);
 
   const copied = topics.filter((topic) => !withheld.has(topic.name));
   await inParallel(copied.filter(isNew), PARALLEL_CHECKS, (topic) => checkCreation(cluster, name, topic));
@@ -176,7 +176,7 @@ async function checkSource(
     // The brokers repeat this check too, so a user who cannot read the registries may also go on.
     const sync = new SchemaSync(source, cluster, definition, SCHEMAS_TOPIC);
     const schemas = await sync.run(existing, { dryRun: true }).catch(() => undefined);
-    if (schemas?.skipped !== undefined) account.omit(schemas.skipped);
+    if (schemas?.skipped !== undefined) summary.omit(schemas.skipped);
   }
 
   return copied;
@@ -240,8 +240,8 @@ export interface PromoteOptions {
 export interface Promotion {
   /** The names of the promoted topics. */
   readonly topics: readonly string[];
-  /** Null after a dry run, a forced promotion, or a restart of the broker that had the account. */
-  readonly copied: PromotionAccount['copied'] | null;
+  /** Null after a dry run, a forced promotion, or a restart of the broker that had the summary. */
+  readonly copied: PromotionSummary['copied'] | null;
   readonly notCopied: readonly string[];
 }
 
@@ -284,9 +284,9 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
     await deleteLedger(cluster, name);
   } else {
     await checkPromoted(cluster, name, [...topics]);
-    const account = await readPromotionAccount(cluster, name, REPORT_TIMEOUT_MS);
-    if (account !== undefined) return { topics: [...topics].sort(), ...account };
-    known.push('the final account is unavailable; see the log of the broker that coordinated the mirror');
+    const summary = await readPromotionSummary(cluster, name, REPORT_TIMEOUT_MS);
+    if (summary !== undefined) return { topics: [...topics].sort(), ...summary };
+    known.push('the final summary is unavailable; see the log of the broker that coordinated the mirror');
   }
   return { topics: [...topics].sort(), copied: null, notCopied: [...known, ...neverMirrored()] };
 }

@@ -35,7 +35,7 @@ import { CreatedTopics } from './collectors/created-topics.ts';
 import { isRoutine } from './collectors/writes.ts';
 import { DeadMembers } from './dead-members.ts';
 import { detect } from './detectors/detect.ts';
-import type { Found } from './detectors/detector.ts';
+import type { Detection } from './detectors/detector.ts';
 import { FindingLog } from './finding-log.ts';
 import { Gatherer } from './gather.ts';
 import { evidenceToWire } from './leader-evidence.ts';
@@ -219,7 +219,7 @@ export class Diagnostics implements RequestObserver {
     return findings;
   }
 
-  #announce({ status, code, text, advice }: Found): void {
+  #announce({ status, code, text, advice }: Detection): void {
     if (!this.#isWatching || isOrdinary(code)) return;
     const [endpoint] = this.#ports.image().brokers.get(this.#ports.config.nodeId)?.endpoints ?? [];
     const invocation = { env: process.env, address: endpoint && hostAndPort(endpoint.host, endpoint.port) };
@@ -230,11 +230,11 @@ export class Diagnostics implements RequestObserver {
   }
 
   /** Like `findings`, but for a test that has ended, or whose wait has failed. See `Evidence.isFinal`. */
-  suspicions(): Promise<Found[]> {
+  suspicions(): Promise<Detection[]> {
     return this.#detect(true);
   }
 
-  async #detect(isFinal: boolean): Promise<Found[]> {
+  async #detect(isFinal: boolean): Promise<Detection[]> {
     if (this.#ports.config.samsaDiagnostics === 'off') return [];
     return detect(await this.#gatherer.gather(isFinal, this.#created.names));
   }

@@ -7,7 +7,7 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Sender } from './libraries.ts';
 
 /** How one connection has been fetching one partition. */
-export interface Read {
+export interface FetchHistory {
   readonly client: Sender;
   readonly firstOffset: number;
   readonly firstMs: number;
@@ -70,7 +70,7 @@ export interface PartitionView extends TopicPartition {
   /** Whether it has had transactions, whose markers occupy offsets. */
   readonly isTransactional: boolean;
   readonly transaction: OpenTransaction | null;
-  readonly reads: readonly Read[];
+  readonly reads: readonly FetchHistory[];
 }
 
 /** A member ID from its join until it is gone. */

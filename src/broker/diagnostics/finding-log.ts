@@ -1,6 +1,6 @@
 import { type ApplicationFinding, findingKey, mergeFindings } from '../../../protocol/samsa/diagnostics.ts';
 import { recent } from './collectors/recent.ts';
-import type { Found } from './detectors/detector.ts';
+import type { Detection } from './detectors/detector.ts';
 
 const MAX_FINDINGS = 1000;
 /** A finding that returns after this long counts as a new one. */
@@ -14,7 +14,11 @@ export class FindingLog {
    * Adds `sinceMs` to the current findings.
    * @param onNew called for a finding that is new, or has become a warning
    */
-  record(current: readonly Found[], nowMs: number, onNew: (finding: ApplicationFinding) => void): ApplicationFinding[] {
+  record(
+    current: readonly Detection[],
+    nowMs: number,
+    onNew: (finding: ApplicationFinding) => void,
+  ): ApplicationFinding[] {
     return current.map((found) => {
       const key = findingKey(found);
       const seen = this.#seen.get(key);

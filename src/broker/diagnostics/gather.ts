@@ -10,7 +10,15 @@ import { isAcquirable, isComplete } from '../share/window.ts';
 import { senderOf } from './collectors/clients.ts';
 import type { Collectors } from './collectors/collectors.ts';
 import { MAX_NAME_CHARS } from './collectors/recent.ts';
-import type { BlockedQueue, Evidence, GroupView, MemberView, PartitionView, Read, TopicReader } from './evidence.ts';
+import type {
+  BlockedQueue,
+  Evidence,
+  FetchHistory,
+  GroupView,
+  MemberView,
+  PartitionView,
+  TopicReader,
+} from './evidence.ts';
 import { evidenceFromWire, type LeaderEvidence } from './leader-evidence.ts';
 import type { DiagnosticsPorts } from './ports.ts';
 import { similarTopic } from './similar-topic.ts';
@@ -23,7 +31,7 @@ const MAX_PARTITIONS = 20_000;
 /** Members can list any number of topics and partitions. These limit how many are examined, and how many decoded. */
 const MAX_ENTRIES = 2 * MAX_PARTITIONS;
 const MAX_ENTRIES_READ = 10 * MAX_ENTRIES;
-/** Limits the `Read` entries to examine. An entry counts once for each group that consumes its partition. */
+/** Limits the `FetchHistory` entries to examine. An entry counts once for each group that consumes its partition. */
 const MAX_READS = 100_000;
 const MAX_TROUBLED = 100;
 const MAX_TYPO_SEARCHES = 20;
@@ -134,7 +142,7 @@ export class Gatherer {
     const { clock, image, replicas } = this.#ports;
     const { reads, samples, clients } = this.#collectors;
     const nowMs = clock.monotonic();
-    const byPartition = topics.length === 0 ? new Map<string, Read[]>() : reads.byPartition(nowMs);
+    const byPartition = topics.length === 0 ? new Map<string, FetchHistory[]>() : reads.byPartition(nowMs);
     const wanted = new Set(topics);
     const partitions: PartitionView[] = [];
     for (const topic of wanted) {
@@ -151,7 +159,7 @@ export class Gatherer {
     return { nowMs, partitions, keys, clientIds: clientIds.filter((clientId) => known.has(clientId)), groupClientIds };
   }
 
-  #logOf(partition: Partition, reads: ReadonlyMap<string, Read[]>, nowMs: number): PartitionView {
+  #logOf(partition: Partition, reads: ReadonlyMap<string, FetchHistory[]>, nowMs: number): PartitionView {
     const { topicPartition, topicId, log } = partition;
     const transaction = this.#collectors.writes.openTransaction(partition, nowMs);
     const { transactionWatch } = this.#ports;

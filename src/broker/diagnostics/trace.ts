@@ -33,9 +33,12 @@ export function hasTracedBody(api: string): boolean {
   return WITH_BODIES.test(api);
 }
 
-export type Traced = Omit<TracedRequest, 'sequence'>;
+export type TraceEntry = Omit<TracedRequest, 'sequence'>;
 
-export function traced(observed: ObservedRequest, when: Pick<Traced, 'nodeId' | 'timestampMs' | 'durationMs'>): Traced {
+export function traced(
+  observed: ObservedRequest,
+  when: Pick<TraceEntry, 'nodeId' | 'timestampMs' | 'durationMs'>,
+): TraceEntry {
   const summary = observed.summary();
   const body = (message: Message, value: object | null): object | null =>
     value !== null && hasTracedBody(summary.api) ? decoded(message, summary.apiVersion, value) : null;
@@ -47,7 +50,7 @@ export function traced(observed: ObservedRequest, when: Pick<Traced, 'nodeId' | 
 }
 
 /** The fields of Kafka's request log (KIP-673), without its breakdown of the time. A body that is not shown is empty. */
-export function inKafkaFormat({ api, context }: ObservedRequest, entry: Traced): object {
+export function inKafkaFormat({ api, context }: ObservedRequest, entry: TraceEntry): object {
   const { client, apiVersion, correlationId } = entry;
   const { clientId, softwareName, softwareVersion } = client;
   return {
@@ -135,7 +138,7 @@ export class TraceLog {
   /** The sequence number after which something was last left out. */
   #gapAfter = -1;
 
-  add(request: Traced): void {
+  add(request: TraceEntry): void {
     const entry = { sequence: ++this.#last, ...request };
     let text = JSON.stringify(entry);
     if (text.length > MAX_REQUEST_CHARS) {

@@ -19,7 +19,7 @@ import { isForController, isForwardable } from '../handlers/table.ts';
 import { type Observation, ObservedRequest } from './observation.ts';
 import { ConnectionRequestContext, clientOf, discardSignalOf, type PrincipalOf } from './request-context.ts';
 import type { RequestStats } from './request-stats.ts';
-import { type Around, type DecodedRequest, RunningRequest, Served } from './running-request.ts';
+import { type Around, type DecodedRequest, ListenerApi, RunningRequest } from './running-request.ts';
 
 /**
  * The array elements of all large requests in progress. `RequestMemory` counts only a request's size, but three bytes can
@@ -31,7 +31,7 @@ const DECODED_ELEMENTS = 625_000;
  * would be allowed a million elements.
  */
 const HUGE_REQUEST_BYTES = 256 * 1024;
-/** See `Served.unsent`. */
+/** See `ListenerApi.unsent`. */
 const UNSENT_BYTES = 64 * 1024 ** 2;
 
 /** A request whose header has been decoded, and whose body starts at `bodyStart`. */
@@ -40,7 +40,7 @@ interface Undecoded<Context extends ServingContext> extends Omit<DecodedRequest<
 }
 
 /** A decoded request, as passed to an `Interceptor` before the request's handler runs. */
-export interface Intercepted<Context = BrokerContext> {
+export interface InterceptedRequest<Context = BrokerContext> {
   readonly handler: Pick<Handler, 'request' | 'response' | 'failed'>;
   readonly request: object;
   readonly context: RequestContext;
@@ -61,7 +61,9 @@ export interface Intercepted<Context = BrokerContext> {
  * promise to delay it. If the hook fails with a `KafkaError`, that error is sent as the response; if it fails with
  * `CloseConnection`, the connection is closed.
  */
-export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Context>) => Promise<void> | undefined;
+export type Interceptor<Context = BrokerContext> = (
+  intercepted: InterceptedRequest<Context>,
+) => Promise<void> | undefined;
 
 /** The observers of a dispatcher's requests, and the hook for fault injection. */
 export interface Watchers<Context> extends Observation {
@@ -94,7 +96,7 @@ export function servedApis(handlers: readonly Pick<Handler, 'request' | 'isAdver
  * response.
  */
 export class Dispatcher<Context extends ServingContext> {
-  readonly #byKey = new Map<number, Served<Context>>();
+  readonly #byKey = new Map<number, ListenerApi<Context>>();
   readonly #names = new NameCache();
   readonly #broker: Context;
   readonly #stats: RequestStats;
@@ -122,7 +124,7 @@ export class Dispatcher<Context extends ServingContext> {
     for (const handler of handlers) {
       const versions = servedVersions(handler);
       const { name, apiKey } = handler.request;
-      this.#byKey.set(apiKey!, new Served(handler, versions, stats.of(name, versions.high), unsent));
+      this.#byKey.set(apiKey!, new ListenerApi(handler, versions, stats.of(name, versions.high), unsent));
     }
   }
 
@@ -259,7 +261,7 @@ export class Dispatcher<Context extends ServingContext> {
     }
   }
 
-  async #decodeForwarded(served: Served<Context>, frame: Buffer): Promise<DecodedRequest<Context>> {
+  async #decodeForwarded(served: ListenerApi<Context>, frame: Buffer): Promise<DecodedRequest<Context>> {
     const { handler, versions } = served;
     const { header, body: reader } = decodeRequestHeader(frame, handler.request);
     if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
@@ -293,9 +295,9 @@ export class Dispatcher<Context extends ServingContext> {
 function serveIntercepted<Context extends ServingContext>(
   running: RunningRequest<Context>,
   intercept: Interceptor<Context>,
-  request: Pick<Intercepted<Context>, 'handler' | 'request' | 'context' | 'broker'>,
+  request: Pick<InterceptedRequest<Context>, 'handler' | 'request' | 'context' | 'broker'>,
 ): ReturnType<FrameHandler> {
-  const afterwards: Intercepted['afterwards'] = [];
+  const afterwards: InterceptedRequest['afterwards'] = [];
   const serve = () => (afterwards.length === 0 ? running.serve() : respondAfter(running, afterwards));
   try {
     const around = (wrapper: Around): void => running.around(wrapper);
@@ -311,7 +313,7 @@ function serveIntercepted<Context extends ServingContext>(
 /** Handles the request, then runs the interceptor's `afterwards` callbacks before sending the response. */
 async function respondAfter<Context extends ServingContext>(
   running: RunningRequest<Context>,
-  afterwards: Intercepted['afterwards'],
+  afterwards: InterceptedRequest['afterwards'],
 ): Promise<FrameResponse> {
   const response = await running.serve();
   try {

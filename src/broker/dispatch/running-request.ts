@@ -47,7 +47,7 @@ const ENCODING_BYTES = 16 * 1024 ** 2;
 
 /** A request whose header and body have been decoded. */
 export interface DecodedRequest<Context extends ServingContext> {
-  readonly served: Served<Context>;
+  readonly served: ListenerApi<Context>;
   readonly frame: Buffer;
   readonly header: RequestHeader;
   readonly body: Request;
@@ -58,7 +58,7 @@ export interface DecodedRequest<Context extends ServingContext> {
 }
 
 /** One API on a listener: its handler, supported versions, codecs and statistics. */
-export class Served<Context extends ServingContext> {
+export class ListenerApi<Context extends ServingContext> {
   readonly handler: Handler<Message, Message, Context>;
   readonly versions: VersionRange;
   readonly stats: ApiStats;
@@ -143,7 +143,7 @@ export class RunningRequest<Context extends ServingContext> {
   /** Notified of the outcome, if the dispatcher has observers. */
   observed: ObservedRequest | undefined = undefined;
   #wrapped: ((request: Request) => Handled) | undefined = undefined;
-  readonly #served: Served<Context>;
+  readonly #served: ListenerApi<Context>;
   readonly #header: RequestHeader;
   readonly #request: Request;
   readonly #elements: number;

@@ -17,8 +17,8 @@ import type { ControllerContext } from '../handlers/context.ts';
 import { CloseConnection } from '../handlers/handler.ts';
 import { enabledMechanisms } from '../security/sasl/mechanisms.ts';
 import { MetadataCredentials, type MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
-import { type Authenticated, type EnabledMechanism, SaslSession } from '../security/sasl/session.ts';
-import type { Incoming } from '../security/sasl/states.ts';
+import { type AuthenticationResult, type EnabledMechanism, SaslSession } from '../security/sasl/session.ts';
+import type { SaslRequestKind } from '../security/sasl/states.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { introduce } from './request-context.ts';
 
@@ -262,7 +262,7 @@ export class SaslListener {
     else this.counts.failedAuthentications++;
   }
 
-  #count({ isReauthentication, supportsReauthentication }: Authenticated): void {
+  #count({ isReauthentication, supportsReauthentication }: AuthenticationResult): void {
     if (isReauthentication) {
       this.counts.reauthentications++;
       return;
@@ -272,7 +272,7 @@ export class SaslListener {
   }
 }
 
-function incomingOf(frame: Buffer): Incoming {
+function incomingOf(frame: Buffer): SaslRequestKind {
   switch (frame.length >= 2 ? frame.readInt16BE(0) : -1) {
     case saslHandshakeRequest.apiKey:
       return 'SaslHandshake';

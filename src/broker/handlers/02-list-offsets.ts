@@ -46,7 +46,7 @@ type PartitionResponse = NonNullable<
 >[number];
 
 type PartitionRequest = Decoded<typeof listOffsetsRequest>['topics'][number]['partitions'][number];
-type Found = typeof NOT_FOUND;
+type OffsetResult = typeof NOT_FOUND;
 
 interface Search {
   readonly partition: Partition;
@@ -133,7 +133,11 @@ export const listOffsets = handler({
   },
 });
 
-function setFound(response: PartitionResponse, { leaderEpoch, ...found }: Found, { apiVersion }: RequestContext): void {
+function setFound(
+  response: PartitionResponse,
+  { leaderEpoch, ...found }: OffsetResult,
+  { apiVersion }: RequestContext,
+): void {
   Object.assign(response, found, apiVersion < FIRST_VERSION_WITH_EPOCH ? {} : { leaderEpoch });
 }
 
@@ -210,7 +214,7 @@ function isolationOf({ replicaId, isolationLevel }: Decoded<typeof listOffsetsRe
 }
 
 /** Returns `undefined` if the timestamp needs a search. */
-function lookUp(partition: Partition, timestamp: bigint, isolation: Isolation): Found | undefined {
+function lookUp(partition: Partition, timestamp: bigint, isolation: Isolation): OffsetResult | undefined {
   const { log } = partition;
   const at = (offset: number) => ({ offset, timestamp: -1n, leaderEpoch: log.epochForOffset(offset) ?? -1 });
   const highestTiered = (): number => log.tiered.remote?.highestOffset ?? -1;
@@ -235,7 +239,11 @@ function lookUp(partition: Partition, timestamp: bigint, isolation: Isolation): 
   }
 }
 
-async function find({ partition, timestamp }: Search, isolation: Isolation, requester: Requester): Promise<Found> {
+async function find(
+  { partition, timestamp }: Search,
+  isolation: Isolation,
+  requester: Requester,
+): Promise<OffsetResult> {
   const { log } = partition;
   const found =
     timestamp === BigInt(MAX_TIMESTAMP)

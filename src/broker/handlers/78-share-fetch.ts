@@ -21,7 +21,7 @@ import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 import { nodeEndpointsOf } from './shared/leader-hint.ts';
 import {
-  type Acknowledged,
+  type AcknowledgeResult,
   acknowledgeAll,
   errorFields,
   ledPartition,
@@ -229,7 +229,7 @@ async function fetchAll(
 function responseOf(
   session: ShareSession,
   fetched: Fetched | undefined,
-  acknowledged: readonly Acknowledged[],
+  acknowledged: readonly AcknowledgeResult[],
   context: RequestContext,
   broker: BrokerContext,
 ): HandlerResponse {

@@ -17,7 +17,7 @@ import {
   NON_ATOMIC,
   RecordWriter,
   USER_ATOMIC,
-  type Writing,
+  type WriteMode,
 } from './control/decision.ts';
 import { type FeatureUpdates, updateFeatures } from './control/feature-control.ts';
 import { followingChanges } from './control/growing-topics.ts';
@@ -381,7 +381,7 @@ export class QuorumController implements Controller {
     return response;
   }
 
-  #append(decided: readonly MetadataRecord[], { isAtomic }: Writing = ATOMIC): void {
+  #append(decided: readonly MetadataRecord[], { isAtomic }: WriteMode = ATOMIC): void {
     if (decided.length === 0) return;
     this.#isIdle = false;
     const changed = this.#replay(this.#state, decided);

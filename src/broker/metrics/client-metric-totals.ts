@@ -1,11 +1,11 @@
 import { FairPool } from '../../common/collections/fair-pool.ts';
-import type { Measured } from './otlp-metrics.ts';
+import type { MetricPoint } from './otlp-metrics.ts';
 
 /** The current value of one metric for one client instance. */
 export interface ClientSample {
   readonly clientInstanceId: string;
   readonly name: string;
-  readonly kind: Measured['kind'];
+  readonly kind: MetricPoint['kind'];
   readonly attributes: ReadonlyMap<string, string>;
   readonly value: number;
 }
@@ -25,7 +25,7 @@ export class ClientMetricTotals {
   readonly #byInstance = new Map<string, Map<string, ClientSample>>();
   readonly #memory = new FairPool(MAX_SERIES_BYTES);
 
-  add(clientInstanceId: string, owner: string, measured: readonly Measured[]): void {
+  add(clientInstanceId: string, owner: string, measured: readonly MetricPoint[]): void {
     const ofInstance = this.#byInstance.get(clientInstanceId) ?? new Map<string, ClientSample>();
     this.#byInstance.set(clientInstanceId, ofInstance);
     for (const { name, kind, isDelta, attributes, value } of measured) {

@@ -5,7 +5,7 @@
  */
 import { PbfReader } from 'pbf';
 
-export interface Measured {
+export interface MetricPoint {
   /** The metric name, for example `org.apache.kafka.producer.connection.creation.total`. */
   readonly name: string;
   readonly kind: 'gauge' | 'counter';
@@ -30,7 +30,7 @@ const GAUGE = 5;
 const SUM = 7;
 
 type Attributes = Map<string, string>;
-type Metric = Pick<Mutable<Measured>, 'name' | 'kind' | 'isDelta'> & { readonly points: Point[] };
+type Metric = Pick<Mutable<MetricPoint>, 'name' | 'kind' | 'isDelta'> & { readonly points: Point[] };
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Point {
@@ -39,7 +39,7 @@ interface Point {
 }
 
 /** Decodes pushed metrics. Throws if the data is malformed or contains too many metrics or data points. */
-export function decodeMetrics(bytes: Buffer): Measured[] {
+export function decodeMetrics(bytes: Buffer): MetricPoint[] {
   const decoder = new MetricsDecoder();
   new PbfReader(bytes).readFields((tag, into, reader) => {
     if (tag === 1) into.resource(reader);
@@ -49,7 +49,7 @@ export function decodeMetrics(bytes: Buffer): Measured[] {
 
 /** Collects the data points of one `MetricsData` message, and enforces `MAX_POINTS` across all of its resources. */
 class MetricsDecoder {
-  readonly measured: Measured[] = [];
+  readonly measured: MetricPoint[] = [];
   #left = MAX_POINTS;
 
   /** Reads a `ResourceMetrics` message. */

@@ -1,5 +1,5 @@
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
+import type { MirrorReport, PromotionSummary } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { lackOfRoom } from '../../admin/copy/pending-messages.ts';
 import { neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
@@ -51,7 +51,7 @@ export class MirrorCoordinator {
   #result: Pick<SyncResult, 'problems' | 'notes'> | undefined;
   #syncedAtMs: number;
   #waitingFor: string | null = null;
-  readonly #onPromoted: (account: PromotionAccount) => void;
+  readonly #onPromoted: (summary: PromotionSummary) => void;
   #catchUp: CatchUp | undefined;
   #promoting: string | undefined;
   #wake = (): void => {};
@@ -61,7 +61,7 @@ export class MirrorCoordinator {
     name: string,
     source: MirrorSource | Error,
     destination: Cluster,
-    onPromoted: (account: PromotionAccount) => void,
+    onPromoted: (summary: PromotionSummary) => void,
   ) {
     this.#onPromoted = onPromoted;
     this.#ports = ports;
@@ -242,7 +242,7 @@ export class MirrorCoordinator {
     // Check again for mirror topics, because one may have been created just as mirroring was being stopped.
     if (this.#topics().length > 0) return;
 
-    const account = decision && {
+    const summary = decision && {
       copied: { ...decision.copied, delayedMessages },
       notCopied: [
         ...(missing > 0 ? [missingMessages(missing)] : []),
@@ -252,8 +252,8 @@ export class MirrorCoordinator {
         LATER_RECORDS,
       ],
     };
-    if (account !== undefined) this.#onPromoted(account);
-    this.#logger.info({ mirror: this.#name, ...account }, `promoted mirror ${this.#name}; its topics are now writable`);
+    if (summary !== undefined) this.#onPromoted(summary);
+    this.#logger.info({ mirror: this.#name, ...summary }, `promoted mirror ${this.#name}; its topics are now writable`);
 
     await deleteLedger(this.#destination, this.#name);
     await removeMirror(this.#destination, this.#name);

@@ -1,4 +1,4 @@
-import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
+import type { MirrorReport, PromotionSummary } from '../../../protocol/samsa/broker-reports.ts';
 import { coordinatorToken, MIRROR_PURPOSE } from '../../../protocol/samsa/client-ids.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { hostAndPort } from '../../common/net/address.ts';
@@ -17,7 +17,7 @@ interface MirrorSettings {
   readonly definition: string;
   /** The value of the `stopping` field. */
   readonly stopping: string | undefined;
-  readonly onPromoted: (account: PromotionAccount) => void;
+  readonly onPromoted: (summary: PromotionSummary) => void;
 }
 
 /**

@@ -1,12 +1,12 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import type { MirrorReport, PromotionAccount } from '../../../protocol/samsa/broker-reports.ts';
+import type { MirrorReport, PromotionSummary } from '../../../protocol/samsa/broker-reports.ts';
 import { mirrorFields } from '../../common/config/mirror-keys.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { Mirror } from './mirror.ts';
 import type { MirrorPorts } from './ports.ts';
 
-/** How many promotion accounts a broker keeps. An account summarizes what a promoted mirror did and did not copy. */
-const MAX_ACCOUNTS = 20;
+/** How many promotion summaries a broker keeps. A summary lists what a promoted mirror did and did not copy. */
+const MAX_SUMMARIES = 20;
 
 /** Runs this broker's part of every mirror that is defined in the cluster metadata (ADR 0094). */
 export class Mirrors {
@@ -37,8 +37,8 @@ export class Mirrors {
     return [...running, ...this.#promoted];
   }
 
-  #keepAccount(name: string, account: PromotionAccount): void {
-    // A promotion that is repeated after a failure finds nothing left to copy, so the first account is the right one.
+  #keepSummary(name: string, summary: PromotionSummary): void {
+    // A promotion that is repeated after a failure finds nothing left to copy, so the first summary is the right one.
     if (this.#promoted.some((report) => report.name === name)) return;
     this.#promoted.push({
       name,
@@ -48,9 +48,9 @@ export class Mirrors {
       lag: 0,
       topics: [],
       sync: null,
-      account,
+      summary,
     });
-    if (this.#promoted.length > MAX_ACCOUNTS) this.#promoted.shift();
+    if (this.#promoted.length > MAX_SUMMARIES) this.#promoted.shift();
   }
 
   #applyDefinitions(image: MetadataImage): void {
@@ -68,7 +68,7 @@ export class Mirrors {
       const stopping = fields.get('stopping');
       // A new mirror that reuses a promoted mirror's name must not inherit its report.
       if (stopping === undefined) this.#promoted = this.#promoted.filter((report) => report.name !== name);
-      const onPromoted = (account: PromotionAccount): void => this.#keepAccount(name, account);
+      const onPromoted = (summary: PromotionSummary): void => this.#keepSummary(name, summary);
       this.#mirrors.set(name, new Mirror(this.#ports, name, { definition, stopping, onPromoted }));
     }
   }

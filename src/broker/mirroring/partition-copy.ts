@@ -1,7 +1,7 @@
 import { allBatches, type BatchView, batches as batchesIn } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { checkSourceBatch, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
-import { deletedBefore } from '../../admin/copy/account.ts';
+import { deletedBefore } from '../../admin/copy/copy-summary.ts';
 import { GRACE_PERIOD_MS } from '../../admin/mirror/metadata-sync.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -19,7 +19,7 @@ export interface SourceLeader {
 }
 
 /** The data for one partition in a Fetch response from the source cluster. */
-export interface Fetched {
+export interface FetchedPartition {
   readonly records: Buffer | null;
   readonly highWatermark: number;
   readonly logStartOffset: number;
@@ -167,7 +167,7 @@ export class PartitionCopy {
    * Appends the batches of a Fetch response. Resolves when they are written, which is before they are committed.
    * @throws INVALID_RECORD if they are unsafe to store
    */
-  async take(fetchOffset: number, { records, highWatermark, logStartOffset }: Fetched): Promise<void> {
+  async take(fetchOffset: number, { records, highWatermark, logStartOffset }: FetchedPartition): Promise<void> {
     const { partition } = this;
     const endOffset = partition.log.logEndOffset;
     if (highWatermark < endOffset) return this.reportMismatch(this.#truncated(`it ends at offset ${highWatermark}`));

@@ -22,7 +22,7 @@ import type {
   VoterChangeResponse,
   VoterEndpoint,
 } from './messages.ts';
-import { type Appended, RaftCore, type RaftCoreOptions } from './raft-core.ts';
+import { type AppendResult, RaftCore, type RaftCoreOptions } from './raft-core.ts';
 import { RaftPoller } from './raft-poller.ts';
 import { RaftRequests } from './raft-requests.ts';
 import { VoterChanges } from './voter-changes.ts';
@@ -203,7 +203,7 @@ export class KRaftNode {
   }
 
   /** Appends one batch of metadata records. Leader only. Batches are written in call order. */
-  append(frames: readonly Buffer[]): Appended {
+  append(frames: readonly Buffer[]): AppendResult {
     if (!this.isLeader) {
       throw new KafkaError('NOT_CONTROLLER', 'this node does not lead the metadata quorum', { cause: this.#failure });
     }

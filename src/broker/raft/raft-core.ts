@@ -50,7 +50,7 @@ export interface RaftCoreOptions {
   readonly listener: RaftListener;
 }
 
-export interface Appended {
+export interface AppendResult {
   readonly baseOffset: number;
   readonly lastOffset: number;
   /** Resolves once the batch has been committed and delivered to the listener. */
@@ -296,7 +296,7 @@ export class RaftCore {
   }
 
   /** Appends one batch of control records. Leader only. */
-  appendControls(controls: readonly KRaftControl[]): Appended {
+  appendControls(controls: readonly KRaftControl[]): AppendResult {
     const timestamp = this.options.clock.now();
     const at = { baseOffset: this.nextOffset, timestamp, leaderEpoch: this.epoch };
     const logged = controls.map(loggedControl);
@@ -307,7 +307,7 @@ export class RaftCore {
   }
 
   /** Appends one batch of metadata records. Leader only. */
-  appendFrames(frames: readonly Buffer[]): Appended {
+  appendFrames(frames: readonly Buffer[]): AppendResult {
     const timestamp = this.options.clock.now();
     const buffer = buildBatch(
       frames.map((value) => ({ timestamp, key: null, value })),
@@ -320,7 +320,11 @@ export class RaftCore {
    * Appends a batch. An oversized batch is rejected here with RECORD_LIST_TOO_LARGE, because a failed append would make
    * the whole log unusable.
    */
-  #append(buffer: Buffer, count: number, content: Pick<LoggedBatch, 'timestamp' | 'controls' | 'frames'>): Appended {
+  #append(
+    buffer: Buffer,
+    count: number,
+    content: Pick<LoggedBatch, 'timestamp' | 'controls' | 'frames'>,
+  ): AppendResult {
     if (buffer.length > MAX_BATCH_BYTES) {
       throw new KafkaError('RECORD_LIST_TOO_LARGE', `a metadata log batch must not exceed ${MAX_BATCH_BYTES} bytes`);
     }

@@ -12,7 +12,7 @@ import type {
   VoterChangeResponse,
   VoterEndpoint,
 } from './messages.ts';
-import type { Appended, RaftCore } from './raft-core.ts';
+import type { AppendResult, RaftCore } from './raft-core.ts';
 import type { RaftPoller } from './raft-poller.ts';
 import { describeReplica, NO_DIRECTORY } from './replica-key.ts';
 import { describeVoters, isVoter, voterWithId, withoutVoter, withUpdatedVoter } from './voter-set.ts';
@@ -100,7 +100,7 @@ export class VoterChanges {
     }
 
     const { kraftVersions } = versions;
-    const appended = await this.#alone((): VoterChangeResponse | Appended => {
+    const appended = await this.#alone((): VoterChangeResponse | AppendResult => {
       if (core.state !== term) return response('NOT_LEADER_OR_FOLLOWER', null);
 
       const level = core.history.kraftVersion;
@@ -139,7 +139,7 @@ export class VoterChanges {
   async remove(request: RemoveVoterRequest): Promise<VoterChangeResponse> {
     const core = this.#core;
     const { voter } = request;
-    const appended = await this.#alone((): VoterChangeResponse | { appended: Appended; term: Leader } => {
+    const appended = await this.#alone((): VoterChangeResponse | { appended: AppendResult; term: Leader } => {
       const refusal = this.#wrongCluster(request) ?? this.#notLeading();
       if (refusal !== undefined) return refusal;
       if (voter.directoryId === NO_DIRECTORY || voter.id < 0) {
@@ -218,11 +218,11 @@ export class VoterChanges {
     });
   }
 
-  #write(voters: Voters): Appended {
+  #write(voters: Voters): AppendResult {
     return this.#core.appendControls([{ type: 'kraftVoters', value: { version: 0, voters } }]);
   }
 
-  async #outcome({ committed }: Appended): Promise<VoterChangeResponse> {
+  async #outcome({ committed }: AppendResult): Promise<VoterChangeResponse> {
     try {
       await committed;
       return response('NONE', null);

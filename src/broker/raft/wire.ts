@@ -32,7 +32,7 @@ export interface Exchange<A extends RaftApi, Req extends Message = Message, Res 
   decode(response: Decoded<Res>, listenerName: string): ResponseOf<A>;
 }
 
-export type Exchanged = { readonly [A in RaftApi]: Exchange<A> };
+export type ExchangeTable = { readonly [A in RaftApi]: Exchange<A> };
 
 const KRAFT_VERSION = 'kraft.version';
 
@@ -43,7 +43,7 @@ function exchange<A extends RaftApi, Req extends Message, Res extends Message>(
   return definition as unknown as Exchange<A>;
 }
 
-export const exchanges: Exchanged = {
+export const exchanges: ExchangeTable = {
   vote: exchange<'vote', typeof voteRequest, typeof voteResponse>({
     request: voteRequest,
     response: voteResponse,

@@ -3,7 +3,7 @@ import type { PendingRead } from '../log/remote-part.ts';
 import type { Partition } from './partition.ts';
 
 /** A partition's state just before a fetch read it. The fetch uses it to detect later changes. */
-export interface Standing {
+export interface PartitionSnapshot {
   readonly partition: Partition;
   readonly leaderEpoch: number;
   readonly endOffset: number;
@@ -13,12 +13,12 @@ export interface Standing {
 /**
  * The result of a fetch's first read of a partition. While the fetch waits, changes are measured against this result.
  */
-export interface Found {
+export interface FirstRead {
   /**
    * The partition's state just before the read. Undefined if the partition could not be read, in which case the fetch
    * does not wait.
    */
-  readonly standing: Standing | undefined;
+  readonly standing: PartitionSnapshot | undefined;
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly availableBytes: number;
@@ -31,19 +31,19 @@ export interface Found {
  * have finished, or when a partition's leader or log start offset changes.
  */
 export class FetchWait {
-  readonly #found = new Map<string, Found>();
+  readonly #found = new Map<string, FirstRead>();
   readonly #minBytes: number;
   readonly #isolation: Isolation;
   readonly #isHeldBack: (partition: Partition) => boolean;
   /** The number of bytes found by the initial read, plus the bytes that have become readable since then. */
   #bytes = 0;
   /** The bytes added since the initial read, by partition, so that an append rechecks only its own partition. */
-  readonly #added = new Map<Found, number>();
+  readonly #added = new Map<FirstRead, number>();
   readonly #pending: PendingRead[] = [];
 
   /** @param isHeldBack whether the partition is currently throttled for this reader */
   constructor(
-    found: readonly Found[],
+    found: readonly FirstRead[],
     minBytes: number,
     isolation: Isolation,
     isHeldBack: (partition: Partition) => boolean,
@@ -79,7 +79,7 @@ export class FetchWait {
    * Returns true if the partition's leader or log start offset has changed, or if a transaction has ended. Otherwise,
    * updates the number of available bytes and returns false.
    */
-  #hasChanged(found: Found): boolean {
+  #hasChanged(found: FirstRead): boolean {
     const { partition, leaderEpoch, endOffset, readableBytes } = found.standing!;
     if (!partition.isServing || partition.leaderEpoch !== leaderEpoch) return true;
     if (partition.log.logStartOffset !== found.logStartOffset) return true;

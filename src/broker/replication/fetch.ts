@@ -7,7 +7,7 @@ import { queueMicrotask } from '../../common/platform/microtasks.ts';
 import { ABORTED_HEAP_BYTES, ABORTED_WIRE_BYTES, abortedCount } from '../log/fetch-data.ts';
 import type { FetchData, Isolation } from '../log/log.ts';
 import type { FetchMemory } from './fetch-memory.ts';
-import { FetchWait, type Standing } from './fetch-wait.ts';
+import { FetchWait, type PartitionSnapshot } from './fetch-wait.ts';
 import type { ParkedRequests } from './parked-requests.ts';
 import type { Partition } from './partition.ts';
 import { type FetchPartition, failedRead, NO_RECORDS, type PartitionRead, readOf } from './partition-read.ts';
@@ -440,7 +440,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     return !partition.leader.isInSync(follower.brokerId) && throttle.isExceeded;
   }
 
-  #standingOf(partition: Partition): Standing {
+  #standingOf(partition: Partition): PartitionSnapshot {
     const { isolation } = this.#options;
     return {
       partition,
@@ -475,7 +475,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   #readLocal(
-    standing: Standing,
+    standing: PartitionSnapshot,
     wanted: FetchPartition,
     bytesLeft: number,
     minOneMessage: boolean,
@@ -499,7 +499,12 @@ export class Fetch extends SyncPromise<FetchReads> {
    * Reads from remote storage without waiting, so that other partitions are not delayed. The read continues in the
    * background, and a later fetch returns its records.
    */
-  #readRemote(standing: Standing, wanted: FetchPartition, bytesLeft: number, minOneMessage: boolean): PartitionRead {
+  #readRemote(
+    standing: PartitionSnapshot,
+    wanted: FetchPartition,
+    bytesLeft: number,
+    minOneMessage: boolean,
+  ): PartitionRead {
     const { client, follower, isolation } = this.#options;
     const { log, name } = standing.partition;
     if (follower !== undefined) {
@@ -520,7 +525,12 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 }
 
-function resultOf(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
+function resultOf(
+  standing: PartitionSnapshot,
+  wanted: FetchPartition,
+  data: FetchData,
+  minOneMessage: boolean,
+): PartitionRead {
   const { sizeInBytes, nextOffset } = data;
   // Determine whether the read was cut short by a size limit or a segment boundary, in which case waiting for more
   // records is pointless. A read that is empty even though `minOneMessage` is set was not cut short: there is no

@@ -1,6 +1,6 @@
 import { ErrorCode, type KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import type { FetchData } from '../log/log.ts';
-import type { Found, Standing } from './fetch-wait.ts';
+import type { FirstRead, PartitionSnapshot } from './fetch-wait.ts';
 import type { Partition } from './partition.ts';
 
 /** A partition in a fetch request. `topic` is undefined if the topic ID is unknown. */
@@ -32,7 +32,7 @@ export interface FetchPartitionOutcome {
   readonly mustRespond: boolean;
 }
 
-export interface PartitionRead extends FetchPartitionOutcome, Found {
+export interface PartitionRead extends FetchPartitionOutcome, FirstRead {
   /** Undefined if the partition is not on this broker or the reader may not read it. */
   readonly partition: Partition | undefined;
   readonly error: KafkaError | undefined;
@@ -55,7 +55,7 @@ export type ReadRecords = Pick<FetchData, 'records' | 'region' | 'abortedTransac
 export const NO_RECORDS: ReadRecords = { records: [], abortedTransactions: null };
 
 export function readOf(
-  standing: Standing,
+  standing: PartitionSnapshot,
   data: ReadRecords,
   recordsBytes: number,
   availableBytes: number,

@@ -35,7 +35,7 @@ const MAX_SEQUENCE_DISTANCE = 2 ** 28;
  * whole batch that contains it.
  */
 export const BATCH_BYTES = 16 * 1024;
-/** The approximate limits for one step of `Scheduling`, which then takes a few milliseconds. */
+/** The approximate limits for one step of `ScheduleOperation`, which then takes a few milliseconds. */
 const STEP_MESSAGES = 500;
 const STEP_OBJECTS = 5000;
 const STEP_BYTES = 256 * 1024;
@@ -61,7 +61,7 @@ export interface Situation {
  * Schedules a batch of messages in one or more steps, because a large batch would block the event loop. The steps must
  * see the same state, without other requests in between.
  */
-export class Scheduling {
+export class ScheduleOperation {
   /** Whether the batch may need more than one step. */
   readonly isLarge: boolean;
   readonly #request: SchedulerRequest;

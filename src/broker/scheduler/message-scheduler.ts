@@ -17,7 +17,7 @@ import type { PartitionWriter, TransactionEnd } from '../coordinator/runtime/par
 import type { ShardPorts } from '../coordinator/runtime/shard.ts';
 import type { ExpiryClock } from '../log/expiry-clock.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
-import { cancel, Scheduling, storeCopies } from './decisions.ts';
+import { cancel, ScheduleOperation, storeCopies } from './decisions.ts';
 import { type DeliveryPorts, isMirrorTopic, type SchedulerStats } from './deliveries.ts';
 import {
   type SchedulerRecord,
@@ -159,7 +159,7 @@ export class MessageScheduler implements Coordinator {
       throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message);
     }
 
-    const scheduling = request.batch === null || request.isCopy ? undefined : new Scheduling(request);
+    const scheduling = request.batch === null || request.isCopy ? undefined : new ScheduleOperation(request);
     let firstShard: SchedulerShard | undefined;
     const decide = (shard: SchedulerShard) => {
       firstShard ??= shard;
@@ -228,7 +228,7 @@ export class MessageScheduler implements Coordinator {
 
   /** Writes one step per turn of the event loop, until all are written or one has failed. */
   async #inSteps(
-    scheduling: Scheduling,
+    scheduling: ScheduleOperation,
     write: (onDecided: () => void) => Promise<number>,
   ): Promise<Promise<number>[]> {
     const commits: Promise<number>[] = [];

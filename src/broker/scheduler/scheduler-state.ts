@@ -16,13 +16,13 @@ import {
   sizeOf,
   type TargetKey,
 } from './records.ts';
-import { type Account, ENTRY_WEIGHT, Usage } from './usage.ts';
+import { ENTRY_WEIGHT, Usage, type UsageAccount } from './usage.ts';
 
 /** One producer's `Receipts`, in a form that fits in `ENTRY_WEIGHT` whatever their number and their owner's name. */
 interface StoredReceipts {
   readonly producerId: number;
   readonly timestampMs: number;
-  readonly account: Account;
+  readonly account: UsageAccount;
   /** See `packReceipts`. */
   readonly packed: string;
 }

@@ -9,7 +9,7 @@ export interface Amount {
 }
 
 /** What one owner has scheduled for one topic. */
-export interface Account extends Amount {
+export interface UsageAccount extends Amount {
   /** The number that identifies this account in the `MessageIndex`. */
   readonly number: number;
   readonly topicId: string;
@@ -56,8 +56,8 @@ export class Usage {
   /** For each unit, the payer that held the most when it was last charged. */
   readonly largest = { messages: '', bytes: '' };
   readonly #payers = new Map<string, Amount>();
-  readonly #accounts = new Map<string, Account>();
-  readonly #numbered = new Map<number, Account>();
+  readonly #accounts = new Map<string, UsageAccount>();
+  readonly #numbered = new Map<number, UsageAccount>();
   #nextNumber = 0;
   #copiedAccounts = 0;
 
@@ -77,7 +77,7 @@ export class Usage {
   }
 
   /** Returns an account, which must be charged right away. */
-  open(topicId: string, client: string, isCopy = false): Account {
+  open(topicId: string, client: string, isCopy = false): UsageAccount {
     const owner = ownerKey(client);
     const names = { topicId, owner, payer: isCopy ? COPIES : owner };
     return getOrInsert(this.#accounts, keyOf(names), () => {
@@ -90,12 +90,12 @@ export class Usage {
     });
   }
 
-  numbered(number: number): Account {
+  numbered(number: number): UsageAccount {
     return this.#numbered.get(number)!;
   }
 
   /** Negative amounts are refunds. An account is closed when nothing is charged to it. */
-  charge(account: Account, messages: number, bytes: number): void {
+  charge(account: UsageAccount, messages: number, bytes: number): void {
     const ofPayer = getOrInsert(this.#payers, account.payer, nothing);
     for (const amount of [this.total, ofPayer, account]) {
       amount.messages += messages;
@@ -112,7 +112,7 @@ export class Usage {
   }
 
   /** Copies pay for their accounts, because their source decides how many owners there are. */
-  #chargeEntry({ payer }: Account, weight: number): void {
+  #chargeEntry({ payer }: UsageAccount, weight: number): void {
     this.total.messages += weight;
     if (payer !== COPIES) return;
     getOrInsert(this.#payers, payer, nothing).messages += weight;
@@ -127,7 +127,7 @@ export class Usage {
   }
 }
 
-function keyOf({ topicId, owner, payer }: Pick<Account, 'topicId' | 'owner' | 'payer'>): string {
+function keyOf({ topicId, owner, payer }: Pick<UsageAccount, 'topicId' | 'owner' | 'payer'>): string {
   return `${topicId}${payer === COPIES ? '+' : ' '}${owner}`;
 }
 
@@ -139,7 +139,7 @@ function keyOf({ topicId, owner, payer }: Pick<Account, 'topicId' | 'owner' | 'p
 export function refusalOf(
   usages: readonly Usage[],
   limits: Readonly<Amount>,
-  { topicId, payer }: Pick<Account, 'topicId' | 'payer'>,
+  { topicId, payer }: Pick<UsageAccount, 'topicId' | 'payer'>,
   isAppended: boolean,
 ): string | null {
   const shares = isAppended ? APPENDED_SHARES : SHARES;

@@ -1,6 +1,6 @@
 /** Compares one output of a run with the same output of the reference. */
 import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
-import { comparedFields, type Expected, flawsOf, identifier } from './expected.ts';
+import { comparedFields, type ExpectedOutput, flawsOf, identifier } from './expected.ts';
 import { InvertedIndex } from './inverted-index.ts';
 import { fieldsOf, type Item, identityOf, isCall, isKeyed, isPutOrDelete, keyOf } from './item.ts';
 
@@ -22,7 +22,7 @@ export interface Reordering {
 
 /** @param isOptional of several equal items, the optional ones are the first to count as missing */
 export function compare(
-  expected: Expected,
+  expected: ExpectedOutput,
   actual: readonly Item[],
   isOptional: (item: Item) => boolean = () => false,
 ): Difference {
@@ -69,7 +69,7 @@ export function latestByKey(items: readonly Item[]): Item[] {
 }
 
 /** Redelivery repeats a part of a key's sequence. That is not a reordering, unless it leaves a table stale. */
-export function reorderings(expected: Expected, actual: readonly Item[]): Reordering[] {
+export function reorderings(expected: ExpectedOutput, actual: readonly Item[]): Reordering[] {
   const identify = identifier(expected);
   const sequencesOf = (items: readonly Item[]) => [...groupBy(items.filter(isKeyed), keyOf).values()];
   const written = new InvertedIndex(sequencesOf(actual), (items) => items.map(identify));
@@ -108,7 +108,7 @@ export function valuesByPath(items: readonly Item[], fields = fieldsOf): Map<str
 }
 
 /** The paths whose values differ between two sets of items that should be alike. */
-export function varyingParts(first: readonly Item[], second: readonly Item[], expected: Expected): string[] {
+export function varyingParts(first: readonly Item[], second: readonly Item[], expected: ExpectedOutput): string[] {
   if (first.length !== second.length) return [];
   const a = groupBy(first, keyOf);
   const b = groupBy(second, keyOf);
@@ -120,7 +120,7 @@ export function varyingParts(first: readonly Item[], second: readonly Item[], ex
   return [...new Set(paths)];
 }
 
-function differingPaths(first: readonly Item[], second: readonly Item[], expected: Expected): string[] {
+function differingPaths(first: readonly Item[], second: readonly Item[], expected: ExpectedOutput): string[] {
   const fields = (item: Item) => comparedFields(item, expected);
   const a = valuesByPath(first, fields);
   const b = valuesByPath(second, fields);

@@ -14,7 +14,7 @@ import {
 import { type Field, fieldsOf, type Item, identityOf, isWithin, textOf } from './item.ts';
 import { ignoredPaths, isInOutput } from './scope.ts';
 
-export interface Expected {
+export interface ExpectedOutput {
   readonly topic: string;
   readonly items: readonly Item[];
   /** Earlier versions of the items, which later input has overwritten. */
@@ -42,7 +42,7 @@ export interface Expected {
 }
 
 /** Expects these items, and excuses nothing. */
-export function exactly(topic: string, items: readonly Item[]): Expected {
+export function exactly(topic: string, items: readonly Item[]): ExpectedOutput {
   return {
     topic,
     items,
@@ -60,7 +60,7 @@ export function exactly(topic: string, items: readonly Item[]): Expected {
   };
 }
 
-export function ignoring(expected: Expected, paths: readonly string[]): Expected {
+export function ignoring(expected: ExpectedOutput, paths: readonly string[]): ExpectedOutput {
   if (paths.length === 0) {
     return expected;
   }
@@ -68,11 +68,11 @@ export function ignoring(expected: Expected, paths: readonly string[]): Expected
   return { ...expected, masked, ignored: [...new Set([...expected.ignored, ...paths])] };
 }
 
-export function withGeneratedIds(expected: Expected, paths: readonly string[]): Expected {
+export function withGeneratedIds(expected: ExpectedOutput, paths: readonly string[]): ExpectedOutput {
   return { ...ignoring(expected, paths), generatedIds: [...expected.generatedIds, ...paths] };
 }
 
-export function mayHoldId(path: string, { foreignKeys }: Expected): boolean {
+export function mayHoldId(path: string, { foreignKeys }: ExpectedOutput): boolean {
   return isNamedAsId(path) || isPrimaryKey(path) || foreignKeys.includes(path);
 }
 
@@ -89,12 +89,12 @@ export function valuesIn(items: readonly Item[]): Set<string> {
   return new Set([...values, ...encoded, ...tokens]);
 }
 
-function isGenerated({ text }: Token, { constants, inputValues }: Expected): boolean {
+function isGenerated({ text }: Token, { constants, inputValues }: ExpectedOutput): boolean {
   // JavaScript prints a missing ID as `undefined`, which is long enough to pass for one.
   return !constants.has(text) && !inputValues.has(text) && !text.includes('undefined');
 }
 
-function mask(json: string, expected: Expected): string {
+function mask(json: string, expected: ExpectedOutput): string {
   return replaceTokens(json, (token) => {
     if (!isGenerated(token, expected)) {
       return token.text;
@@ -104,7 +104,7 @@ function mask(json: string, expected: Expected): string {
   });
 }
 
-export function comparedFields(item: Item, expected: Expected): Field[] {
+export function comparedFields(item: Item, expected: ExpectedOutput): Field[] {
   const { ignored, masked } = expected;
   const entries = ignored.filter((entry) => !masked.includes(entry));
   const omitted = ignoredPaths(item, entries);
@@ -128,7 +128,7 @@ export interface IdField {
 }
 
 /** The IDs that `comparedFields` leaves out, except for those that the user ignores. */
-export function generatedIdsOf(item: Item, expected: Expected): IdField[] {
+export function generatedIdsOf(item: Item, expected: ExpectedOutput): IdField[] {
   const { ignored, masked, generatedIds } = expected;
   const entries = ignored.filter((entry) => !masked.includes(entry) && !generatedIds.includes(entry));
   const omitted = ignoredPaths(item, entries);
@@ -145,7 +145,7 @@ export function generatedIdsOf(item: Item, expected: Expected): IdField[] {
 }
 
 /** Returns a function whose result is equal for items that differ only in what is ignored. */
-export const identifier = memoize((expected: Expected): ((item: Item) => string) =>
+export const identifier = memoize((expected: ExpectedOutput): ((item: Item) => string) =>
   expected.ignored.length === 0 ? identityOf : memoize((item) => JSON.stringify(comparedFields(item, expected))),
 );
 
@@ -153,7 +153,7 @@ export const identifier = memoize((expected: Expected): ((item: Item) => string)
  * Checks what must hold even for an ignored field: it is still there, it has the same type, and items with different
  * IDs have not come to share one. Returns the offending items, with descriptions such as `key (reused)`.
  */
-export function flawsOf(expected: Expected, actual: readonly Item[]): Map<Item, string[]> {
+export function flawsOf(expected: ExpectedOutput, actual: readonly Item[]): Map<Item, string[]> {
   if (expected.ignored.length === 0) {
     return new Map();
   }
@@ -187,7 +187,7 @@ interface IgnoredField {
   readonly types: ReadonlySet<string>;
 }
 
-function ignoredFieldsOf(originals: readonly Item[], expected: Expected): IgnoredField[] {
+function ignoredFieldsOf(originals: readonly Item[], expected: ExpectedOutput): IgnoredField[] {
   const ignored = ignoredPaths(originals[0]!, expected.ignored);
   const paths = new Set(originals.flatMap(fieldsOf).map(([path]) => path));
   return [...paths]

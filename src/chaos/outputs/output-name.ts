@@ -1,6 +1,6 @@
 /** Names the output of an item, for the lines that the user is advised to add. */
 import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
-import { type Expected, valueAt } from './expected.ts';
+import { type ExpectedOutput, valueAt } from './expected.ts';
 import { tokensIn } from './generated.ts';
 import { type Item, isCall, isRow, nameOf } from './item.ts';
 import { segmentsOf } from './scope.ts';
@@ -9,7 +9,7 @@ import { segmentsOf } from './scope.ts';
  * Returns the narrowest name that also covers the same effect of other input: a topic, a table, or a method and path
  * with a `*` for each parameter.
  */
-export function outputNameOf(item: Item, reference: readonly Expected[]): string {
+export function outputNameOf(item: Item, reference: readonly ExpectedOutput[]): string {
   if (!isCall(item)) {
     return nameOf(item);
   }
@@ -19,16 +19,16 @@ export function outputNameOf(item: Item, reference: readonly Expected[]): string
 }
 
 /** The `ignore` entry for a field, limited to the item's output. The path of a column already names its table. */
-export function ignoreEntry(path: string, item: Item, reference: readonly Expected[]): string {
+export function ignoreEntry(path: string, item: Item, reference: readonly ExpectedOutput[]): string {
   return isRow(item) ? path : `${path} in ${outputNameOf(item, reference)}`;
 }
 
 /** The `ignore` entries for those items that have the field. */
-export function ignoreEntries(path: string, items: readonly Item[], reference: readonly Expected[]): string[] {
+export function ignoreEntries(path: string, items: readonly Item[], reference: readonly ExpectedOutput[]): string[] {
   return items.filter((item) => valueAt(item, path) !== 'null').map((item) => ignoreEntry(path, item, reference));
 }
 
-function isParameter(segments: readonly string[], index: number, expected: Expected): boolean {
+function isParameter(segments: readonly string[], index: number, expected: ExpectedOutput): boolean {
   const { constants, inputValues } = expected;
   const segment = segments[index]!;
   const isGenerated = tokensIn(segment).some(({ text }) => !constants.has(text));
@@ -42,18 +42,18 @@ function isParameter(segments: readonly string[], index: number, expected: Expec
 }
 
 /** For each route of the reference, the values that each of its segments has. */
-const segmentsByRoute = memoize((expected: Expected) => {
+const segmentsByRoute = memoize((expected: ExpectedOutput) => {
   const routes = groupBy(expected.items.map(segmentsOf), (segments) => routeOf(segments, expected));
   const valuesIn = (calls: readonly string[][]) =>
     calls[0]!.map((_, index) => new Set(calls.map((each) => each[index])));
   return new Map(Array.from(routes, ([route, calls]) => [route, valuesIn(calls)]));
 });
 
-function routeOf(segments: readonly string[], expected: Expected): string {
+function routeOf(segments: readonly string[], expected: ExpectedOutput): string {
   return segments.map((each) => (mayVary(each, expected) ? '*' : each)).join('/');
 }
 
-function mayVary(segment: string, { inputValues }: Expected): boolean {
+function mayVary(segment: string, { inputValues }: ExpectedOutput): boolean {
   return hasNumber(segment) || inputValues.has(segment);
 }
 

@@ -1,5 +1,5 @@
 /** Finds the items that look like versions of each other. */
-import { comparedFields, type Expected } from './expected.ts';
+import { comparedFields, type ExpectedOutput } from './expected.ts';
 import { InvertedIndex } from './inverted-index.ts';
 import { type Field, type Item, isRecord, isWithin, keyOf } from './item.ts';
 import { ignoredPaths } from './scope.ts';
@@ -23,14 +23,14 @@ interface Features {
 }
 
 /** Maps each of the `originals` to the most similar of the `others`, if that looks like another version of it. */
-export function pairUp(originals: readonly Item[], others: readonly Item[], expected: Expected): Map<Item, Item> {
+export function pairUp(originals: readonly Item[], others: readonly Item[], expected: ExpectedOutput): Map<Item, Item> {
   return runToEnd(pairUpInSteps(originals, others, expected));
 }
 
 export function* pairUpInSteps(
   originals: readonly Item[],
   others: readonly Item[],
-  expected: Expected,
+  expected: ExpectedOutput,
 ): Steps<Map<Item, Item>> {
   const pairs = new Map<Item, Item>();
   if (originals.length === 0 || others.length === 0) {
@@ -88,7 +88,7 @@ function* candidatePairs(originals: readonly Features[], others: readonly Featur
     .sort((a, b) => b.score - a.score);
 }
 
-function featuresOf(item: Item, position: number, expected: Expected): Features {
+function featuresOf(item: Item, position: number, expected: ExpectedOutput): Features {
   const fields = comparedFields(item, expected).filter(([path]) => !isWithin(path, ['key', 'headers']));
   const hasKey = isRecord(item) && item.key !== null && !ignoredPaths(item, expected.ignored).includes('key');
   const key = `key ${keyOf(item)}`;

@@ -4,7 +4,7 @@ import { type Config, linesToAdd, listLine, section, UntestableError } from '../
 import { endOf } from '../processes/application.ts';
 import { portsOf } from '../processes/descendants.ts';
 import { failureOf, type Run } from '../run/run.ts';
-import type { Ending } from '../run/timing.ts';
+import type { WaitOutcome } from '../run/timing.ts';
 
 export const RESET_ADVICE = `Reset what the previous run left behind. ${linesToAdd("before: psql -c 'TRUNCATE orders'   # or rm -rf DIRECTORY")}`;
 /** A process can outlive its consumer, as when a kafkajs handler throws a `SyntaxError`. */
@@ -75,7 +75,7 @@ export function watchStart(run: Run): () => Promise<void> {
 }
 
 /** The error for a run without faults that did not get through its input. */
-export async function notWorking(run: Run, ending: Ending, isRepeated = false): Promise<UntestableError> {
+export async function notWorking(run: Run, ending: WaitOutcome, isRepeated = false): Promise<UntestableError> {
   const reason = whyNotWorking(run, ending, isRepeated);
   const evidence = run.history.hasRecords ? [] : await whatTheBrokerSaw(run);
   return new UntestableError([reason, ...evidence].join('\n'), run.log);
@@ -86,7 +86,7 @@ async function whatTheBrokerSaw(run: Run): Promise<string[]> {
   return [...section('Its last requests:', run.history.lastRequests), ...section('The broker found:', findings)];
 }
 
-function whyNotWorking(run: Run, ending: Ending, isRepeated: boolean): string {
+function whyNotWorking(run: Run, ending: WaitOutcome, isRepeated: boolean): string {
   const { app, history, requests, input, broker } = run;
   const address = history.hasConnected ? undefined : otherAddress(run);
   const notConnected = `the application did not connect to ${broker.ready.bootstrapServers}`;

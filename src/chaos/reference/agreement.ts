@@ -4,7 +4,7 @@ import { linesToAdd, listLine, UntestableError } from '../options.ts';
 import { compare, type Difference, differenceOf, isEquivalent, reorderings, varyingParts } from '../outputs/compare.ts';
 import {
   comparedFields,
-  type Expected,
+  type ExpectedOutput,
   exactly,
   flawsOf,
   ignoring,
@@ -60,11 +60,11 @@ function writersOf(stages: readonly Stage[]): Map<string, Stage['request'][]> {
  * @param excuse decides which of the varying fields are excused
  */
 export function agree(
-  known: Expected,
+  known: ExpectedOutput,
   other: readonly Item[],
   traits: ReadonlySet<Trait>,
   excuse = excuseGeneratedFields,
-): Expected {
+): ExpectedOutput {
   const constants = new Set([...maskableIn(other)].filter((token) => known.constants.has(token)));
   const expected = toleratingFlaws({ ...known, constants }, other);
 
@@ -83,17 +83,22 @@ export function agree(
   return { ...agreed, isOrdered: agreed.isOrdered && reorderings(agreed, other).length === 0 };
 }
 
-function varyingIn({ missing, unexpected, duplicates }: Difference, expected: Expected): string[] {
+function varyingIn({ missing, unexpected, duplicates }: Difference, expected: ExpectedOutput): string[] {
   return varyingParts(missing, [...unexpected, ...duplicates], expected);
 }
 
-function toleratingFlaws(expected: Expected, other: readonly Item[]): Expected {
+function toleratingFlaws(expected: ExpectedOutput, other: readonly Item[]): ExpectedOutput {
   const flaws = [...flawsOf(expected, other).values()].flat();
   return { ...expected, toleratedFlaws: [...new Set([...expected.toleratedFlaws, ...flaws])] };
 }
 
 /** Finds the fields that shift in a run that left out one request: generated IDs, and values such as a balance. */
-export function agreeWithout(request: number, expected: Expected, other: readonly Item[], traits: ReadonlySet<Trait>) {
+export function agreeWithout(
+  request: number,
+  expected: ExpectedOutput,
+  other: readonly Item[],
+  traits: ReadonlySet<Trait>,
+) {
   const totals = expected.items.filter(({ contributors }) => contributors !== undefined);
   const items = expected.items.filter((item) => item.request !== request && item.contributors === undefined);
   if (items.length === 0 && totals.length > 0) return expected;
@@ -113,13 +118,13 @@ const excuseAllFields: typeof excuseGeneratedFields = (expected, other, findVary
   return ignoring(masking, findVarying(masking));
 };
 
-function hasContent(expected: Expected): boolean {
+function hasContent(expected: ExpectedOutput): boolean {
   return expected.items
     .flatMap((item) => comparedFields(item, expected))
     .some(([path, json]) => !isWithin(path, ['key', 'headers']) && !/^"?\*Z?"?$/.test(json));
 }
 
-function disagreement(expected: Expected, difference: Difference, traits: ReadonlySet<Trait>) {
+function disagreement(expected: ExpectedOutput, difference: Difference, traits: ReadonlySet<Trait>) {
   const { topic } = expected;
   const { missing, unexpected, duplicates } = difference;
   const directory = traits.has('streams') ? '/tmp/kafka-streams/APPLICATION_ID' : 'state';

@@ -1,6 +1,6 @@
 /** Decides which of the fields that differ between runs without faults are IDs or timestamps (ADR 0141). */
 import { valuesByPath } from '../outputs/compare.ts';
-import { type Expected, ignoring, mayHoldId, withGeneratedIds } from '../outputs/expected.ts';
+import { type ExpectedOutput, ignoring, mayHoldId, withGeneratedIds } from '../outputs/expected.ts';
 import {
   hasTimestamp,
   hasUuid,
@@ -20,10 +20,10 @@ const MAX_SEQUENCE_STEP = 10;
  * @param varyingIn returns the fields that still differ, given what is excused
  */
 export function excuseGeneratedFields(
-  known: Expected,
+  known: ExpectedOutput,
   other: readonly Item[],
-  varyingIn: (expected: Expected) => string[],
-): Expected {
+  varyingIn: (expected: ExpectedOutput) => string[],
+): ExpectedOutput {
   const ownValues = valuesByPath(known.items);
   const otherValues = valuesByPath(other);
 
@@ -57,13 +57,13 @@ export function excuseGeneratedFields(
 }
 
 /** A small number can equal an input value by coincidence, so numbers count only if all of them do. */
-function isFromInput(values: readonly string[], { inputValues }: Expected): boolean {
+function isFromInput(values: readonly string[], { inputValues }: ExpectedOutput): boolean {
   const copied = values.filter((text) => inputValues.has(text));
   return copied.length === values.length || copied.some((text) => !isSmallNumber(text));
 }
 
 /** A column without a name could also be a balance, so its values must look like those of a sequence. */
-function isId(path: string, values: readonly string[], expected: Expected): boolean {
+function isId(path: string, values: readonly string[], expected: ExpectedOutput): boolean {
   if (isNamedAsId(path)) {
     return true;
   }

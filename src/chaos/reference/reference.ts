@@ -10,7 +10,7 @@ import {
 } from '../input/records.ts';
 import { linesToAdd, listLine, type Setup, UntestableError } from '../options.ts';
 import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
-import { type Expected, exactly, valuesIn } from '../outputs/expected.ts';
+import { type ExpectedOutput, exactly, valuesIn } from '../outputs/expected.ts';
 import { isRecord, isRow, nameOf, type Outputs } from '../outputs/item.ts';
 import { ignoreEntries } from '../outputs/output-name.ts';
 import { HAS_SIGNALS } from '../processes/process-tree.ts';
@@ -54,7 +54,7 @@ export interface Reference extends Expectation, Pick<Sample, 'exits' | 'workMs'>
   readonly backlog: readonly InputRecord[];
   /** Whether this reference covers all of `backlog`, fed in small waves, instead of only its first few records. */
   readonly isPaced: boolean;
-  readonly outputs: readonly Expected[];
+  readonly outputs: readonly ExpectedOutput[];
   /** The run whose output is expected. */
   readonly sample: Sample;
 }
@@ -192,7 +192,7 @@ function expectedOf(
   sample: Sample,
   topic: string,
   causes: readonly (number | undefined)[] | undefined,
-): Expected {
+): ExpectedOutput {
   const { outputs, snapshots, history, compactedTopics } = sample;
   const isTable = isRecord({ topic }) && (history.traits.has('state-store') || compactedTopics.includes(topic));
   const stages = causes?.map((request, index) => ({ request, items: (snapshots[index] ?? outputs).get(topic) ?? [] }));
@@ -254,7 +254,7 @@ function dependenciesOf({ flags }: Setup, first: Sample, second: Sample): Depend
  * Throws if the `--state` rows already existed before any input. Rows left over from the previous run would hide any
  * loss.
  */
-function checkStateChanges(outputs: readonly Expected[], { snapshots: [initial] }: Sample): void {
+function checkStateChanges(outputs: readonly ExpectedOutput[], { snapshots: [initial] }: Sample): void {
   const states = outputs.filter((each) => isRow(each) && each.items.length > 0);
   const unchanged = states.find((state) => isEquivalent(compare(state, initial?.get(state.topic) ?? [])));
   if (unchanged === undefined) return;

@@ -8,9 +8,9 @@ import { type Setup, UntestableError } from '../options.ts';
 import { isRecord, type Outputs } from '../outputs/item.ts';
 import { repeatIfFrozen } from '../run/freezes.ts';
 import type { History, StepCount } from '../run/history.ts';
-import { type Reading, readOutputs, readWrites } from '../run/read-outputs.ts';
+import { type OutputSnapshot, readOutputs, readWrites } from '../run/read-outputs.ts';
 import { type Expectation, failureOf, Run } from '../run/run.ts';
-import type { Ending, Outstanding } from '../run/timing.ts';
+import type { PendingOutput, WaitOutcome } from '../run/timing.ts';
 import { route } from '../test-broker.ts';
 import { CRASH_ADVICE, noOutput, notWorking, RESET_ADVICE, watchStart } from './advice.ts';
 import type { CallLog } from './calls.ts';
@@ -49,7 +49,7 @@ interface DependencySample extends CallLog {
   readonly isApi: boolean;
 }
 
-export interface Sampling {
+export interface SampleOptions {
   readonly expectation: Expectation;
   readonly waves: readonly Wave[];
   readonly earlier?: Sample;
@@ -60,7 +60,7 @@ export interface Sampling {
 }
 
 /** Rejects with an `UntestableError` unless the application processes the input, and the user's commands succeed. */
-export async function takeSample(setup: Setup, sampling: Sampling): Promise<Sample> {
+export async function takeSample(setup: Setup, sampling: SampleOptions): Promise<Sample> {
   const result = await repeatIfFrozen(setup, () => runWithoutFaults(setup, sampling));
   if ('expectation' in result) return result;
 
@@ -70,7 +70,7 @@ export async function takeSample(setup: Setup, sampling: Sampling): Promise<Samp
 }
 
 /** Resolves to a corrected expectation if the run must be made again with it. */
-function runWithoutFaults(setup: Setup, sampling: Sampling): Promise<Sample | Expectation> {
+function runWithoutFaults(setup: Setup, sampling: SampleOptions): Promise<Sample | Expectation> {
   const { expectation, waves, earlier } = sampling;
   const isRepeated = earlier !== undefined;
   return Run.of(setup, expectation, waves, async (run): Promise<Sample | Expectation> => {
@@ -85,7 +85,7 @@ function runWithoutFaults(setup: Setup, sampling: Sampling): Promise<Sample | Ex
       await watch();
       return run.isReady;
     };
-    let ending: Ending = isUp ? await run.timing.wait('the application to start', isReady) : 'stalled';
+    let ending: WaitOutcome = isUp ? await run.timing.wait('the application to start', isReady) : 'stalled';
     const startedMs = setup.clock.monotonic();
     if (ending === 'done') ending = await feed(run, sampling, snapshots);
 
@@ -124,9 +124,13 @@ function watchDependencies({ network, input, requests }: Run): () => DependencyS
 }
 
 /** Releases all input, and waits until the application has finished. */
-async function feed(run: Run, { earlier, isComplete, isPaced }: Sampling, snapshots: Outputs[]): Promise<Ending> {
+async function feed(
+  run: Run,
+  { earlier, isComplete, isPaced }: SampleOptions,
+  snapshots: Outputs[],
+): Promise<WaitOutcome> {
   const { input, history, setup } = run;
-  const awaiting = (isEnough: (outputs: Outputs) => boolean) => async (): Promise<Outstanding | undefined> =>
+  const awaiting = (isEnough: (outputs: Outputs) => boolean) => async (): Promise<PendingOutput | undefined> =>
     isEnough((await readOutputs(run)).outputs) ? undefined : { what: 'any further output', due: 'soon' };
   const releaseInput = async (): Promise<void> => {
     const { outputs } = await readOutputs(run);
@@ -206,7 +210,7 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
   };
 }
 
-async function checkUserCommands(run: Run, { stateFailure }: Reading, isRepeated: boolean): Promise<void> {
+async function checkUserCommands(run: Run, { stateFailure }: OutputSnapshot, isRepeated: boolean): Promise<void> {
   const { check, liveness } = run.setup.flags;
   const passes = async (command: string): Promise<boolean> => (await run.shell(command)).exit === 0;
   if (check !== undefined && isRepeated) {

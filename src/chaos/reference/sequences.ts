@@ -6,7 +6,7 @@ import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { linesToAdd, listLine, UntestableError } from '../options.ts';
 import { valuesByPath } from '../outputs/compare.ts';
 import {
-  type Expected,
+  type ExpectedOutput,
   identifier,
   ignoring,
   lastNumberIn,
@@ -32,7 +32,7 @@ export function foreignKeysOf(topic: string, outputs: Outputs): string[] {
 }
 
 /** Returns the ID fields with consecutive values, except for those that are needed to tell the items apart. */
-export function suspectedSequences(expected: Expected): string[] {
+export function suspectedSequences(expected: ExpectedOutput): string[] {
   const candidates = [...valuesByPath(expected.items)]
     .filter(([path, values]) => mayBeSequence(path, values, expected))
     .map(([path]) => path);
@@ -52,7 +52,7 @@ export function suspectedSequences(expected: Expected): string[] {
   return [...suspects, ...foreignKeys];
 }
 
-function mayBeSequence(path: string, values: readonly string[], expected: Expected): boolean {
+function mayBeSequence(path: string, values: readonly string[], expected: ExpectedOutput): boolean {
   const isIgnored = expected.items.some((item) => isWithin(path, ignoredPaths(item, expected.ignored)));
   const isFromInput = values.map(textOf).some((text) => expected.inputValues.has(text) && !isSmallNumber(text));
   if (!mayHoldId(path, expected) || isIgnored || isFromInput) {
@@ -67,7 +67,7 @@ function mayBeSequence(path: string, values: readonly string[], expected: Expect
  * Throws if a column was taken for a foreign key although no primary key is generated. It may be a counter that happens
  * to have the same values.
  */
-export function checkForeignKeys(outputs: readonly Expected[]): void {
+export function checkForeignKeys(outputs: readonly ExpectedOutput[]): void {
   for (const { topic, foreignKeys, generatedIds } of outputs) {
     const columns = foreignKeys.filter((path) => generatedIds.includes(path));
     const hasTarget = outputs.some((other) => other.topic !== topic && other.generatedIds.some(isPrimaryKey));
@@ -79,11 +79,11 @@ export function checkForeignKeys(outputs: readonly Expected[]): void {
 }
 
 export const assumingSequences = memoize(
-  (expected: Expected): Expected => withGeneratedIds(expected, suspectedSequences(expected)),
+  (expected: ExpectedOutput): ExpectedOutput => withGeneratedIds(expected, suspectedSequences(expected)),
 );
 
 /** Ignores the suspected fields that have other values in `partial`, the output for only the end of the input. */
-export function withProvenSequences(expected: Expected, partial: readonly Item[]): Expected {
+export function withProvenSequences(expected: ExpectedOutput, partial: readonly Item[]): ExpectedOutput {
   const identify = identifier(assumingSequences(expected));
   const originals = groupBy(expected.items, identify);
   const hasShifted = (path: string): boolean => {

@@ -1,10 +1,10 @@
 /** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0141). */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
-import type { Expected } from '../outputs/expected.ts';
+import type { ExpectedOutput } from '../outputs/expected.ts';
 import { type Item, isCall } from '../outputs/item.ts';
 import { ignoreEntry, outputNameOf } from '../outputs/output-name.ts';
-import { type Account, type Answer, accepting, type Question } from '../verdict/classification.ts';
+import { type Answer, accepting, type OutputDiff, type Question } from '../verdict/classification.ts';
 import type { Judgement } from '../verdict/judge.ts';
 
 /** Ignoring one of these would leave almost nothing to compare. */
@@ -25,7 +25,7 @@ const INTENDED: Partial<Record<Problem, { readonly condition: string; readonly a
 /** Shows one question for each entry to add, followed by the lines. */
 export function formatQuestions(
   questions: readonly Question[],
-  reference: readonly Expected[],
+  reference: readonly ExpectedOutput[],
   flags: ChaosFlags,
 ): string {
   const byEntry = groupBy(questions, ({ answer }) => answer && entryOf(answer, reference));
@@ -37,15 +37,15 @@ export function formatQuestions(
 /** Returns null if the problem is unlikely to be intended. */
 export function adviceOn(
   { problem, items = [] }: Judgement,
-  accounts: readonly Account[],
+  diffs: readonly OutputDiff[],
   flags: ChaosFlags,
 ): string | null {
-  const reference = accounts.map(({ expected }) => expected);
+  const reference = diffs.map(({ expected }) => expected);
   const advise = (condition: string, answers: readonly Answer[]): string | null =>
     answers.length === 0 ? null : `Only if ${condition}. ${formatAnswers(answers, reference, flags)}`;
 
   if (problem === 'changed') {
-    return advise('this field may differ between correct runs', accounts.flatMap(ignoringIds));
+    return advise('this field may differ between correct runs', diffs.flatMap(ignoringIds));
   }
   const intended = problem === null ? undefined : INTENDED[problem];
   if (problem === null || intended === undefined) {
@@ -67,14 +67,14 @@ export function adviceOn(
 }
 
 /** Only a generated ID varies without faults. Ignoring any other changed field would hide the bug. */
-function ignoringIds({ idMismatches }: Account): Answer[] {
+function ignoringIds({ idMismatches }: OutputDiff): Answer[] {
   return idMismatches.some(({ path }) => WHOLE_PARTS.includes(path))
     ? []
     : idMismatches.map(({ path, item }) => ({ option: 'ignore', path, item }));
 }
 
 /** Each line includes the option's current entries, so that it can replace the line in the file. */
-function formatAnswers(answers: readonly Answer[], reference: readonly Expected[], flags: ChaosFlags): string {
+function formatAnswers(answers: readonly Answer[], reference: readonly ExpectedOutput[], flags: ChaosFlags): string {
   const current = { accept: flags.accept, ignore: flags.ignore, 'dead-letters': flags.deadLetters };
   const lines = Array.from(
     groupBy(answers, ({ option }) => option),
@@ -87,7 +87,7 @@ function formatAnswers(answers: readonly Answer[], reference: readonly Expected[
   return replacesLine ? [`Replace the line in ${CONFIG_FILE} with:`, '', ...lines].join('\n') : linesToAdd(...lines);
 }
 
-function entryOf(answer: Answer, reference: readonly Expected[]): string {
+function entryOf(answer: Answer, reference: readonly ExpectedOutput[]): string {
   switch (answer.option) {
     case 'accept':
       return `${answer.problem} in ${outputNameOf(answer.item, reference)}`;

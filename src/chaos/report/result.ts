@@ -1,14 +1,14 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
 import type { ChaosFlags, Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
-import type { Expected } from '../outputs/expected.ts';
+import type { ExpectedOutput } from '../outputs/expected.ts';
 import { countItems, type Item, isRow } from '../outputs/item.ts';
 import { shellLine } from '../processes/process-tree.ts';
 import type { Entry } from '../run/history.ts';
 import { seconds } from '../run/timing.ts';
 import type { Outcome } from '../trial.ts';
-import { accountFor } from '../verdict/account.ts';
 import { causeOf } from '../verdict/cause.ts';
+import { diffOutputs } from '../verdict/diff-outputs.ts';
 import { type Judgement, judge } from '../verdict/judge.ts';
 import { withoutAccepted } from '../verdict/policy.ts';
 import { adviceOn, formatQuestions } from './answers.ts';
@@ -55,11 +55,11 @@ export interface RunResult extends Difference {
 
 export function resultOf(
   outcome: Outcome,
-  reference: readonly Expected[],
+  reference: readonly ExpectedOutput[],
   flags: ChaosFlags,
 ): Omit<RunResult, 'replay' | 'logFile' | 'durationMs'> {
   const { trial, evidence, checkLog } = outcome;
-  const all = evidence === undefined ? [] : accountFor(reference, evidence);
+  const all = evidence === undefined ? [] : diffOutputs(reference, evidence);
   const properties = evidence === undefined ? [] : judge(all, evidence, flags, trial.fault);
   const withStatus = (status: Judgement['status']) => properties.filter((each) => each.status === status);
   const failures = withStatus('failed');
@@ -67,15 +67,15 @@ export function resultOf(
   const worst = failures[0] ?? warnings[0];
   const problem = worst?.problem ?? null;
 
-  const accounts = problem === null ? all : all.map((account) => withoutAccepted(account, flags, trial.fault));
-  const missing = accounts.flatMap((account) => account.missing);
-  const deadLettered = accounts.flatMap((account) => account.deadLettered);
+  const diffs = problem === null ? all : all.map((diff) => withoutAccepted(diff, flags, trial.fault));
+  const missing = diffs.flatMap((diff) => diff.missing);
+  const deadLettered = diffs.flatMap((diff) => diff.deadLettered);
   const open = properties.filter((each) => each.questions !== undefined);
   const questions = open.flatMap((each) => each.questions!);
   const hasOnlyTotals =
     evidence?.isCheckPassed === undefined &&
-    accounts.some(({ uncertain }) => uncertain.length > 0) &&
-    accounts.every(({ uncertain, expected }) => uncertain.length === expected.items.length);
+    diffs.some(({ uncertain }) => uncertain.length > 0) &&
+    diffs.every(({ uncertain, expected }) => uncertain.length === expected.items.length);
   const waited = seconds(outcome.waitedMs);
   let status: RunResult['status'] = 'passed';
   if (failures.length > 0) status = 'failed';
@@ -86,7 +86,7 @@ export function resultOf(
     each.status === 'accepted' && each.problem === problem ? `${each.summary} (accepted)` : each.summary,
   );
   // A row that the reference lacks may be pending work, such as a leased row of an outbox.
-  const mayBeLate = problem === 'lost' && accounts.some(({ unexpected }) => unexpected.some(isRow));
+  const mayBeLate = problem === 'lost' && diffs.some(({ unexpected }) => unexpected.some(isRow));
   const caveat = mayBeLate
     ? ` If the unexpected rows are work that resumes after more than ${waited}, as when a lease expires, raise --timeout.`
     : '';
@@ -101,14 +101,14 @@ export function resultOf(
         : summaries.join(', '),
     properties: hasOnlyTotals ? properties.filter((each) => each.status !== 'held') : properties,
     missing,
-    unexpected: accounts.flatMap(({ unexpected, idMismatches }) => [
+    unexpected: diffs.flatMap(({ unexpected, idMismatches }) => [
       ...unexpected,
       ...idMismatches.map(({ item }) => item),
     ]),
-    duplicates: accounts.flatMap((account) => account.duplicates),
-    reorderings: accounts.flatMap((account) => account.reorderings),
+    duplicates: diffs.flatMap((diff) => diff.duplicates),
+    reorderings: diffs.flatMap((diff) => diff.reorderings),
     deadLettered,
-    excuses: [...new Set(accounts.flatMap(({ excuses }) => excuses))],
+    excuses: [...new Set(diffs.flatMap(({ excuses }) => excuses))],
     question: questions.length > 0 ? formatQuestions(questions, reference, flags) : null,
     notes: [
       ...outcome.notes,
@@ -118,8 +118,8 @@ export function resultOf(
     timeline: problem === null ? [] : excerptOf(outcome.timeline),
     log: problem === null ? [] : outcome.log,
     checkLog,
-    advice: worst === undefined ? null : adviceOn(worst, accounts, flags),
-    likelyMistake: problem && evidence ? causeOf(problem, accounts, evidence) + caveat : null,
+    advice: worst === undefined ? null : adviceOn(worst, diffs, flags),
+    likelyMistake: problem && evidence ? causeOf(problem, diffs, evidence) + caveat : null,
   };
 }
 

@@ -5,7 +5,7 @@ import { roughly } from '../../common/config/units.ts';
 import { STILL_WAITING } from '../faults/steps.ts';
 import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';
-import { type Expected, identifier } from '../outputs/expected.ts';
+import { type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { isRow, nameOf } from '../outputs/item.ts';
 import type { Reference } from '../reference/reference.ts';
 import type { CHECKERS } from '../verdict/checkers.ts';
@@ -106,7 +106,7 @@ export function favoursOf({ flags }: Setup, references: readonly Reference[], ru
 }
 
 /** Names the fields that are ignored although the user has not declared them. The path of a column already names its table. */
-function generatedFields(outputs: readonly Expected[], declared: readonly string[] = []): string[] {
+function generatedFields(outputs: readonly ExpectedOutput[], declared: readonly string[] = []): string[] {
   const names = outputs.flatMap((output) =>
     output.ignored
       .filter((path) => !declared.includes(path))

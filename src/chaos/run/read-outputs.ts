@@ -7,7 +7,7 @@ import type { ProcessTree } from '../processes/process-tree.ts';
 import { route } from '../test-broker.ts';
 import type { Run } from './run.ts';
 
-export interface Reading {
+export interface OutputSnapshot {
   /** Every topic that the application has read or written, and the state. */
   readonly outputs: Outputs;
   /** A `--state` command that failed. */
@@ -17,7 +17,7 @@ export interface Reading {
 /**
  * Reads all outputs. A change in the `--state` rows counts as progress, because the broker cannot see database writes.
  */
-export async function readOutputs(run: Run): Promise<Reading> {
+export async function readOutputs(run: Run): Promise<OutputSnapshot> {
   const states = new Map<string, readonly Item[]>();
   let stateFailure: ProcessTree | undefined;
   for (const [name, command] of stateCommands(run.setup.flags)) {

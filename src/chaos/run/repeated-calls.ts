@@ -1,5 +1,5 @@
 import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
-import { type Expected, exactly, identifier } from '../outputs/expected.ts';
+import { type ExpectedOutput, exactly, identifier } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 
 /**
@@ -20,11 +20,11 @@ interface Tally {
  * vary without faults, such as a timestamp, do not make a call new.
  */
 export class RepeatedCalls {
-  readonly #reference: readonly Expected[];
+  readonly #reference: readonly ExpectedOutput[];
   /** By the name of the output. */
   readonly #tallies = new Map<string, Tally>();
 
-  constructor(reference: readonly Expected[]) {
+  constructor(reference: readonly ExpectedOutput[]) {
     this.#reference = reference;
   }
 

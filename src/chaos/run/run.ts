@@ -8,7 +8,7 @@ import { Input, type Wave } from '../input/input.ts';
 import { Requests } from '../input/requests.ts';
 import { Journal } from '../journal.ts';
 import { type CommandLine, type Setup, UntestableError } from '../options.ts';
-import type { Expected } from '../outputs/expected.ts';
+import type { ExpectedOutput } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 import { Application, ErrorLog, endOf } from '../processes/application.ts';
 import { type Host, ProcessTree } from '../processes/process-tree.ts';
@@ -17,7 +17,7 @@ import { type GroupPartition, History, type OpenTransaction, type Trait } from '
 import { Network } from './network.ts';
 import { RepeatedCalls } from './repeated-calls.ts';
 import { StateChanges } from './state-changes.ts';
-import { type Ending, type Mode, type Signs, Timing } from './timing.ts';
+import { type Mode, type Signs, Timing, type WaitOutcome } from './timing.ts';
 
 const POLL_MS = 100;
 /** How long an application may take to exit after SIGTERM, as with `docker stop`. */
@@ -41,7 +41,7 @@ export interface Expectation {
   /** The longest that it has worked without showing progress. */
   readonly longestSilenceMs: number;
   /** Undefined in a reference run, where every successful write to an API is progress. */
-  readonly outputs?: readonly Expected[];
+  readonly outputs?: readonly ExpectedOutput[];
 }
 
 /** One run of the application on a fresh broker: the controls that a fault needs, and the signs of progress. */
@@ -367,7 +367,7 @@ export class Run {
   }
 
   /** Releases the remaining input, and waits until the run is over. */
-  finish(mode: Mode, signs: Partial<Signs> & Pick<Signs, 'outstanding'>): Promise<Ending> {
+  finish(mode: Mode, signs: Partial<Signs> & Pick<Signs, 'outstanding'>): Promise<WaitOutcome> {
     return this.timing.finish(mode, {
       isReady: () => this.isReady,
       request: () => this.requests.current,

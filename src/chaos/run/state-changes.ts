@@ -1,5 +1,5 @@
 import { differenceOf, varyingParts } from '../outputs/compare.ts';
-import { type Expected, exactly, identifier, ignoring } from '../outputs/expected.ts';
+import { type ExpectedOutput, exactly, identifier, ignoring } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 
 /** Enough readings that a field which has only a few values, such as a query's duration, has changed in one of them. */
@@ -7,7 +7,7 @@ const RECENT_READINGS = 10;
 
 /** Tracks how the `--state` rows change between readings. Fields that the user ignores do not count. */
 export class StateChanges {
-  readonly #comparison: Expected;
+  readonly #comparison: ExpectedOutput;
   #rows: readonly Item[] | undefined;
   /** The fields that each recent reading has changed. */
   #recent: string[][] = [];

@@ -16,7 +16,7 @@ const RETRY_GAP_MS = 2 * AUTO_COMMIT_MS;
 const LATEST_COMMIT_MS = 35_000;
 
 /** `stalled`: no progress within the limit. `busy`: steady progress, but for longer than the timeout. */
-export type Ending = 'done' | 'exited' | 'stalled' | 'busy' | 'unhealthy';
+export type WaitOutcome = 'done' | 'exited' | 'stalled' | 'busy' | 'unhealthy';
 
 /**
  * - `reference`: no fault. It is not yet known whether the application commits at all.
@@ -26,7 +26,7 @@ export type Ending = 'done' | 'exited' | 'stalled' | 'busy' | 'unhealthy';
 export type Mode = 'reference' | 'fault' | 'brief';
 
 /** Output that may still arrive: `soon`, or `late`, as when a lease must expire first. */
-export interface Outstanding {
+export interface PendingOutput {
   readonly what: string;
   readonly due: 'soon' | 'late';
 }
@@ -46,7 +46,7 @@ export interface Signs {
    */
   hasMovedOn(): boolean;
   isUnhealthy(): Promise<boolean>;
-  outstanding(): Promise<Outstanding | undefined>;
+  outstanding(): Promise<PendingOutput | undefined>;
 }
 
 export interface TimingHost {
@@ -64,7 +64,7 @@ export interface TimingHost {
 interface Phase {
   readonly waitsFor: string;
   readonly limitMs: number;
-  readonly atLimit: Ending;
+  readonly atLimit: WaitOutcome;
 }
 
 export type Condition = () => boolean | Promise<boolean>;
@@ -161,13 +161,13 @@ export class Timing {
   }
 
   /** Releases the remaining input, and waits until the run is over. */
-  finish(mode: Mode, signs: Signs): Promise<Ending> {
+  finish(mode: Mode, signs: Signs): Promise<WaitOutcome> {
     const { clock } = this.#host;
     const stalls = (waitsFor: string, limitMs = this.timeoutMs): Phase => ({ waitsFor, limitMs, atLimit: 'stalled' });
     const ends = (waitsFor: string, limitMs: number): Phase => ({ waitsFor, limitMs, atLimit: 'done' });
     const isIdle = (): boolean => signs.isReady() && this.stalledMs >= this.idleMs;
     const isSettled = (): boolean => this.quietMs >= this.settleMs || this.stalledMs >= this.idleMs;
-    let latest: { outstanding: Outstanding | undefined; hasBacklog: boolean; atMs: number } | undefined;
+    let latest: { outstanding: PendingOutput | undefined; hasBacklog: boolean; atMs: number } | undefined;
 
     return this.#run(async () => {
       if (await signs.isUnhealthy()) return 'unhealthy';
@@ -208,7 +208,7 @@ export class Timing {
   }
 
   /** Waits for a condition, for as long as the application makes progress at least every `limitMs`. */
-  wait(waitsFor: string, condition: Condition, limitMs = this.timeoutMs): Promise<Ending> {
+  wait(waitsFor: string, condition: Condition, limitMs = this.timeoutMs): Promise<WaitOutcome> {
     return this.#run(async () => ((await condition()) ? 'done' : { waitsFor, limitMs, atLimit: 'stalled' }));
   }
 
@@ -225,7 +225,7 @@ export class Timing {
     return true;
   }
 
-  async #run(step: () => Promise<Phase | Ending>): Promise<Ending> {
+  async #run(step: () => Promise<Phase | WaitOutcome>): Promise<WaitOutcome> {
     this.#busyMs = 0;
     for (;;) {
       // Read the trace before reporting an exit or a stall, so that the application's last requests are taken into

@@ -4,7 +4,7 @@ import { integerKey } from '../../common/collections/safe-keys.ts';
 import type { Problem } from '../options.ts';
 import { type Item, isCall, isRow } from '../outputs/item.ts';
 import type { Trait } from '../run/history.ts';
-import type { Account } from './classification.ts';
+import type { OutputDiff } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { repeatedWithNewKey } from './idempotency-keys.ts';
 import { originsOf } from './origins.ts';
@@ -115,17 +115,17 @@ const SINGLE_FAILURES: readonly Trait[] = ['call-failed', 'call-timed-out', 'cal
 
 const FAILED_CALLS: readonly Trait[] = ['call-failed', 'call-unconfirmed', 'call-timed-out', 'dependency-down'];
 
-export function causeOf(problem: Problem, accounts: readonly Account[], evidence: Evidence): string {
-  return CAUSES[nameCause(problem, accounts, evidence)];
+export function causeOf(problem: Problem, diffs: readonly OutputDiff[], evidence: Evidence): string {
+  return CAUSES[nameCause(problem, diffs, evidence)];
 }
 
-function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evidence): Cause {
+function nameCause(problem: Problem, diffs: readonly OutputDiff[], evidence: Evidence): Cause {
   const { traits, crash, isUnfinished } = evidence;
   switch (problem) {
     case 'lost':
-      return causeOfChangedTotal(problem, accounts, evidence) ?? causeOfLoss(accounts, evidence);
+      return causeOfChangedTotal(problem, diffs, evidence) ?? causeOfLoss(diffs, evidence);
     case 'changed':
-      return causeOfChangedTotal(problem, accounts, evidence) ?? causeOfRepetition(problem, accounts, evidence);
+      return causeOfChangedTotal(problem, diffs, evidence) ?? causeOfRepetition(problem, diffs, evidence);
     case 'partial':
       return 'dualWrite';
     case 'bad-record':
@@ -151,23 +151,23 @@ function nameCause(problem: Problem, accounts: readonly Account[], evidence: Evi
       if ([...crash.committed.values()].some((offset) => offset > 0)) return 'commitOrEffect';
       return hasRedelivery(evidence) ? 'eitherEffect' : 'unknown';
     default:
-      return causeOfRepetition(problem, accounts, evidence);
+      return causeOfRepetition(problem, diffs, evidence);
   }
 }
 
 /** Returns undefined if the problem is not that of a total, or if the history explains it whichever way it has shifted. */
-function causeOfChangedTotal(problem: Problem, accounts: readonly Account[], evidence: Evidence): Cause | undefined {
+function causeOfChangedTotal(problem: Problem, diffs: readonly OutputDiff[], evidence: Evidence): Cause | undefined {
   const { traits, crash } = evidence;
-  const numbers = accounts.flatMap(changedNumbersIn);
+  const numbers = diffs.flatMap(changedNumbersIn);
   const totals = new Set(numbers.map(({ item }) => item));
-  const hasOtherLoss = accounts.some(({ missing }) => missing.some((item) => !totals.has(item)));
+  const hasOtherLoss = diffs.some(({ missing }) => missing.some((item) => !totals.has(item)));
   const hasLostPosition = traits.has('skipped-input') || (crash !== undefined && traits.has('random-group'));
   if (totals.size === 0 || hasLostPosition || (problem === 'lost' && hasOtherLoss)) {
     return undefined;
   }
 
   const shift = shiftOf(numbers, evidence);
-  if (shift?.effect === 'missing') return causeOfMissingEffect(shift, accounts, evidence);
+  if (shift?.effect === 'missing') return causeOfMissingEffect(shift, diffs, evidence);
   const ofStateStore = causeInStateStore(evidence);
   if (ofStateStore !== undefined) return ofStateStore;
   if (shift === undefined) return problem === 'lost' && crash === undefined ? undefined : 'unknown';
@@ -175,10 +175,10 @@ function causeOfChangedTotal(problem: Problem, accounts: readonly Account[], evi
   return traits.has('call-unconfirmed') ? 'blindRetry' : 'doubledEffect';
 }
 
-function causeOfMissingEffect({ suspects }: Shift, accounts: readonly Account[], evidence: Evidence): Cause {
+function causeOfMissingEffect({ suspects }: Shift, diffs: readonly OutputDiff[], evidence: Evidence): Cause {
   const { crash } = evidence;
   if (crash === undefined) {
-    const cause = causeOfLoss(accounts, evidence);
+    const cause = causeOfLoss(diffs, evidence);
     return cause === 'unknown' ? 'missingEffect' : cause;
   }
   // A committed record may have been committed too early, or have been added to a total that was only in memory.
@@ -193,11 +193,11 @@ function causeInStateStore({ traits, crash }: Evidence): Cause | undefined {
   return traits.has('streams') ? 'streams' : 'stateStore';
 }
 
-function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
+function causeOfLoss(diffs: readonly OutputDiff[], evidence: Evidence): Cause {
   const { traits, crash, readTopics } = evidence;
-  const missing = accounts.flatMap((account) => account.missing);
+  const missing = diffs.flatMap((diff) => diff.missing);
   const distinctOrigins = new Set(
-    accounts.flatMap(({ missing, expected }) => missing.map((item) => originsOf(item, evidence, expected.ignored))),
+    diffs.flatMap(({ missing, expected }) => missing.map((item) => originsOf(item, evidence, expected.ignored))),
   );
   const origins = Array.from(distinctOrigins, ({ records }) => records);
   // Check whether the loss happened while handling a `--drive` request, before any consumer was involved.
@@ -209,7 +209,7 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   const isRedelivered = (origin: Item): boolean => isBelow(crash?.fetched, origin) && !isPassedOver(origin);
   const uncommitted = isOfRequest ? [] : origins.filter((each) => !each.some(isCommitted)).flat();
   const isSkipped = traits.has('skipped-input') || (uncommitted.some(isPassedOver) && !traits.has('transactions'));
-  const hasOnlyRows = accounts.some(({ expected }) => isRow(expected)) && !missing.some(isRow);
+  const hasOnlyRows = diffs.some(({ expected }) => isRow(expected)) && !missing.some(isRow);
 
   if (isSkipped) return traits.has('random-group') ? 'randomGroup' : 'latestOffset';
   if (traits.has('no-acks') && (hasFailedWrite(evidence) || traits.has('write-dropped'))) return 'noAcks';
@@ -240,15 +240,15 @@ function causeOfLoss(accounts: readonly Account[], evidence: Evidence): Cause {
   return origins.flat().some(isCommitted) ? 'earlyCommit' : 'unknown';
 }
 
-function causeOfRepetition(problem: Problem, accounts: readonly Account[], evidence: Evidence): Cause {
+function causeOfRepetition(problem: Problem, diffs: readonly OutputDiff[], evidence: Evidence): Cause {
   const { traits, crash } = evidence;
   const isTransactional = traits.has('transactions');
   if (crash !== undefined && traits.has('random-group')) return 'randomGroup';
-  if (problem === 'changed' && accounts.some(({ idMismatches }) => idMismatches.length > 0)) {
+  if (problem === 'changed' && diffs.some(({ idMismatches }) => idMismatches.length > 0)) {
     return 'regeneratedId';
   }
-  if (problem === 'repeated' && accounts.flatMap(repeatedWithNewKey).length > 0) return 'newIdempotencyKey';
-  if (problem === 'repeated' && accounts.some(({ duplicates }) => duplicates.some(isCall))) return 'noIdempotencyKey';
+  if (problem === 'repeated' && diffs.flatMap(repeatedWithNewKey).length > 0) return 'newIdempotencyKey';
+  if (problem === 'repeated' && diffs.some(({ duplicates }) => duplicates.some(isCall))) return 'noIdempotencyKey';
   if (problem !== 'duplicated' && traits.has('call-unconfirmed')) return 'blindRetry';
   if (traits.has('call-failed') && problem === 'changed') return 'ignoredStatus';
   const ofStateStore = causeInStateStore(evidence);
@@ -259,7 +259,7 @@ function causeOfRepetition(problem: Problem, accounts: readonly Account[], evide
     if (crash === undefined && traits.has('response-lost')) return 'resend';
     return evidence.readTopics.size > 0 ? 'noTransaction' : 'unknown';
   }
-  if (accounts.some(({ missing }) => missing.length > 0)) return crash === undefined ? 'unknown' : 'lostState';
+  if (diffs.some(({ missing }) => missing.length > 0)) return crash === undefined ? 'unknown' : 'lostState';
   return hasRedelivery(evidence) || (problem === 'repeated' && evidence.readTopics.size > 0)
     ? 'repeatedEffect'
     : 'unknown';

@@ -1,11 +1,11 @@
 /** Classifies the items that the reference does not have. */
 import { memoize } from '../../common/collections/get-or-insert.ts';
-import { comparedFields, type Expected, identifier } from '../outputs/expected.ts';
+import { comparedFields, type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { countItems, describeItem, type Item, isRow, nameOf } from '../outputs/item.ts';
 import { pairUpInSteps, withoutNumbers } from '../outputs/pairs.ts';
 import type { Steps } from '../outputs/steps.ts';
 import type { Trait } from '../run/history.ts';
-import { type Account, accepting, type Question } from './classification.ts';
+import { accepting, type OutputDiff, type Question } from './classification.ts';
 import { isDeadLetter } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { type Origins, originsOf, partitionOf } from './origins.ts';
@@ -26,17 +26,17 @@ const ERRORS: readonly Trait[] = [
  * Pairs missing items with similar unexpected ones, to report them as changed rather than lost. Pairing never excuses a
  * missing item.
  */
-export function* pairChangedItems(account: Account, evidence: Evidence, hasDeadLetters: boolean): Steps<Account> {
-  const { expected } = account;
+export function* pairChangedItems(diff: OutputDiff, evidence: Evidence, hasDeadLetters: boolean): Steps<OutputDiff> {
+  const { expected } = diff;
   const isMutable = expected.isTable || isRow(expected);
   const hasSkippedInput = hasDeadLetters || evidence.traits.has('bad-record');
   const mayBeOverwritten = isMutable && evidence.traits.has('two-instances');
 
   const changes = new Map<Item, Item>();
   const outdated: Item[] = [];
-  const questions = [...account.questions];
+  const questions = [...diff.questions];
   const inQuestion = new Set<Item>();
-  for (const [item, found] of yield* pairUpInSteps(account.missing, account.unexpected, expected)) {
+  for (const [item, found] of yield* pairUpInSteps(diff.missing, diff.unexpected, expected)) {
     const isOutdated = isMutable && isEarlierVersion(found, item, expected, evidence);
     const ask = (name: 'shifted-total' | 'overwritten', question: string): void => {
       const text = `${describeItem(item)} became ${describeItem(found)}. ${question}`;
@@ -56,25 +56,25 @@ export function* pairChangedItems(account: Account, evidence: Evidence, hasDeadL
     }
   }
 
-  const missing = account.missing.filter((item) => !inQuestion.has(item));
-  const unexpected = account.unexpected.filter((item) => !inQuestion.has(item));
-  return { ...account, missing, unexpected, changes, outdated, questions };
+  const missing = diff.missing.filter((item) => !inQuestion.has(item));
+  const unexpected = diff.unexpected.filter((item) => !inQuestion.has(item));
+  return { ...diff, missing, unexpected, changes, outdated, questions };
 }
 
 /** Classifies the unexpected items that `pairChangedItems` has left without a partner. */
-export function classifyExtraItems(account: Account, evidence: Evidence, hasDeadLetters: boolean): Account {
-  const { expected } = account;
+export function classifyExtraItems(diff: OutputDiff, evidence: Evidence, hasDeadLetters: boolean): OutputDiff {
+  const { expected } = diff;
   const hasBadRecord = evidence.traits.has('bad-record');
   const hasFailedInput = hasDeadLetters || hasFailedRequest(evidence);
   const hasSeenError = ERRORS.some((trait) => evidence.traits.has(trait));
   const identify = identifier(expected);
 
-  const changed = [...account.changes.values()];
+  const changed = [...diff.changes.values()];
   const paired = new Set(changed);
-  const unpaired = account.unexpected.filter((item) => !paired.has(item));
+  const unpaired = diff.unexpected.filter((item) => !paired.has(item));
   const excused: Item[] = [];
   const extra: Item[] = [];
-  const questions = [...account.questions];
+  const questions = [...diff.questions];
   for (const item of unpaired) {
     if (isDeadLetter(item, evidence)) {
       excused.push(item);
@@ -92,11 +92,11 @@ export function classifyExtraItems(account: Account, evidence: Evidence, hasDead
     }
   }
 
-  const excuses = [...account.excuses];
+  const excuses = [...diff.excuses];
   if (excused.length > 0) {
     excuses.push(`${countItems(excused)} more in ${nameOf(expected)}, after input that failed`);
   }
-  return { ...account, unexpected: [...changed, ...extra], extra, questions, excuses };
+  return { ...diff, unexpected: [...changed, ...extra], extra, questions, excuses };
 }
 
 function askAboutExtra(item: Item): Question {
@@ -104,13 +104,13 @@ function askAboutExtra(item: Item): Question {
   return { problem: 'unexpected', item, text, answer: accepting('unexpected', item) };
 }
 
-function differOnlyInNumbers(first: Item, second: Item, expected: Expected): boolean {
+function differOnlyInNumbers(first: Item, second: Item, expected: ExpectedOutput): boolean {
   const formatOf = (item: Item): string => comparedFields(item, expected).map(withoutNumbers).join();
   return formatOf(first) === formatOf(second);
 }
 
 /** Whether the reference had `found` before `item`, or whether it stems from earlier input. */
-function isEarlierVersion(found: Item, item: Item, expected: Expected, evidence: Evidence): boolean {
+function isEarlierVersion(found: Item, item: Item, expected: ExpectedOutput, evidence: Evidence): boolean {
   const identify = identifier(expected);
   const identity = identify(found);
   if (identity === identify(item)) {
@@ -125,8 +125,8 @@ function isEarlierVersion(found: Item, item: Item, expected: Expected, evidence:
   return earlier !== null && earlier.partition === later?.partition && earlier.last < later.first;
 }
 
-const identitiesIn = memoize((expected: Expected) => new Set(expected.items.map(identifier(expected))));
-const supersededIn = memoize((expected: Expected) => new Set(expected.superseded.map(identifier(expected))));
+const identitiesIn = memoize((expected: ExpectedOutput) => new Set(expected.items.map(identifier(expected))));
+const supersededIn = memoize((expected: ExpectedOutput) => new Set(expected.superseded.map(identifier(expected))));
 
 /** Null unless all records are in one partition. */
 const offsetRangeOf = memoize(({ records }: Origins) => {

@@ -4,7 +4,7 @@ import { linesToAdd, type Problem } from '../options.ts';
 import { latestByKey, type Reordering, varyingParts } from '../outputs/compare.ts';
 import { flawsOf } from '../outputs/expected.ts';
 import { countItems, describeItem, type Item, isCall, isKeyed, isRecord, isRow } from '../outputs/item.ts';
-import type { Account, Question } from './classification.ts';
+import type { OutputDiff, Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { idsThatDifferInDuplicates } from './generated-ids.ts';
 import { repeatedWithNewKey, WITH_NEW_KEY } from './idempotency-keys.ts';
@@ -28,7 +28,7 @@ export type Finding =
   | { readonly status: 'not-tested' | 'undecided'; readonly summary: string };
 
 /** The property holds if there are no findings. Returns undefined if it does not apply to the run. */
-type Checker = (accounts: readonly Account[], evidence: Evidence) => Finding[] | undefined;
+type Checker = (diffs: readonly OutputDiff[], evidence: Evidence) => Finding[] | undefined;
 
 const UNFINISHED = undecided('the application did not finish');
 const UNSEEN_INPUT = [
@@ -60,35 +60,35 @@ function undecided(summary: string): Finding {
   return { status: 'undecided', summary };
 }
 
-function questionsAbout(problem: Problem, accounts: readonly Account[]): Question[] {
-  return accounts.flatMap(({ questions }) => questions).filter((each) => each.problem === problem);
+function questionsAbout(problem: Problem, diffs: readonly OutputDiff[]): Question[] {
+  return diffs.flatMap(({ questions }) => questions).filter((each) => each.problem === problem);
 }
 
-function asked(problem: Problem, accounts: readonly Account[], summary = `output may be ${problem}`): Finding {
-  return { status: 'asked', summary, questions: questionsAbout(problem, accounts) };
+function asked(problem: Problem, diffs: readonly OutputDiff[], summary = `output may be ${problem}`): Finding {
+  return { status: 'asked', summary, questions: questionsAbout(problem, diffs) };
 }
 
 /**
  * Returns the items that exist but lack an update. If a dependency was down and the application never restarted, any
  * changed row counts, because no update can have been applied twice.
  */
-function lostUpdates({ expected, changes, outdated }: Account, { traits, crash }: Evidence): readonly Item[] {
+function lostUpdates({ expected, changes, outdated }: OutputDiff, { traits, crash }: Evidence): readonly Item[] {
   if (traits.has('two-instances')) {
     return [];
   }
   return isRow(expected) && traits.has('dependency-down') && crash === undefined ? [...changes.keys()] : outdated;
 }
 
-const nothingLost: Checker = (accounts, evidence) => {
-  if (accounts.length === 0) {
+const nothingLost: Checker = (diffs, evidence) => {
+  if (diffs.length === 0) {
     return [notTested('there is no topic, --state or --api to compare')];
   }
   if (evidence.isUnfinished) {
     return [UNFINISHED];
   }
 
-  const absent = accounts.flatMap(({ missing, changes }) => missing.filter((item) => !changes.has(item)));
-  const updates = new Set(accounts.flatMap((account) => lostUpdates(account, evidence)));
+  const absent = diffs.flatMap(({ missing, changes }) => missing.filter((item) => !changes.has(item)));
+  const updates = new Set(diffs.flatMap((diff) => lostUpdates(diff, evidence)));
   const lost = [...absent, ...updates];
   const countLost = (items: readonly Item[]): string => {
     const whole = items.filter((item) => !updates.has(item));
@@ -96,7 +96,7 @@ const nothingLost: Checker = (accounts, evidence) => {
     return [countItems(whole), updateCount > 0 && count(updateCount, 'update')].filter(Boolean).join(' and ');
   };
 
-  const findings = [asked('lost', accounts)];
+  const findings = [asked('lost', diffs)];
   if (evidence.mayStillSend) {
     const questions = lost.map((item): Question => ({ problem: 'lost', item, text: UNSEEN_INPUT }));
     findings.push({ status: 'asked', summary: `${countLost(lost)} not sent`, questions });
@@ -104,16 +104,16 @@ const nothingLost: Checker = (accounts, evidence) => {
     findings.push(violatedBy(lost, 'lost', (items) => `${countLost(items)} lost`));
   }
 
-  const hasChanges = accounts.some(({ changes, outdated }) => changes.size > outdated.length);
-  const mayHaveChanges = questionsAbout('changed', accounts).length > 0;
+  const hasChanges = diffs.some(({ changes, outdated }) => changes.size > outdated.length);
+  const mayHaveChanges = questionsAbout('changed', diffs).length > 0;
   if (lost.length === 0 && (hasChanges || mayHaveChanges)) {
     findings.push(undecided('a changed value may hide a loss'));
   }
   return findings;
 };
 
-const nothingChanged: Checker = (accounts, evidence) => {
-  if (accounts.length === 0) {
+const nothingChanged: Checker = (diffs, evidence) => {
+  if (diffs.length === 0) {
     return undefined;
   }
   if (evidence.isUnfinished) {
@@ -121,31 +121,31 @@ const nothingChanged: Checker = (accounts, evidence) => {
   }
 
   const { traits } = evidence;
-  const changed = accounts.flatMap((account) => {
-    const earlier = [...account.outdated, ...lostUpdates(account, evidence)].map((item) => account.changes.get(item));
-    const reportedElsewhere = new Set([...earlier, ...account.extra]);
-    return account.unexpected.filter((item) => !reportedElsewhere.has(item));
+  const changed = diffs.flatMap((diff) => {
+    const earlier = [...diff.outdated, ...lostUpdates(diff, evidence)].map((item) => diff.changes.get(item));
+    const reportedElsewhere = new Set([...earlier, ...diff.extra]);
+    return diff.unexpected.filter((item) => !reportedElsewhere.has(item));
   });
-  const extra = traits.has('bad-record') ? [] : accounts.flatMap((account) => account.extra);
-  const overwritten = traits.has('two-instances') ? accounts.flatMap(({ outdated }) => outdated) : [];
+  const extra = traits.has('bad-record') ? [] : diffs.flatMap((diff) => diff.extra);
+  const overwritten = traits.has('two-instances') ? diffs.flatMap(({ outdated }) => outdated) : [];
   const findings = [
-    violatedBy(changed, 'changed', (items) => describeChanges(items, accounts)),
-    mismatchedIds(accounts),
+    violatedBy(changed, 'changed', (items) => describeChanges(items, diffs)),
+    mismatchedIds(diffs),
     violatedBy(extra, 'unexpected'),
     violatedBy(overwritten, 'reordered', (items) => `${countItems(items)} overwritten`),
-    asked('changed', accounts),
-    asked('unexpected', accounts, 'extra output'),
+    asked('changed', diffs),
+    asked('unexpected', diffs, 'extra output'),
   ];
 
-  if (accounts.some(hasUncomparedTotal)) {
+  if (diffs.some(hasUncomparedTotal)) {
     findings.push(undecided('a total was not compared'));
   }
   return findings;
 };
 
-function describeChanges(items: readonly Item[], accounts: readonly Account[]): string {
+function describeChanges(items: readonly Item[], diffs: readonly OutputDiff[]): string {
   const described = new Set(items);
-  const fields = accounts.flatMap(({ changes, expected, actual }) => {
+  const fields = diffs.flatMap(({ changes, expected, actual }) => {
     const pairs = new Map([...changes].filter(([, found]) => described.has(found)));
     const flaws = flawsOf(expected, actual);
     return [
@@ -157,8 +157,8 @@ function describeChanges(items: readonly Item[], accounts: readonly Account[]): 
   return `${countItems(items)} changed${where}`;
 }
 
-function mismatchedIds(accounts: readonly Account[]): Finding {
-  const mismatches = accounts.flatMap(({ idMismatches }) => idMismatches);
+function mismatchedIds(diffs: readonly OutputDiff[]): Finding {
+  const mismatches = diffs.flatMap(({ idMismatches }) => idMismatches);
   const items = new Set(mismatches.map(({ item }) => item));
   return violatedBy([...items], 'changed', (some) => {
     const { path, target } = mismatches.find(({ item }) => item === some[0])!;
@@ -166,13 +166,13 @@ function mismatchedIds(accounts: readonly Account[]): Finding {
   });
 }
 
-function hasUncomparedTotal({ uncertain, expected }: Account): boolean {
+function hasUncomparedTotal({ uncertain, expected }: OutputDiff): boolean {
   return uncertain.length > 0 || expected.dependent.some((path) => expected.ignored.includes(path));
 }
 
 function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
-  return (accounts) => {
-    const outputs = accounts.filter(({ expected }) => isOfKind(expected));
+  return (diffs) => {
+    const outputs = diffs.filter(({ expected }) => isOfKind(expected));
     const copies = outputs.flatMap(({ duplicates }) => duplicates);
     const describe = (items: readonly Item[]): string => {
       const described = new Set(items);
@@ -195,8 +195,8 @@ function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
   };
 }
 
-const orderPerKey: Checker = (accounts, { traits, isUnfinished }) => {
-  const outputs = accounts.map(({ expected }) => expected).filter((each) => isRecord(each) || each.items.some(isKeyed));
+const orderPerKey: Checker = (diffs, { traits, isUnfinished }) => {
+  const outputs = diffs.map(({ expected }) => expected).filter((each) => isRecord(each) || each.items.some(isKeyed));
   if (outputs.length === 0) {
     return undefined;
   }
@@ -218,18 +218,18 @@ const orderPerKey: Checker = (accounts, { traits, isUnfinished }) => {
   // applications do not use them.
   const isStale = (reordering: Reordering): boolean => reordering.isStale && !traits.has('two-instances');
   const lastUpdateOf = ({ expected }: Reordering): Item => expected.at(-1)!;
-  const found = accounts.flatMap((account) => account.reorderings);
+  const found = diffs.flatMap((diff) => diff.reorderings);
   const stale = found.filter(isStale).map(lastUpdateOf);
   const reordered = found.filter((each) => !isStale(each)).map(lastUpdateOf);
   return [
     violatedBy(stale, 'stale', ({ length }) => `${count(length, 'key')} overwritten with an old value`),
     violatedBy(reordered, 'reordered', ({ length }) => `${count(length, 'key')} out of order`),
-    asked('stale', accounts),
+    asked('stale', diffs),
   ];
 };
 
-const allOrNothing: Checker = (accounts, { isUnfinished }) => {
-  const items = accounts.flatMap(({ expected }) => expected.items);
+const allOrNothing: Checker = (diffs, { isUnfinished }) => {
+  const items = diffs.flatMap(({ expected }) => expected.items);
   const causes = items.flatMap(({ request, contributors }) => (contributors ? [] : (request ?? [])));
   const hasSeveralEffects = new Set(causes).size < causes.length;
   if (!hasSeveralEffects) {
@@ -240,7 +240,7 @@ const allOrNothing: Checker = (accounts, { isUnfinished }) => {
     return [UNFINISHED];
   }
 
-  const effects = partialEffects(accounts);
+  const effects = partialEffects(diffs);
   const describe = (some: readonly Item[]): string => {
     const requests = new Set(some.map(({ request }) => request));
     const { absent, present } = effects.find((each) => each.absent === some[0])!;
@@ -257,11 +257,11 @@ const recovers: Checker = (_, { stall, traits }) => {
   return stall === undefined ? [] : [violated('stuck', stall)];
 };
 
-const survivesBadRecords: Checker = (accounts, { stall, traits }) => {
+const survivesBadRecords: Checker = (diffs, { stall, traits }) => {
   if (!traits.has('bad-record')) {
     return undefined;
   }
-  const extra = accounts.flatMap((account) => account.extra);
+  const extra = diffs.flatMap((diff) => diff.extra);
   const effects = violatedBy(
     extra,
     'bad-record',

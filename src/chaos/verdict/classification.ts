@@ -1,7 +1,7 @@
-/** The result of classifying the differences of one output, which each step of `account.ts` refines. */
+/** The result of classifying the differences of one output, which each step of `diff.ts` refines. */
 import type { Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
-import type { Expected } from '../outputs/expected.ts';
+import type { ExpectedOutput } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 
 /** An entry that the user can add to an option. It names the output of `item`. */
@@ -27,9 +27,12 @@ export interface IdMismatch {
   readonly target: Item;
 }
 
-/** The lists inherited from `Difference` hold only the differences that are neither excused nor in question. */
-export interface Account extends Difference {
-  readonly expected: Expected;
+/**
+ * How one output of a run differs from the reference. The lists inherited from `Difference` hold only the differences
+ * that are neither excused nor in question.
+ */
+export interface OutputDiff extends Difference {
+  readonly expected: ExpectedOutput;
   /** What the run has written to this output. */
   readonly actual: readonly Item[];
   /** Maps missing items to the unexpected ones that are other versions of them. */

@@ -1,12 +1,12 @@
 /** Looks for missing output among the dead letters, which may be records, rows or calls. */
 import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { differenceOf } from '../outputs/compare.ts';
-import { type Expected, identifier } from '../outputs/expected.ts';
+import { type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { describeItem, type Item, isRecord } from '../outputs/item.ts';
 import { outputNameOf } from '../outputs/output-name.ts';
 import { isInOutput } from '../outputs/scope.ts';
 import { mapInSteps, type Steps } from '../outputs/steps.ts';
-import { type Account, accepting, type Question } from './classification.ts';
+import { accepting, type OutputDiff, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { contentOf, holdersOf, withDistinctContent, withoutHolders } from './holders.ts';
 import { type Origins, originsOf } from './origins.ts';
@@ -42,31 +42,31 @@ export function isDeadLetter(item: Item, { deadLetterOutputs }: Evidence): boole
 }
 
 /** Whether `excuseDeadLetters` has excused a missing item, or asked about one. */
-export function mayBeDeadLettered({ deadLettered, questions }: Account): boolean {
+export function mayBeDeadLettered({ deadLettered, questions }: OutputDiff): boolean {
   return deadLettered.length > 0 || questions.some(({ problem }) => problem === 'lost');
 }
 
 export function* excuseDeadLetters(
-  accounts: readonly Account[],
-  reference: readonly Expected[],
+  diffs: readonly OutputDiff[],
+  reference: readonly ExpectedOutput[],
   evidence: Evidence,
-): Steps<Account[]> {
-  const hasMissing = ({ missing }: Account): boolean => missing.length > 0;
-  const destinations = accounts.some(hasMissing) ? destinationsIn(reference, evidence) : [];
-  const results: Account[] = [];
-  for (const account of accounts) {
-    results.push(hasMissing(account) ? yield* excuseIn(account, destinations, reference, evidence) : account);
+): Steps<OutputDiff[]> {
+  const hasMissing = ({ missing }: OutputDiff): boolean => missing.length > 0;
+  const destinations = diffs.some(hasMissing) ? destinationsIn(reference, evidence) : [];
+  const results: OutputDiff[] = [];
+  for (const diff of diffs) {
+    results.push(hasMissing(diff) ? yield* excuseIn(diff, destinations, reference, evidence) : diff);
   }
   return results;
 }
 
 function* excuseIn(
-  account: Account,
+  diff: OutputDiff,
   destinations: readonly Destination[],
-  reference: readonly Expected[],
+  reference: readonly ExpectedOutput[],
   evidence: Evidence,
-): Steps<Account> {
-  const { expected } = account;
+): Steps<OutputDiff> {
+  const { expected } = diff;
   const nameOf = (item: Item): string => outputNameOf(item, reference);
   const declared = destinations.filter(({ isDeclared }) => isDeclared);
   // A topic that the application also reads is a retry topic, so it does not count as a possible dead-letter topic.
@@ -74,10 +74,10 @@ function* excuseIn(
 
   // Excuse the items that certainly have a dead letter.
   const deadLettered: Item[] = [];
-  const excuses = [...account.excuses];
+  const excuses = [...diff.excuses];
   const ambiguous = new Map<Item, Letters['lists']>();
-  const letters = yield* mapInSteps(account.missing, letterFinder(declared, account, evidence));
-  for (const [index, item] of account.missing.entries()) {
+  const letters = yield* mapInSteps(diff.missing, letterFinder(declared, diff, evidence));
+  for (const [index, item] of diff.missing.entries()) {
     const { lists, first, isCertain } = letters[index]!;
     if (isCertain) {
       deadLettered.push(item);
@@ -92,10 +92,10 @@ function* excuseIn(
   for (const destination of ambiguous.size === 0 ? [] : declared) {
     unmatched.push(yield* unmatchedLetters(destination, expected, evidence));
   }
-  const copies = yield* mapInSteps([...ambiguous.keys()], letterFinder(undeclared, account, evidence));
+  const copies = yield* mapInSteps([...ambiguous.keys()], letterFinder(undeclared, diff, evidence));
   const assigned = yield* assignLetters(ambiguous, unmatched.flat(), expected, evidence);
   const missing: Item[] = [];
-  const questions = [...account.questions];
+  const questions = [...diff.questions];
   for (const [index, item] of [...ambiguous.keys()].entries()) {
     const letter = assigned.get(item);
     const copy = copies[index]!.first;
@@ -107,7 +107,7 @@ function* excuseIn(
       missing.push(item);
     }
   }
-  return { ...account, missing, deadLettered, questions, excuses };
+  return { ...diff, missing, deadLettered, questions, excuses };
 }
 
 function askAboutLetter(item: Item, letter: Item): Question {
@@ -120,7 +120,7 @@ function askAboutDestination(item: Item, copy: Item, name: string): Question {
   return { problem: 'lost', item, text, answer: { option: 'dead-letters', item: copy } };
 }
 
-function destinationsIn(reference: readonly Expected[], evidence: Evidence): Destination[] {
+function destinationsIn(reference: readonly ExpectedOutput[], evidence: Evidence): Destination[] {
   const { outputs, baseline, writtenTopics } = evidence;
   const written = [...outputs].filter(([topic]) => writtenTopics.has(topic) || !isRecord({ topic }));
 
@@ -138,8 +138,8 @@ function destinationsIn(reference: readonly Expected[], evidence: Evidence): Des
   });
 }
 
-/** Returns a function that finds the letters for a missing item of the account. */
-function letterFinder(all: readonly Destination[], { expected, missing }: Account, evidence: Evidence) {
+/** Returns a function that finds the letters for a missing item of the diff. */
+function letterFinder(all: readonly Destination[], { expected, missing }: OutputDiff, evidence: Evidence) {
   const identify = identifier(expected);
   const byIdentity = groupBy(missing, identify);
   const inputFinders = new Map<string, ReturnType<typeof inputLetterFinder>>();
@@ -193,7 +193,7 @@ function copiesOf(
 /** Returns the new dead letters that contain no known record in full, as when they have only its ID. */
 function* unmatchedLetters(
   destination: Destination,
-  { items, ignored }: Expected,
+  { items, ignored }: ExpectedOutput,
   { outputs, readTopics }: Evidence,
 ): Steps<Item[]> {
   const inputs = [...readTopics].flatMap((topic) => (topic === destination.name ? [] : (outputs.get(topic) ?? [])));

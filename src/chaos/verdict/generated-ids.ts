@@ -3,7 +3,7 @@ import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts'
 import { generatedIdsOf, type IdField, identifier, overlap } from '../outputs/expected.ts';
 import { isPrimaryKey, isSmallNumber } from '../outputs/generated.ts';
 import { describeItem, type Item, isRecord, isWithin, nameOf } from '../outputs/item.ts';
-import type { Account, IdMismatch, Question } from './classification.ts';
+import type { IdMismatch, OutputDiff, Question } from './classification.ts';
 
 /** Tracing gives each attempt its own ID by design. */
 const TRACING = /trace|span/i;
@@ -18,11 +18,11 @@ interface Occurrence extends IdField {
   readonly actualValues: ReadonlySet<string>;
 }
 
-export function checkGeneratedIds(accounts: readonly Account[]): Account[] {
+export function checkGeneratedIds(diffs: readonly OutputDiff[]): OutputDiff[] {
   const mismatches: IdMismatch[] = [];
   const questions: Question[] = [];
 
-  for (const equal of groupBy(accounts.flatMap(occurrencesIn), ({ value }) => value).values()) {
+  for (const equal of groupBy(diffs.flatMap(occurrencesIn), ({ value }) => value).values()) {
     const mayBeCoincidence = isSmallNumber(equal[0]!.value);
     // An ID that is in the same field of several items may be that of a batch or a process, which a restart changes.
     const isShared = new Set(equal.map(fieldOf)).size < equal.length;
@@ -37,27 +37,27 @@ export function checkGeneratedIds(accounts: readonly Account[]): Account[] {
     }
   }
 
-  return accounts.map((account) => {
-    const isOwn = ({ item }: { item: Item }): boolean => item.topic === account.expected.topic;
+  return diffs.map((diff) => {
+    const isOwn = ({ item }: { item: Item }): boolean => item.topic === diff.expected.topic;
     return {
-      ...account,
+      ...diff,
       idMismatches: mismatches.filter(isOwn),
-      questions: [...account.questions, ...questions.filter(isOwn)],
+      questions: [...diff.questions, ...questions.filter(isOwn)],
     };
   });
 }
 
 /** Discloses duplicates that a consumer cannot recognize by their ID. */
-export function noteDuplicateIds(account: Account): Account {
-  const paths = isRecord(account.expected) ? idsThatDifferInDuplicates(account) : [];
+export function noteDuplicateIds(diff: OutputDiff): OutputDiff {
+  const paths = isRecord(diff.expected) ? idsThatDifferInDuplicates(diff) : [];
   if (paths.length === 0) {
-    return account;
+    return diff;
   }
-  const excuse = `duplicates in ${nameOf(account.expected)} have different IDs in ${paths.join(', ')}, so a consumer cannot deduplicate by them`;
-  return { ...account, excuses: [...account.excuses, excuse] };
+  const excuse = `duplicates in ${nameOf(diff.expected)} have different IDs in ${paths.join(', ')}, so a consumer cannot deduplicate by them`;
+  return { ...diff, excuses: [...diff.excuses, excuse] };
 }
 
-export function idsThatDifferInDuplicates({ expected, actual, duplicates }: Account): string[] {
+export function idsThatDifferInDuplicates({ expected, actual, duplicates }: OutputDiff): string[] {
   if (duplicates.length === 0) {
     return [];
   }
@@ -78,7 +78,7 @@ export function idsThatDifferInDuplicates({ expected, actual, duplicates }: Acco
   return [...new Set(paths)].filter((path) => !TRACING.test(path));
 }
 
-function occurrencesIn({ expected, actual }: Account): Occurrence[] {
+function occurrencesIn({ expected, actual }: OutputDiff): Occurrence[] {
   if (expected.generatedIds.length + expected.masked.length === 0) {
     return [];
   }

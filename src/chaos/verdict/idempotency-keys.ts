@@ -2,12 +2,12 @@
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { identifier } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
-import type { Account } from './classification.ts';
+import type { OutputDiff } from './classification.ts';
 
 export const WITH_NEW_KEY = 'with a different idempotency key';
 
 /** Returns the repeated calls that were applied under more idempotency keys than in the reference. */
-export function repeatedWithNewKey({ expected, actual, duplicates }: Account): Item[] {
+export function repeatedWithNewKey({ expected, actual, duplicates }: OutputDiff): Item[] {
   if (duplicates.length === 0) {
     return [];
   }

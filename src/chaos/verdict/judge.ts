@@ -3,7 +3,7 @@ import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { ChaosFlags, Problem } from '../options.ts';
 import type { Item } from '../outputs/item.ts';
 import { CHECKERS, type Finding, type Violation } from './checkers.ts';
-import type { Account, Question } from './classification.ts';
+import type { OutputDiff, Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { isAccepted, severityOf } from './policy.ts';
 
@@ -24,7 +24,7 @@ type Result = Omit<Judgement, 'property'>;
 const HELD: Result = { status: 'held', problem: null, summary: '' };
 
 /** @param fault the name by which `accept` can refer to the run */
-export function judge(accounts: readonly Account[], evidence: Evidence, flags: ChaosFlags, fault: string): Judgement[] {
+export function judge(diffs: readonly OutputDiff[], evidence: Evidence, flags: ChaosFlags, fault: string): Judgement[] {
   const resultsOf = (finding: Finding): Result[] => {
     switch (finding.status) {
       case 'violated':
@@ -37,7 +37,7 @@ export function judge(accounts: readonly Account[], evidence: Evidence, flags: C
   };
 
   return Object.entries(CHECKERS).flatMap(([property, checker]) => {
-    const results = checker(accounts, evidence)?.flatMap(resultsOf);
+    const results = checker(diffs, evidence)?.flatMap(resultsOf);
     if (results === undefined) {
       return [];
     }

@@ -3,7 +3,7 @@ import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
 import { latestByKey, type Reordering } from '../outputs/compare.ts';
 import { identifier } from '../outputs/expected.ts';
 import { describeItem, type Item, isPutOrDelete, keyOf, nameOf } from '../outputs/item.ts';
-import { type Account, accepting, type Question } from './classification.ts';
+import { accepting, type OutputDiff, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { type Origins, originsOf, partitionOf } from './origins.ts';
 
@@ -11,8 +11,8 @@ import { type Origins, originsOf, partitionOf } from './origins.ts';
  * Asks about each missing PUT or DELETE whose path ends with the right one. It is not excused, because some APIs use one
  * path for many entities, as in `PUT /_bulk`.
  */
-export function askAboutSkippedUpdates(account: Account): Account {
-  const { expected, actual } = account;
+export function askAboutSkippedUpdates(diff: OutputDiff): OutputDiff {
+  const { expected, actual } = diff;
   const identify = identifier(expected);
   const lastCalls = new Set(latestByKey(actual.filter(isPutOrDelete)).map(identify));
   const updatesByPath = groupBy(expected.items.filter(isPutOrDelete), keyOf);
@@ -21,25 +21,23 @@ export function askAboutSkippedUpdates(account: Account): Account {
     return updates.length > 1 && lastCalls.has(identify(updates.at(-1)!));
   };
 
-  const skipped = account.missing.filter(
-    (item) => isPutOrDelete(item) && !account.changes.has(item) && endsAsExpected(item),
-  );
+  const skipped = diff.missing.filter((item) => isPutOrDelete(item) && !diff.changes.has(item) && endsAsExpected(item));
   const questions = skipped.map((item): Question => {
     const text = `${describeItem(item)} is missing. Does only the last call to that path matter?`;
     return { problem: 'lost', item, text, answer: accepting('skipped-update', item) };
   });
   const inQuestion = new Set(skipped);
-  const missing = account.missing.filter((item) => !inQuestion.has(item));
-  return { ...account, missing, questions: [...account.questions, ...questions] };
+  const missing = diff.missing.filter((item) => !inQuestion.has(item));
+  return { ...diff, missing, questions: [...diff.questions, ...questions] };
 }
 
-export function excuseOrderAcrossPartitions(account: Account, evidence: Evidence): Account {
-  const { expected } = account;
+export function excuseOrderAcrossPartitions(diff: OutputDiff, evidence: Evidence): OutputDiff {
+  const { expected } = diff;
   const reorderings: Reordering[] = [];
-  const questions = [...account.questions];
-  const excuses = [...account.excuses];
+  const questions = [...diff.questions];
+  const excuses = [...diff.excuses];
 
-  for (const reordering of account.reorderings) {
+  for (const reordering of diff.reorderings) {
     const origins = reordering.expected.map((item) => originsOf(item, evidence, expected.ignored));
     const partitions = countPartitions(origins);
     if (partitions === 'several') {
@@ -52,7 +50,7 @@ export function excuseOrderAcrossPartitions(account: Account, evidence: Evidence
       reorderings.push(reordering);
     }
   }
-  return { ...account, reorderings, questions, excuses };
+  return { ...diff, reorderings, questions, excuses };
 }
 
 /** The partitions from which an output may stem, and those that hold all of its possible inputs in some topic. */

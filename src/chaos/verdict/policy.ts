@@ -2,7 +2,7 @@
 import { type ChaosFlags, type Problem, parseAccept } from '../options.ts';
 import { type Item, isRecord } from '../outputs/item.ts';
 import { isInOutput } from '../outputs/scope.ts';
-import type { Account } from './classification.ts';
+import type { OutputDiff } from './classification.ts';
 
 /** The problems that are only warnings by default, because an application may tolerate them by design. */
 const WARNINGS: readonly Problem[] = [
@@ -45,11 +45,11 @@ export function severityOf(
 }
 
 /** Removes the losses and repetitions that the user has accepted, so that they do not obscure another problem. */
-export function withoutAccepted(account: Account, flags: ChaosFlags, fault?: string): Account {
-  const repetition = isRecord(account.expected) ? 'duplicated' : 'repeated';
+export function withoutAccepted(diff: OutputDiff, flags: ChaosFlags, fault?: string): OutputDiff {
+  const repetition = isRecord(diff.expected) ? 'duplicated' : 'repeated';
   return {
-    ...account,
-    missing: account.missing.filter((item) => account.changes.has(item) || !isAccepted('lost', flags, fault, item)),
-    duplicates: account.duplicates.filter((item) => !isAccepted(repetition, flags, fault, item)),
+    ...diff,
+    missing: diff.missing.filter((item) => diff.changes.has(item) || !isAccepted('lost', flags, fault, item)),
+    duplicates: diff.duplicates.filter((item) => !isAccepted(repetition, flags, fault, item)),
   };
 }

@@ -1,10 +1,10 @@
 /** Compares an output with the reference, given that some `--drive` requests may have failed or been retried. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { compare, reorderings } from '../outputs/compare.ts';
-import { type Expected, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
+import { type ExpectedOutput, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
 import { describeItem, type Item, keyOf, nameOf } from '../outputs/item.ts';
 import { pairUp } from '../outputs/pairs.ts';
-import { type Account, accepting, type Question } from './classification.ts';
+import { accepting, type OutputDiff, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 
 /** An effect that a failed request did not have, next to one that it had. */
@@ -14,7 +14,7 @@ export interface PartialEffect {
 }
 
 /** Only an acknowledged request must have its effect, and one that was sent twice may have it twice. */
-export function compareAcknowledged(reference: Expected, evidence: Evidence): Account {
+export function compareAcknowledged(reference: ExpectedOutput, evidence: Evidence): OutputDiff {
   const isOptional = ({ request }: Item) => request !== undefined && !isAcknowledged(request, evidence);
   const isRepeatable = ({ request }: Item) => request !== undefined && wasRetried(request, evidence);
 
@@ -65,9 +65,9 @@ export function compareAcknowledged(reference: Expected, evidence: Evidence): Ac
 }
 
 /** Finds the requests that were not acknowledged, and have had only some of their effects. */
-export function partialEffects(accounts: readonly Account[]): PartialEffect[] {
-  const unacknowledged = new Set(accounts.flatMap((account) => account.unacknowledged));
-  const applied = accounts
+export function partialEffects(diffs: readonly OutputDiff[]): PartialEffect[] {
+  const unacknowledged = new Set(diffs.flatMap((diff) => diff.unacknowledged));
+  const applied = diffs
     .flatMap(({ expected }) => expected.items)
     .filter((item) => item.contributors === undefined && !unacknowledged.has(item));
   const appliedByRequest = groupBy(applied, ({ request }) => request);
@@ -99,7 +99,7 @@ function wasRetried(request: number, { requests }: Evidence): boolean {
  * Whether a counter or a total was reset. A failed request can shift its values, but cannot reverse their direction,
  * overall or for one key.
  */
-function wasReset(path: string, expected: Expected, actual: readonly Item[]): boolean {
+function wasReset(path: string, expected: ExpectedOutput, actual: readonly Item[]): boolean {
   const identify = identifier(expected);
   const written = groupBy(actual, identify);
   const writtenOnce = expected.items.filter((item) => written.get(identify(item))?.length === 1);
@@ -120,7 +120,7 @@ function directionsOf(path: string, items: readonly Item[]): number[] {
   return [...new Set(signs)];
 }
 
-function askAboutReset(path: string, { items }: Expected): Question {
+function askAboutReset(path: string, { items }: ExpectedOutput): Question {
   const item = items.find((each) => valueAt(each, path) !== 'null')!;
   const text = `${path} in ${nameOf(item)} has gone back to an earlier value, like a counter that is kept in memory. Is that intended?`;
   return { problem: 'changed', item, text, answer: accepting('reset-total', item) };

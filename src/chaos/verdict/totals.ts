@@ -1,9 +1,9 @@
 /** Tells a total that lacks an effect from one that has it twice. The result words a cause, and never decides a verdict. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { comparedFields, type Expected, valueAt } from '../outputs/expected.ts';
+import { comparedFields, type ExpectedOutput, valueAt } from '../outputs/expected.ts';
 import { isNamedAsId, isPrimaryKey } from '../outputs/generated.ts';
 import { fieldsOf, type Item, isRow, isWithin, textOf } from '../outputs/item.ts';
-import type { Account } from './classification.ts';
+import type { OutputDiff } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 
 /** Explaining a total takes a pass over the input, and a cause needs only a few. */
@@ -12,7 +12,7 @@ const MAX_EXPLAINED = 5;
 /** A number, other than an ID, that differs between an item of the reference and the run's version of it. */
 export interface ChangedNumber {
   readonly item: Item;
-  readonly expected: Expected;
+  readonly expected: ExpectedOutput;
   readonly path: string;
   readonly wanted: number;
   readonly found: number;
@@ -24,7 +24,7 @@ export interface Shift {
   readonly suspects: readonly Item[];
 }
 
-export function changedNumbersIn({ changes, expected }: Account): ChangedNumber[] {
+export function changedNumbersIn({ changes, expected }: OutputDiff): ChangedNumber[] {
   return [...changes].flatMap(([item, version]) =>
     comparedFields(item, expected).flatMap(([path, json]) => {
       const wanted = numberIn(json);
@@ -90,7 +90,7 @@ function amountsIn(records: readonly Item[]): { record: Item; amount: number }[]
 }
 
 /** The values that say whose total it is. */
-function labelsOf(item: Item, expected: Expected): string[] {
+function labelsOf(item: Item, expected: ExpectedOutput): string[] {
   const fields = comparedFields(item, expected).filter(
     ([path, json]) => json !== 'null' && !isWithin(path, ['headers']),
   );

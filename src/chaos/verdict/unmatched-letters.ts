@@ -3,7 +3,7 @@
  * another input, or that is needed for another one, cannot explain a missing item.
  */
 import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
-import type { Expected } from '../outputs/expected.ts';
+import type { ExpectedOutput } from '../outputs/expected.ts';
 import { isNamedAsId } from '../outputs/generated.ts';
 import { InvertedIndex } from '../outputs/inverted-index.ts';
 import { type Field, fieldsOf, type Item, identityOf } from '../outputs/item.ts';
@@ -19,7 +19,7 @@ import { type Origins, originsOf } from './origins.ts';
 export function* assignLetters(
   missing: ReadonlyMap<Item, readonly (readonly Item[])[]>,
   unmatched: readonly Item[],
-  expected: Expected,
+  expected: ExpectedOutput,
   evidence: Evidence,
 ): Steps<Map<Item, Item>> {
   const assigned = new Map<Item, Item>();

@@ -15,8 +15,8 @@ import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts'
 import { directoryOf, openStore } from '../../common/storage/open-store.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { ExitCode } from '../exit-code.ts';
-import { printNotCopied } from './account.ts';
 import { printAcls } from './acl.ts';
+import { printNotCopied } from './not-copied.ts';
 import { parseAssignment, parseConfig, type Session, UsageError } from './session.ts';
 import { printQuotas } from './user.ts';
 

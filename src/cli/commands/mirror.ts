@@ -10,8 +10,8 @@ import * as mirrors from '../../admin/mirror/mirrors.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { count } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
-import { printNotCopied } from './account.ts';
 import { rateOf } from './cluster/balance.ts';
+import { printNotCopied } from './not-copied.ts';
 import type { Output } from './output.ts';
 import { portableProperties, type Session, UsageError } from './session.ts';
 

@@ -1,7 +1,7 @@
 import { compileRe2 } from './re2.ts';
 
 /** A match's position and groups; group 0 is the whole match. Non-participating groups are undefined. */
-interface Found {
+interface PatternMatch {
   readonly begin: number;
   readonly end: number;
   readonly groups: readonly (string | undefined)[];
@@ -11,7 +11,7 @@ interface Engine {
   readonly groupCount: number;
   readonly groupNames: Readonly<Record<string, number>>;
   isWhole(text: string): boolean;
-  findAll(text: string): Iterable<Found>;
+  findAll(text: string): Iterable<PatternMatch>;
 }
 
 /**
@@ -180,7 +180,7 @@ const escaped = (text: string): string => text.replace(/[!-/:-@[-^`{-~]/g, '\\$&
  * Expands the group references in a replacement string. As in Java's `Matcher.appendReplacement`, a reference consumes
  * as many digits as still form a valid group number.
  */
-function expand(replacement: string, groups: Found['groups'], names: Engine['groupNames']): string {
+function expand(replacement: string, groups: PatternMatch['groups'], names: Engine['groupNames']): string {
   return replacement.replace(
     /\\([\s\S]?)|\$(?:\{(\w*)\}|(\d+)|)/g,
     (whole, kept?: string, name?: string, digits?: string) => {

@@ -1,6 +1,6 @@
 /** Fails one topic or partition of a request, and lets the broker handle the rest, as Kafka does. */
 import type { KafkaError } from '../../../protocol/errors.ts';
-import type { Intercepted } from '../../broker/dispatch/dispatcher.ts';
+import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
 import type { Around } from '../../broker/dispatch/running-request.ts';
 import type { FaultTarget } from './fault.ts';
 import { type Candidate, selectsPartition } from './selection.ts';
@@ -39,7 +39,7 @@ export interface EntryError {
 }
 
 export function failEntries(
-  { handler, context, broker }: Intercepted,
+  { handler, context, broker }: InterceptedRequest,
   candidate: Candidate,
   { target, error, applies }: EntryError,
 ): Around {

@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { Intercepted } from '../../broker/dispatch/dispatcher.ts';
+import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../../broker/handlers/handler.ts';
 import type { RequestContext } from '../../broker/handlers/request-context.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -69,7 +69,7 @@ export class Faults {
   }
 
   /** Applies the matching faults to an incoming request. See `Interceptor`. */
-  intercept(intercepted: Intercepted): Promise<void> | undefined {
+  intercept(intercepted: InterceptedRequest): Promise<void> | undefined {
     const { context, afterwards } = intercepted;
     if (this.#active.size === 0) return this.#held.get(context.session);
 
@@ -114,7 +114,7 @@ export class Faults {
     fault: EntryFault,
     request: AffectedRequest,
     candidate: Candidate,
-    intercepted: Intercepted,
+    intercepted: InterceptedRequest,
   ): void {
     if (fault.after === undefined) active.fire(request);
     const firesAfterwards = (): boolean => {
@@ -133,7 +133,7 @@ export class Faults {
   #applyToResponse(
     matching: readonly ActiveFault[],
     request: AffectedRequest,
-    { observed, context }: Intercepted,
+    { observed, context }: InterceptedRequest,
   ): Promise<void> | undefined {
     const summary = observed.summary();
     const [active] = matching.filter((each) => each.selection.matchesResponse(summary) && each.takesMatch());

@@ -1,7 +1,7 @@
 import type { RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import type { Intercepted } from '../../broker/dispatch/dispatcher.ts';
+import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
 import { didYouMean } from '../../common/collections/closest-name.ts';
 import type { FaultTarget } from './fault.ts';
 
@@ -27,7 +27,7 @@ const SELECTORS = {
 const MAX_SEEN = 10;
 
 /** An incremental fetch names only the partitions that have changed, so the others are taken from its session. */
-export function candidateOf({ observed, broker }: Intercepted): Candidate {
+export function candidateOf({ observed, broker }: InterceptedRequest): Candidate {
   const { api, client, groupId, transactionalId, ...named } = observed.summary();
   const ofSession = observed.is(FETCH) ? broker.fetchSessions.partitionsOf(observed.request) : [];
   const topics = [...named.topics, ...ofSession.map(({ topic }) => topic)];

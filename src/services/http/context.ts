@@ -14,7 +14,7 @@ import type { OpenCounts } from './observability/http-metrics.ts';
 import type { OperationRunner } from './operation-runner.ts';
 import type { Idempotence } from './produce/idempotence.ts';
 import type { UnfinishedProduce } from './produce/producers.ts';
-import type { Admitted } from './server/admission.ts';
+import type { Reservation } from './server/admission.ts';
 import type { Origins } from './server/origins.ts';
 
 export interface HttpContext {
@@ -54,9 +54,9 @@ export interface HttpContext {
    */
   outliving<T>(request: FastifyRequest, serve: (client: LocalClient) => Promise<T>): Promise<T>;
   /** Admits the request under the in-flight limits. Throws BROKER_NOT_AVAILABLE if a limit is reached. */
-  admit(request: FastifyRequest, bytes: number): Admitted;
+  admit(request: FastifyRequest, bytes: number): Reservation;
   /** Returns the reservation that the request holds against the in-flight limits. */
-  admitted(request: FastifyRequest): Admitted;
+  admitted(request: FastifyRequest): Reservation;
   /** Opens an account for messages that outlive the request, or that it streams. The caller must close it. */
   newMemoryOf(request: FastifyRequest): MessageMemory;
   /** Cached responses to requests with an `Idempotency-Key`. */

@@ -31,30 +31,30 @@ import type { InitAcl, InitSchema, InitState, InitTopic, InitUser } from './init
 import { withFileRecords } from './records-file.ts';
 import { type Path, placeIn, type Source } from './source.ts';
 
-export interface Declared {
+export interface InitDeclaration {
   /** Returns the source location of this declaration, or of a path within it, for use as an error message prefix. */
   place(...path: Path): string;
 }
 
-export interface DeclaredTopic extends Declared, NewTopic, SchemaChoices {
+export interface DeclaredTopic extends InitDeclaration, NewTopic, SchemaChoices {
   readonly records: readonly Message[];
 }
 
-export interface DeclaredSchema extends Declared, SchemaContent {
+export interface DeclaredSchema extends InitDeclaration, SchemaContent {
   readonly subject: string;
   readonly compatibility: string | undefined;
 }
 
 export interface Declarations {
   readonly topics: readonly DeclaredTopic[];
-  readonly configs: readonly (Declared & { readonly name: string; readonly value: string })[];
+  readonly configs: readonly (InitDeclaration & { readonly name: string; readonly value: string })[];
   readonly schemas: readonly DeclaredSchema[];
-  readonly users: readonly (Declared & {
+  readonly users: readonly (InitDeclaration & {
     readonly name: string;
     readonly password: string;
     readonly mechanisms: readonly ScramMechanism[];
   })[];
-  readonly acls: readonly (Declared & { readonly creations: Parameters<typeof createAcls>[1] })[];
+  readonly acls: readonly (InitDeclaration & { readonly creations: Parameters<typeof createAcls>[1] })[];
 }
 
 /**
@@ -64,7 +64,7 @@ export interface Declarations {
 export async function declarationsOf(source: Source): Promise<Declarations> {
   const { topics = [], configs = {}, schemas = [], users = [], acls = [] } = validated(source);
   const placeAt =
-    (...base: Path): Declared['place'] =>
+    (...base: Path): InitDeclaration['place'] =>
     (...path) =>
       placeIn(source, [...base, ...path]);
   for (const [kind, all] of Object.entries({ topics, users })) {
@@ -127,7 +127,7 @@ function matchingSchema(source: Source): InitState {
   throw new InitError(`${location}: ${invalid(validate.errors, 'the declared state').message}`);
 }
 
-function declaredTopic(topic: InitTopic, place: Declared['place']): DeclaredTopic {
+function declaredTopic(topic: InitTopic, place: InitDeclaration['place']): DeclaredTopic {
   const { name, partitions, replicationFactor, configs = {}, keySchema, valueSchema, records = [] } = topic;
   for (const key of Object.keys(configs)) {
     checked(
@@ -157,7 +157,11 @@ function declaredTopic(topic: InitTopic, place: Declared['place']): DeclaredTopi
   };
 }
 
-async function declaredSchema(given: InitSchema, place: Declared['place'], source: Source): Promise<DeclaredSchema> {
+async function declaredSchema(
+  given: InitSchema,
+  place: InitDeclaration['place'],
+  source: Source,
+): Promise<DeclaredSchema> {
   const { subject, schemaType = 'AVRO', schema, file, references = [], compatibility } = given;
   if ((schema === undefined) === (file === undefined)) throw new InitError(`${place()} needs either schema or file`);
   const inline = typeof schema === 'string' ? schema : JSON.stringify(schema);
@@ -165,7 +169,7 @@ async function declaredSchema(given: InitSchema, place: Declared['place'], sourc
   return { place, subject, schemaType, schema: text, references, compatibility };
 }
 
-async function declaredUser(user: InitUser, place: Declared['place'], source: Source) {
+async function declaredUser(user: InitUser, place: InitDeclaration['place'], source: Source) {
   const { name, password: inline, passwordFile: file, mechanisms } = user;
   if ((inline === undefined) === (file === undefined)) {
     throw new InitError(`${place()} needs either password or passwordFile`);
@@ -186,7 +190,7 @@ function readBeside(source: Source, file: string, place: () => string): Promise<
   });
 }
 
-function declaredAcl(acl: InitAcl, place: Declared['place']): Declarations['acls'][number] {
+function declaredAcl(acl: InitAcl, place: InitDeclaration['place']): Declarations['acls'][number] {
   const { principal, operations, patternType = 'LITERAL', permission = 'ALLOW', host = WILDCARD } = acl;
   const { resourceType, resourceName = resourceType === 'CLUSTER' ? CLUSTER_NAME : undefined } = acl;
   if (resourceName === undefined) throw new InitError(`${place()} needs a resourceName; use "*" for all`);

@@ -17,7 +17,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
-import { type Declarations, type Declared, type DeclaredTopic, declarationsOf } from './declarations.ts';
+import { type Declarations, type DeclaredTopic, declarationsOf, type InitDeclaration } from './declarations.ts';
 import type { InitState } from './init-state.ts';
 import { seedRecords } from './seed-records.ts';
 import { environmentSource, fileSource, objectSource } from './source.ts';
@@ -331,7 +331,7 @@ class InitRun {
   }
 
   /** Retries idempotent work while the cluster is forming, and prefixes errors with the location of the declaration. */
-  #step<T>({ place }: Declared, work: () => Promise<T>): Promise<T> {
+  #step<T>({ place }: InitDeclaration, work: () => Promise<T>): Promise<T> {
     const { clock } = this.#client.cluster.ports;
     const { expectsBrokers = false, signal } = this.#options;
     const startedMs = clock.monotonic();
@@ -356,7 +356,7 @@ class InitRun {
     return retry(clock, work, backoffMs, signal);
   }
 
-  #warnKept({ place }: Declared, difference: string): void {
+  #warnKept({ place }: InitDeclaration, difference: string): void {
     this.#logger.warn(
       {},
       `${place()}: ${difference}; leaving it unchanged, because declared state never modifies existing resources`,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ClientMetricTotals } from '../../../src/broker/metrics/client-metric-totals.ts';
-import { decodeMetrics, type Measured } from '../../../src/broker/metrics/otlp-metrics.ts';
+import { decodeMetrics, type MetricPoint } from '../../../src/broker/metrics/otlp-metrics.ts';
 
 /**
  * A `MetricsData` message serialized by the OpenTelemetry classes in Apache Kafka's client jar. It contains gauges,
@@ -29,7 +29,7 @@ function pushWith(attributes: readonly (readonly [key: string, value: string])[]
   return field(1, field(1, ...resource), field(2, field(2, field(1, 'm'), field(5, point))));
 }
 
-const plain = (measured: Measured) => ({ ...measured, attributes: Object.fromEntries(measured.attributes) });
+const plain = (measured: MetricPoint) => ({ ...measured, attributes: Object.fromEntries(measured.attributes) });
 
 describe('a client metrics payload', () => {
   it('is decoded into its gauges and sums', () => {
@@ -83,7 +83,7 @@ describe('a client metrics payload', () => {
 });
 
 describe('client metric totals', () => {
-  const sample = (change: Partial<Measured>): Measured => ({
+  const sample = (change: Partial<MetricPoint>): MetricPoint => ({
     name: 'm',
     kind: 'counter',
     isDelta: true,

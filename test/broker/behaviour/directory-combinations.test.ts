@@ -12,7 +12,15 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { cli } from '../../cli/commands/support.ts';
-import { type Disk, diskAt, machineWith, recordsOn, type Served, served, startOn } from '../../support/disks.ts';
+import {
+  type Disk,
+  diskAt,
+  machineWith,
+  type PartitionContents,
+  recordsOn,
+  served,
+  startOn,
+} from '../../support/disks.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isTried } from '../../support/long.ts';
 
@@ -77,7 +85,7 @@ type DiskName = (typeof DISKS)[number];
 
 describe('starting with different disks as log directories', () => {
   const disks = new Map<DiskName, Disk>();
-  let expected: Served;
+  let expected: PartitionContents;
 
   beforeAll(async () => {
     const { older, newer } = await twoRounds();

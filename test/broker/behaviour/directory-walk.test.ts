@@ -6,7 +6,15 @@
 import { expect, it } from 'vitest';
 import { Broker } from '../../../src/broker/node/broker.ts';
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
-import { type Disk, diskAt, machineWith, recordsOn, type Served, served, startOn } from '../../support/disks.ts';
+import {
+  type Disk,
+  diskAt,
+  machineWith,
+  type PartitionContents,
+  recordsOn,
+  served,
+  startOn,
+} from '../../support/disks.ts';
 
 const PLACES = ['/first', '/second', '/third'];
 const STEPS = 7;
@@ -82,7 +90,7 @@ class Life {
     names: readonly string[],
     settings: Record<string, string>,
     written = new Map<string, Set<string>>(),
-  ): Promise<Served | undefined> {
+  ): Promise<PartitionContents | undefined> {
     const disks = names.map((name) => this.#disks.get(name) ?? this.#copies.get(name)!);
     const fs = await machineWith(new Map(disks.map((disk, index) => [PLACES[index]!, disk])));
     const dirs = PLACES.slice(0, names.length);
@@ -105,7 +113,7 @@ class Life {
     return now;
   }
 
-  async #write(broker: Broker, partitions: Served, written: Map<string, Set<string>>): Promise<void> {
+  async #write(broker: Broker, partitions: PartitionContents, written: Map<string, Set<string>>): Promise<void> {
     const client = broker.localClient();
     const topic = `t${Math.floor(this.#random.float() * TOPICS)}`;
     if (!partitions.has(`${topic}-0`)) {

@@ -11,7 +11,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { type Field, type Fields, inVersions, versionRange } from '../../../protocol/schema/table.ts';
-import { Served } from '../../../src/broker/dispatch/running-request.ts';
+import { ListenerApi } from '../../../src/broker/dispatch/running-request.ts';
 import { sharedHttp } from '../../services/http/support.ts';
 import { Client } from '../../services/http/websocket-client.ts';
 import * as api from '../../support/apis.ts';
@@ -113,8 +113,8 @@ describe('hash collision defenses in the Kafka protocol', () => {
 
   test('a request with megabytes of long names is decoded in time slices, and its response is encoded in time slices', async () => {
     const { client } = await withTopic();
-    const decode = vi.spyOn(Served.prototype, 'decodeInSlices');
-    const encode = vi.spyOn(Served.prototype, 'encodeInSlices');
+    const decode = vi.spyOn(ListenerApi.prototype, 'decodeInSlices');
+    const encode = vi.spyOn(ListenerApi.prototype, 'encodeInSlices');
     onTestFinished(() => void vi.restoreAllMocks());
     const topics = Array.from({ length: 400 }, (_, i) => ({ name: LONG + i }));
     expect((await client.request(api.metadata, 12, { topics })).topics).toHaveLength(400);

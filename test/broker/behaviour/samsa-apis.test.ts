@@ -97,13 +97,13 @@ test('a report of a megabyte arrives in full', async () => {
 
 test('status reports keep their unknown, absent and fractional values', () => {
   const mirror = { name: 'm', source: 'a:1', problem: null, partitions: 2, lag: null, topics: [], sync: null };
-  const account = { copied: { groups: 1, acls: 2, subjects: 3, delayedMessages: 4 }, notCopied: ['users'] };
+  const summary = { copied: { groups: 1, acls: 2, subjects: 3, delayedMessages: 4 }, notCopied: ['users'] };
   const reports = {
     limits: [
       { status: 'ok', text: 'a' },
       { status: 'problem', text: 'b', advice: 'c', topics: [], cause: 'd', isConsequence: true },
     ],
-    mirrors: [mirror, { ...mirror, lag: 0, topics: [{ topic: 't', lag: null, problem: 'p' }], account }],
+    mirrors: [mirror, { ...mirror, lag: 0, topics: [{ topic: 't', lag: null, problem: 'p' }], summary }],
     tier: {
       remoteBytes: [['t', 2 ** 40]],
       failure: { partitions: 1, topics: ['t'], sinceMs: 0.5, reason: 'r', waitingBytes: 0 },

@@ -25,7 +25,7 @@ const membership = (changes: Partial<E.Membership> = {}): E.Membership => {
 const member = (changes: Partial<E.MemberView> = {}): E.MemberView => {
   return { memberId: 'm', client: billing, topics: ['orders'], partitions: [ORDERS], ...changes };
 };
-const read = (changes: Partial<E.Read> = {}): E.Read => ({
+const read = (changes: Partial<E.FetchHistory> = {}): E.FetchHistory => ({
   client: billing,
   firstOffset: 0,
   firstMs: ago(30),
@@ -120,7 +120,7 @@ const similar = new Map([['odrers', 'orders']]);
 const other = (topics: string[], partitions: E.MemberView['partitions']) => ({
   members: [member(), member({ memberId: 'n', client: shop, topics, partitions })],
 });
-const blocked = (isConnected: boolean, seconds = 6, changes: Partial<E.Read> = {}): Changes => ({
+const blocked = (isConnected: boolean, seconds = 6, changes: Partial<E.FetchHistory> = {}): Changes => ({
   log: {
     highWatermark: 20,
     transaction: {
@@ -214,7 +214,7 @@ const failure = (error: E.Failure['error'], count = 1, seconds = 0, changes: Par
 const waiting = (
   seconds: number,
   committed: number | null,
-  reading: Partial<E.Read> = {},
+  reading: Partial<E.FetchHistory> = {},
   changes: Partial<E.Membership> = {},
 ) => {
   const start = { member: membership({ joinedMs: ago(seconds), progressMs: ago(seconds), ...changes }) };
@@ -225,7 +225,7 @@ const waiting = (
   };
   return { committed, start, log: { reads: [read({ ...times, ...reading })] } } satisfies Changes;
 };
-const gone = (committed: number | null, end: E.Membership['end'], reading: Partial<E.Read> = {}): Changes => ({
+const gone = (committed: number | null, end: E.Membership['end'], reading: Partial<E.FetchHistory> = {}): Changes => ({
   ...waiting(
     20,
     committed,
@@ -514,7 +514,7 @@ test('every code has a case above and a section in the docs', () => {
 });
 
 describe('a partition that is read again and again', () => {
-  const partitionOf = (topic: string, reads: E.Read[], progressMs = ago(20)): E.GroupPartition => {
+  const partitionOf = (topic: string, reads: E.FetchHistory[], progressMs = ago(20)): E.GroupPartition => {
     const start = {
       member: membership({ progressMs }),
       offset: 2,

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { type Traced, TraceLog } from '../../../src/broker/diagnostics/trace.ts';
+import { type TraceEntry, TraceLog } from '../../../src/broker/diagnostics/trace.ts';
 
 /** A request of 30,065 bytes in JSON, with characters of one to four bytes. The log needs no other fields. */
 const request = (number: number) =>
-  ({ api: 'Produce', topics: [`${number}${'aé€😀'.repeat(3000)}`], partitions: [] }) as unknown as Traced;
+  ({ api: 'Produce', topics: [`${number}${'aé€😀'.repeat(3000)}`], partitions: [] }) as unknown as TraceEntry;
 
 it('keeps the latest 8 MiB of requests intact while its buffer is reused, and reports the rest as a gap', () => {
   const log = new TraceLog();

@@ -8,7 +8,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/samsa/scheduling.ts';
 import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
-import { Scheduling } from '../../../src/broker/scheduler/decisions.ts';
+import { ScheduleOperation } from '../../../src/broker/scheduler/decisions.ts';
 import type { SchedulerRequest } from '../../../src/broker/scheduler/records.ts';
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { SchedulerState } from '../../../src/broker/scheduler/scheduler-state.ts';
@@ -74,7 +74,7 @@ test("one user's open transactions cannot hold any number of delayed messages", 
   const position = { producerEpoch: 0, baseSequence: 0 };
   const request = { ...target, ...position, batch, transactionalId: 't' };
   const schedule = (producerId: number, owner: string) => () =>
-    new Scheduling({ ...request, producerId, owner } as SchedulerRequest).step({
+    new ScheduleOperation({ ...request, producerId, owner } as SchedulerRequest).step({
       state,
       nowMs: 0,
       random: systemRandom,
@@ -207,8 +207,8 @@ test.each([
   ['600', 'POLICY_VIOLATION'],
 ] as const)('resuming a partly stored batch may exceed a limit of %s only so far (%s)', async (limit, error) => {
   const broker = await start({ 'samsa.scheduler.max.messages': limit });
-  const { step } = Scheduling.prototype;
-  const steps = vi.spyOn(Scheduling.prototype, 'step');
+  const { step } = ScheduleOperation.prototype;
+  const steps = vi.spyOn(ScheduleOperation.prototype, 'step');
   onTestFinished(() => steps.mockRestore());
   // The first step stores 500 messages.
   steps.mockImplementationOnce(step).mockImplementationOnce(() => {
@@ -226,8 +226,8 @@ test.each([
   ['the next batch of the same send', [3000]],
 ])('a refused batch that is partly stored is not mistaken for %s', async (_, lengths) => {
   const broker = await start();
-  const { step } = Scheduling.prototype;
-  const steps = vi.spyOn(Scheduling.prototype, 'step');
+  const { step } = ScheduleOperation.prototype;
+  const steps = vi.spyOn(ScheduleOperation.prototype, 'step');
   onTestFinished(() => steps.mockRestore());
   steps.mockImplementationOnce(step).mockImplementationOnce(() => {
     throw new KafkaError('POLICY_VIOLATION', 'no room for the rest');
@@ -251,7 +251,7 @@ test('a producer can schedule rarely among billions of ordinary records', () => 
   const batch = buildBatch([recordWith({ 'samsa-delay-ms': '1' })]);
   const request = { topicId: 'A'.repeat(22), partition: 0, producerId: 7, producerEpoch: 0, owner: 'alice', batch };
   const schedule = (baseSequence: number): void => {
-    const scheduling = new Scheduling({ ...request, baseSequence, transactionalId: null } as SchedulerRequest);
+    const scheduling = new ScheduleOperation({ ...request, baseSequence, transactionalId: null } as SchedulerRequest);
     for (const record of scheduling.step(situation).records) state.replay(0, -1, record);
   };
   for (let i = 0; i < 40; i++) {

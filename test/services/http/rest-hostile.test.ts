@@ -2,7 +2,7 @@ import { request as httpRequest } from 'node:http';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import { ConsumerInstance } from '../../../src/services/http/rest-proxy/v2/consumer-instance.ts';
-import { Admission, type Admitted } from '../../../src/services/http/server/admission.ts';
+import { Admission, type Reservation } from '../../../src/services/http/server/admission.ts';
 import { eventually } from '../../support/eventually.ts';
 import { sharedHttp } from './support.ts';
 
@@ -128,7 +128,7 @@ test("a request that waits for its consumer instance stays charged after its cli
   request.end('{"partitions":[]}');
   await expect.poll(() => assign.mock.calls.length > 0).toBe(true);
   const admission = admit.mock.contexts[0] as Admission;
-  const share: Admitted = admit.mock.results[0]!.value;
+  const share: Reservation = admit.mock.results[0]!.value;
   request.destroy();
   // This is what the server does once it notices the disconnect.
   share.release();

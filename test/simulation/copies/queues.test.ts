@@ -107,7 +107,7 @@ describe.each(['restore', 'mirror'] as const)('after a %s', (how) => {
     expect(notCopied).toContainEqual(expect.stringContaining('1 delayed message'));
   });
 
-  it("the account names the queue's topics that were not selected", async () => {
+  it("the summary names the queue's topics that were not selected", async () => {
     const { world, old, fresh } = await start();
     await (how === 'restore' ? world.backUp(old) : world.mirror(old, fresh, { topics: ['jobs'] }));
     const { notCopied } = await (how === 'restore' ? world.restore(fresh, { topics: ['jobs'] }) : world.promote(fresh));

@@ -86,7 +86,7 @@ it.each(['restarts', 'has stopped the mirror'])(
   },
 );
 
-it('a queue that has had workers in the destination is not rewound, and the account says so', async () => {
+it('a queue that has had workers in the destination is not rewound, and the summary says so', async () => {
   const { world, old, fresh } = await start();
   await world.createQueue(old);
   await world.finish(old.jobs.add('a'));

@@ -31,7 +31,7 @@ interface Bounds {
   readonly ends: ReadonlyMap<string, number>;
 }
 
-interface Served {
+interface ReadResult {
   readonly start: number;
   readonly end: number;
   /** The offset of each record that was read. */
@@ -155,7 +155,7 @@ export class Checker {
   }
 
   /** A producer that repeats its last batch must not create duplicates. */
-  async #checkRetry(place: PartitionLedger, { offsets }: Served): Promise<void> {
+  async #checkRetry(place: PartitionLedger, { offsets }: ReadResult): Promise<void> {
     const batch = place.lastBatch;
     const offset = batch === undefined ? undefined : offsets.get(batch.records[0]!);
     if (batch === undefined || offset === undefined) {
@@ -168,7 +168,7 @@ export class Checker {
   }
 
   /** Whether compaction explains the absence of a record without changing what a consumer computes for its key. */
-  #isCompactedAway({ topic, records }: PartitionLedger, record: SentRecord, { offsets, corrupt }: Served): boolean {
+  #isCompactedAway({ topic, records }: PartitionLedger, record: SentRecord, { offsets, corrupt }: ReadResult): boolean {
     if (!this.#ledger.topics.get(topic)!.wasCompacted) return false;
     const mayCount = ({ transaction }: SentRecord): boolean =>
       transaction === undefined || this.#ledger.transactions[transaction] !== 'aborted';
@@ -204,12 +204,12 @@ export class Checker {
     return { ends, starts: await listOffsets(this.#client, places, EARLIEST_TIMESTAMP) };
   }
 
-  async #read(place: PartitionLedger, isolation: Isolation, { starts, ends }: Bounds): Promise<Served> {
+  async #read(place: PartitionLedger, isolation: Isolation, { starts, ends }: Bounds): Promise<ReadResult> {
     const { topic, partition } = place;
     const name = partitionName(place);
     const start = starts.get(name)!;
     const end = ends.get(name)!;
-    const served: Served = { start, end, offsets: new Map(), corrupt: new Set() };
+    const served: ReadResult = { start, end, offsets: new Map(), corrupt: new Set() };
     const byTimestamp = new Map(place.records.map((record) => [record.timestamp, record]));
     const fetcher = new Fetcher(this.#client);
     for (let offset = start; offset < end; ) {

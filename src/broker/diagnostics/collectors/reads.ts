@@ -8,7 +8,7 @@ import type { MessagePart } from '../../../../protocol/wire/message-part.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ExchangeOf } from '../../dispatch/observation.ts';
 import type { TopicImage } from '../../metadata/image/image.ts';
-import { RECENT_MS, type Read, type TopicReader } from '../evidence.ts';
+import { type FetchHistory, RECENT_MS, type TopicReader } from '../evidence.ts';
 import { type DiagnosticsPorts, topicOf } from '../ports.ts';
 import type { Link } from './clients.ts';
 import { recent } from './recent.ts';
@@ -19,12 +19,12 @@ const MAX_READS_PER_CLIENT = 2000;
 /** Reads are kept after their connection closes, to detect a consumer that keeps restarting. */
 const MAX_CLOSED = 200;
 const CLOSED_MS = 10 * 60_000;
-/** Entries of `Read.offers` are merged within this interval, so that a full list covers the longest wait of any detector. */
+/** Entries of `FetchHistory.offers` are merged within this interval, so that a full list covers the longest wait of any detector. */
 const OFFER_SPACING_MS = 15_000;
 const MAX_OFFERS = 8;
 
 /** The reads of one connection, keyed by topic ID and partition. */
-type Reads = Map<string, Map<number, Read>>;
+type Reads = Map<string, Map<number, FetchHistory>>;
 
 /** Follows what each connection fetches. This runs for every Fetch, so it allocates only when something changes. */
 export class ReadCollector {
@@ -33,7 +33,7 @@ export class ReadCollector {
   /** Oldest first. */
   readonly #closed = new Set<Reads>();
   #count = 0;
-  #counts = new WeakMap<Read['client'], number>();
+  #counts = new WeakMap<FetchHistory['client'], number>();
   /** The latest offset that each client was last given, by client and partition. */
   readonly #latest = recent<string, number>(5000);
 
@@ -90,7 +90,7 @@ export class ReadCollector {
     return hasError;
   }
 
-  #begin(link: Link, topic: TopicImage, partition: number, offset: number, nowMs: number): Read | undefined {
+  #begin(link: Link, topic: TopicImage, partition: number, offset: number, nowMs: number): FetchHistory | undefined {
     const { client } = link;
     const ofClient = this.#counts.get(client.sender) ?? 0;
     if (ofClient >= MAX_READS_PER_CLIENT) return undefined;
@@ -100,7 +100,7 @@ export class ReadCollector {
     if (log === undefined || this.#count >= MAX_READS) return undefined;
 
     const isAtLatest = this.#latest.get(latestKey(link, topic, partition)) === offset;
-    const read: Read = {
+    const read: FetchHistory = {
       client: client.sender,
       firstOffset: offset,
       firstMs: nowMs,
@@ -126,7 +126,7 @@ export class ReadCollector {
     return read;
   }
 
-  #outOfRange(read: Read, topic: TopicImage, partition: number, atMs: number): void {
+  #outOfRange(read: FetchHistory, topic: TopicImage, partition: number, atMs: number): void {
     const logStartOffset = this.#ports.replicas.find(topic.name, partition)?.log.logStartOffset ?? 0;
     if (read.offset >= logStartOffset) return;
     // A consumer that seeks back to deleted records has not missed them.
@@ -174,12 +174,12 @@ export class ReadCollector {
   }
 
   /** The reads of open and recently closed connections, by `partitionKey`. */
-  byPartition(nowMs: number): Map<string, Read[]> {
+  byPartition(nowMs: number): Map<string, FetchHistory[]> {
     for (const [link, reads] of this.#open) {
       for (const read of each(reads)) read.fetchedMs = link.fetchedMs;
     }
 
-    const found = new Map<string, Read[]>();
+    const found = new Map<string, FetchHistory[]>();
     for (const reads of [...this.#closed, ...this.#open.values()]) {
       for (const [topicId, partitions] of reads) {
         for (const [partition, read] of partitions) {
@@ -211,14 +211,14 @@ export class ReadCollector {
   }
 }
 
-function delivered(read: Read, endOffset: number, atMs: number): void {
+function delivered(read: FetchHistory, endOffset: number, atMs: number): void {
   if (read.offset <= read.deliveredOffset) recordRewind(read, atMs);
   recordOffer(read, endOffset, atMs);
   read.deliveredOffset = read.offset;
   read.firstDeliveryMs ??= atMs;
 }
 
-function recordRewind(read: Read, atMs: number): void {
+function recordRewind(read: FetchHistory, atMs: number): void {
   const { offset, rewind } = read;
   const isRepeat = rewind !== null && rewind.offset === offset && atMs - rewind.atMs < RECENT_MS;
   const count = isRepeat ? rewind.count + 1 : 1;
@@ -226,7 +226,7 @@ function recordRewind(read: Read, atMs: number): void {
   read.rewind = { offset, count, atMs, intervalMs };
 }
 
-function recordOffer({ offers }: Read, endOffset: number, atMs: number): void {
+function recordOffer({ offers }: FetchHistory, endOffset: number, atMs: number): void {
   const last = offers.at(-1);
   const hasAdvanced = last === undefined || endOffset > last.endOffset;
   if (!hasAdvanced) return;
@@ -241,7 +241,7 @@ function recordOffer({ offers }: Read, endOffset: number, atMs: number): void {
   }
 }
 
-function firstCompressed(records: Buffer | readonly MessagePart[]): Read['compressed'] {
+function firstCompressed(records: Buffer | readonly MessagePart[]): FetchHistory['compressed'] {
   try {
     for (const part of [records].flat()) {
       if (!Buffer.isBuffer(part)) continue;
@@ -260,7 +260,7 @@ function latestKey({ client }: Link, { id: topicId }: TopicImage, partition: num
   return `${client.key}${partitionKey({ topicId, partition })}`;
 }
 
-function* each(reads: Reads): Generator<Read> {
+function* each(reads: Reads): Generator<FetchHistory> {
   for (const partitions of reads.values()) yield* partitions.values();
 }
 

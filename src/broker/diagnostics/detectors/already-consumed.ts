@@ -1,7 +1,7 @@
 import { shellCommand } from '../../../common/collections/wording.ts';
 import { type Evidence, type GroupPartition, type GroupView, RECENT_MS } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found } from './detector.ts';
+import { type Detection, type Detector, found } from './detector.ts';
 
 /** A consumer is reported for this long after it has joined. */
 const REPORTED_MS = 10 * RECENT_MS;
@@ -32,7 +32,7 @@ function hasResumedAtEnd({ start, log, committed }: GroupPartition): boolean {
   return isAtEnd && start.offset === (committed ?? -1);
 }
 
-function describe({ groupId }: GroupView, { topic, start }: GroupPartition): Found {
+function describe({ groupId }: GroupView, { topic, start }: GroupPartition): Detection {
   const { client } = start!.member;
   const terms = termsOf(client);
   const reset = shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`;

@@ -1,7 +1,7 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { BlockedQueue } from '../evidence.ts';
-import { type Detector, type Found, found, seconds, showRecord, stallMs } from './detector.ts';
+import { type Detection, type Detector, found, seconds, showRecord, stallMs } from './detector.ts';
 
 /** One unfinished record keeps a share partition from delivering more, although its workers are idle. */
 export const blockedQueue: Detector = (evidence) =>
@@ -9,7 +9,7 @@ export const blockedQueue: Detector = (evidence) =>
     .filter(({ sinceMs }) => evidence.nowMs - sinceMs >= stallMs(evidence))
     .map((queue) => describe(queue, evidence.nowMs));
 
-function describe({ groupId, sinceMs, maxLocks, waiting, ...record }: BlockedQueue, nowMs: number): Found {
+function describe({ groupId, sinceMs, maxLocks, waiting, ...record }: BlockedQueue, nowMs: number): Detection {
   const command = shellCommand`samsa config set group ${groupId} share.partition.max.record.locks=4000`;
   const raise = maxLocks < 4000 ? ` To wait less often, run: ${command}.` : '';
 

@@ -1,6 +1,6 @@
 import type { GroupPartition } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found } from './detector.ts';
+import { type Detection, type Detector, found } from './detector.ts';
 
 const MIN_PER_SECOND = 40;
 /** On a slow link, the commits themselves limit the rate, so a group that is falling behind has a lower threshold. */
@@ -31,7 +31,7 @@ function assignedLag(partitions: readonly GroupPartition[]): number {
   return lag;
 }
 
-function describe(groupId: string, client: Sender, perSecond: number): Found {
+function describe(groupId: string, client: Sender, perSecond: number): Detection {
   const text =
     `${nameOf(client)} in group ${groupId} commits after every record, ${Math.round(perSecond)} times per second. ` +
     'Each commit is a round trip and a replicated write.';

@@ -1,8 +1,8 @@
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
-import { type GroupPartition, type GroupView, type PartitionView, RECENT_MS, type Read } from '../evidence.ts';
+import { type FetchHistory, type GroupPartition, type GroupView, type PartitionView, RECENT_MS } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
-import { type Detector, type Found, found, withMemberReads } from './detector.ts';
+import { type Detection, type Detector, found, withMemberReads } from './detector.ts';
 
 /** A loss cannot be undone, so it is reported for longer than other events. */
 const LOSS_MS = 10 * RECENT_MS;
@@ -14,7 +14,12 @@ export const deletedBeforeRead: Detector = ({ groups, troubled, nowMs }) => [
   ...troubled.flatMap((log) => ofReaders(log, nowMs)),
 ];
 
-function ofGroup(group: GroupView, partition: GroupPartition, reads: readonly Read[], nowMs: number): Found[] {
+function ofGroup(
+  group: GroupView,
+  partition: GroupPartition,
+  reads: readonly FetchHistory[],
+  nowMs: number,
+): Detection[] {
   const { groupId, members, isStable } = group;
   const { committed, log, start } = partition;
   const skip = reads
@@ -37,7 +42,7 @@ function ofGroup(group: GroupView, partition: GroupPartition, reads: readonly Re
 }
 
 /** This covers consumers that assign partitions manually. Where a group has the same finding, that one is kept. */
-function ofReaders(log: PartitionView, nowMs: number): Found[] {
+function ofReaders(log: PartitionView, nowMs: number): Detection[] {
   return log.reads.flatMap(({ client, outOfRange: skip }) => {
     if (!skip?.wasReading || nowMs - skip.atMs >= LOSS_MS) return [];
     return ofDeletedRange(log, skip.offset, skip.logStartOffset, { kind: 'certain', groupId: null, client });
@@ -50,7 +55,7 @@ interface Loss {
   readonly client?: Sender;
 }
 
-function ofDeletedRange(partition: TopicPartition, from: number, to: number, loss: Loss): Found[] {
+function ofDeletedRange(partition: TopicPartition, from: number, to: number, loss: Loss): Detection[] {
   // A single offset may be a transaction marker.
   if (to - from < 2) return [];
 
@@ -64,8 +69,8 @@ function describe(
   from: number,
   to: number,
   { kind, groupId, client }: Loss,
-  status: Found['status'],
-): Found {
+  status: Detection['status'],
+): Detection {
   const who = groupId === null ? nameOf(client!) : `Group ${groupId}`;
   const name = partitionName({ topic, partition });
   const records = `${count(to - from, 'record')} of ${name} (offsets ${from} to ${to - 1})`;

@@ -4,7 +4,7 @@ import { alreadyConsumed } from './already-consumed.ts';
 import { blockedQueue } from './blocked-queue.ts';
 import { commitPerRecord } from './commit-per-record.ts';
 import { deletedBeforeRead } from './deleted-before-read.ts';
-import type { Detector, Found } from './detector.ts';
+import type { Detection, Detector } from './detector.ts';
 import { expiredTimestamp } from './expired-timestamp.ts';
 import { idleConsumers } from './idle-consumers.ts';
 import { keySplit } from './key-split.ts';
@@ -71,9 +71,9 @@ const CAUSES: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
 /** Keeps the findings of one code from crowding out the others. */
 const MAX_PER_DETECTOR = 50;
 
-export function detect(evidence: Evidence): Found[] {
+export function detect(evidence: Evidence): Detection[] {
   const all = DETECTORS.flatMap((detector) => mergeFindings(detector(evidence)).slice(0, MAX_PER_DETECTOR));
-  const isExplained = ({ code, groupId }: Found): boolean =>
+  const isExplained = ({ code, groupId }: Detection): boolean =>
     all.some((other) => other.groupId === groupId && CAUSES[code]?.includes(other.code));
   return mergeFindings(all.filter((finding) => !isExplained(finding)));
 }

@@ -5,7 +5,7 @@
 import type { ApplicationFinding } from '../../../../protocol/samsa/diagnostics.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { shellCommand, someOf } from '../../../common/collections/wording.ts';
-import type { Evidence, GroupPartition, GroupView, Incident, Read } from '../evidence.ts';
+import type { Evidence, FetchHistory, GroupPartition, GroupView, Incident } from '../evidence.ts';
 import { isSameClient, type Sender } from '../libraries.ts';
 
 /** The first uncommitted offset of a consumer that is no longer running. */
@@ -18,8 +18,8 @@ export interface Stop extends TopicPartition {
 }
 
 /** `stops` is set only at the end of a test, which then looks for malformed records there (ADR 0135). */
-export type Found = Omit<ApplicationFinding, 'sinceMs'> & { readonly stops?: readonly Stop[] };
-export type Detector = (evidence: Evidence) => Found[];
+export type Detection = Omit<ApplicationFinding, 'sinceMs'> & { readonly stops?: readonly Stop[] };
+export type Detector = (evidence: Evidence) => Detection[];
 
 type Subject = 'groupId' | 'transactionalId' | 'topic' | 'partition' | 'offset' | 'topics';
 
@@ -34,8 +34,8 @@ export const UNCOMMITTED_MS = 12_000;
 
 export function found(
   client: Sender | undefined,
-  fields: Pick<Found, 'code' | 'status' | 'text' | 'advice'> & Partial<Pick<Found, Subject>>,
-): Found {
+  fields: Pick<Detection, 'code' | 'status' | 'text' | 'advice'> & Partial<Pick<Detection, Subject>>,
+): Detection {
   const { groupId = null, transactionalId = null, topic = null, partition = null, offset = null } = fields;
   const { code, status, text, advice, topics = topic === null ? [] : [topic] } = fields;
   const { clientId = null, library = null } = client ?? {};
@@ -49,7 +49,7 @@ export function incidentsOf<Kind extends Incident['kind']>({ incidents }: Eviden
 }
 
 /** The open connections on which the partition's owner may be fetching it. */
-export function ownerReads({ owner, log }: GroupPartition): Read[] {
+export function ownerReads({ owner, log }: GroupPartition): FetchHistory[] {
   if (owner === undefined || log === undefined) return [];
   return log.reads.filter(({ client, closedMs }) => closedMs === null && isSameClient(client, owner.client));
 }
@@ -58,13 +58,13 @@ export function ownerReads({ owner, log }: GroupPartition): Read[] {
  * Pairs each partition with the reads of the group's current and recent members. Other applications with the same
  * client ID are included.
  */
-export function withMemberReads({ history, partitions }: GroupView): (readonly [GroupPartition, Read[]])[] {
+export function withMemberReads({ history, partitions }: GroupView): (readonly [GroupPartition, FetchHistory[]])[] {
   const keyOf = ({ client }: { readonly client: Sender }): string => `${client.host} ${client.clientId}`;
   const members = new Set(history.memberships.map(keyOf));
   return partitions.map((each) => [each, each.log?.reads.filter((read) => members.has(keyOf(read))) ?? []] as const);
 }
 
-export function isFetching({ fetchedMs }: Read, nowMs: number, withinMs = UNCOMMITTED_MS - SKEW_MS): boolean {
+export function isFetching({ fetchedMs }: FetchHistory, nowMs: number, withinMs = UNCOMMITTED_MS - SKEW_MS): boolean {
   return nowMs - fetchedMs < withinMs;
 }
 

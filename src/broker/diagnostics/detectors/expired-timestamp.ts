@@ -1,6 +1,6 @@
 import { shellCommand } from '../../../common/collections/wording.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, type Found, found, type IncidentOf, incidentsOf } from './detector.ts';
+import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
 
 /** Records arrive already older than their topic's retention. A replay of old events may intend that. */
 export const expiredTimestamp: Detector = (evidence) =>
@@ -11,7 +11,7 @@ function looksLikeSeconds(timestamp: number): boolean {
   return String(timestamp).length === 10;
 }
 
-function describe({ client, topic, timestamp, retentionMs }: IncidentOf<'expired'>, isInSeconds: boolean): Found {
+function describe({ client, topic, timestamp, retentionMs }: IncidentOf<'expired'>, isInSeconds: boolean): Detection {
   const date = new Date(timestamp).toISOString();
   const text =
     `${nameOf(client)} wrote to ${topic} with the timestamp ${timestamp}, which is ${date}. ` +

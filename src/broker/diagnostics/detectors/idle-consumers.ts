@@ -1,7 +1,7 @@
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { GroupView, MemberView } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, type Found, found, isSettled, MAX_TOPICS, some } from './detector.ts';
+import { type Detection, type Detector, found, isSettled, MAX_TOPICS, some } from './detector.ts';
 
 /** A group has more members than its topics have partitions. The extra members may be standbys. */
 export const idleConsumers: Detector = (evidence) =>
@@ -25,7 +25,7 @@ function describe(
   topics: string[],
   maxPartitions: number,
   needed: number,
-): Found {
+): Detection {
   const { client } = idle[0]!;
   const topic = topics[0]!;
   const has = topics.length === 1 ? 'has only' : 'have at most';

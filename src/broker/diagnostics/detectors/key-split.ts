@@ -1,7 +1,7 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import type { KeySample } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, showRecord } from './detector.ts';
+import { type Detection, type Detector, found, showRecord } from './detector.ts';
 
 /**
  * Two producers send one key to different partitions. It is a warning if each follows a well-known hash function, as
@@ -15,7 +15,7 @@ export const keySplit: Detector = ({ keys, partitionCount }) => {
 
 type Producer = ReturnType<typeof combined>;
 
-function ofTopic(topic: string, samples: readonly KeySample[]): Found | undefined {
+function ofTopic(topic: string, samples: readonly KeySample[]): Detection | undefined {
   // In a cluster, each leader has a part of a producer's sample.
   const byClient = groupByTopic(samples.map((each) => [JSON.stringify(each.client), each] as const));
   const producers = byClient.map(([, parts]) => combined(parts)).filter(({ isSpreading }) => !isSpreading);
@@ -47,7 +47,13 @@ function findSplitKey(usual: Producer, other: Producer): number | undefined {
   return undefined;
 }
 
-function describe(topic: string, usual: Producer, other: Producer, keyHash: number, status: Found['status']): Found {
+function describe(
+  topic: string,
+  usual: Producer,
+  other: Producer,
+  keyHash: number,
+  status: Detection['status'],
+): Detection {
   const here = usual.keys.get(keyHash)!;
   const there = other.keys.get(keyHash)!;
 

@@ -1,7 +1,7 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import type { GroupPartition, GroupView, Read } from '../evidence.ts';
+import type { FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
-import { type Detector, type Found, found, withMemberReads } from './detector.ts';
+import { type Detection, type Detector, found, withMemberReads } from './detector.ts';
 
 /** kafkajs has left its group at the first batch that needs a codec plugin, without processing or retrying it. */
 export const missingCodec: Detector = ({ groups, isFinal }) =>
@@ -19,7 +19,7 @@ export const missingCodec: Detector = ({ groups, isFinal }) =>
 /** The first batch that needs a codec plugin, of those that one connection has received from a partition. */
 interface Batch {
   readonly partition: GroupPartition;
-  readonly read: Read;
+  readonly read: FetchHistory;
   readonly offset: number;
   readonly codec: string;
 }
@@ -40,8 +40,8 @@ function describe(
   groupId: string,
   client: Sender,
   { partition, offset, codec }: Batch,
-  status: Found['status'],
-): Found {
+  status: Detection['status'],
+): Detection {
   const text =
     `${nameOf(client)} has left group ${groupId} on receiving offset ${offset} of ${partitionName(partition)}, ` +
     `which is compressed with ${codec}. ` +

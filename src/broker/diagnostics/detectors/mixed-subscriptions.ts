@@ -1,6 +1,6 @@
 import type { MemberView } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, isSettled, MAX_TOPICS, some } from './detector.ts';
+import { type Detection, type Detector, found, isSettled, MAX_TOPICS, some } from './detector.ts';
 
 /**
  * The members of a group subscribe to different topics. Most assignors support that, and it happens during deployments,
@@ -40,7 +40,7 @@ function countReadPartitions(members: readonly MemberView[]): Map<string, number
 
 type Subscription = { readonly client: Sender; readonly names: readonly string[] };
 
-function describe(groupId: string, first: Subscription, other: Subscription, unread: readonly string[]): Found {
+function describe(groupId: string, first: Subscription, other: Subscription, unread: readonly string[]): Detection {
   const status = unread.length === 0 ? 'note' : 'warning';
   const topics = [...new Set([first.names, other.names, unread].flatMap((names) => names.slice(0, MAX_TOPICS)))];
 

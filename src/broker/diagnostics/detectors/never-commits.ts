@@ -1,8 +1,8 @@
-import type { GroupPartition, Read, Start } from '../evidence.ts';
+import type { FetchHistory, GroupPartition, Start } from '../evidence.ts';
 import { fetchesInBackground, nameOf, type Sender, termsOf } from '../libraries.ts';
 import {
+  type Detection,
   type Detector,
-  type Found,
   found,
   isFetching,
   ownerReads,
@@ -24,7 +24,7 @@ export const neverCommits: Detector = ({ groups, nowMs }) =>
     return [];
   });
 
-function ofPartition(groupId: string, partition: GroupPartition, nowMs: number): Found | undefined {
+function ofPartition(groupId: string, partition: GroupPartition, nowMs: number): Detection | undefined {
   const { start, owner, topic } = partition;
   if (start === undefined || owner === undefined || nowMs - start.atMs < UNCOMMITTED_MS) return undefined;
 
@@ -41,7 +41,7 @@ function ofPartition(groupId: string, partition: GroupPartition, nowMs: number):
   return describe(groupId, topic, owner.client, forMs);
 }
 
-function isCommitOverdue(read: Read, start: Start, { log }: GroupPartition, nowMs: number): boolean {
+function isCommitOverdue(read: FetchHistory, start: Start, { log }: GroupPartition, nowMs: number): boolean {
   const { firstDeliveryMs, firstMs, firstOffset, offset } = read;
   const hasHadTime = firstDeliveryMs !== null && nowMs - firstDeliveryMs >= UNCOMMITTED_MS;
   const beganAfterJoin = firstMs >= start.member.joinedMs - SKEW_MS;
@@ -50,7 +50,7 @@ function isCommitOverdue(read: Read, start: Start, { log }: GroupPartition, nowM
   return hasHadTime && beganAfterJoin && hasAdvanced;
 }
 
-function describe(groupId: string, topic: string, client: Sender, forMs: number): Found {
+function describe(groupId: string, topic: string, client: Sender, forMs: number): Detection {
   const text =
     `${nameOf(client)} has been reading ${topic} for ${seconds(forMs)}, ` +
     `but its group ${groupId} has committed nothing in that time. ` +

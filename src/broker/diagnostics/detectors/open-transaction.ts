@@ -1,8 +1,8 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
-import type { Evidence, GroupPartition, PartitionView, Read } from '../evidence.ts';
+import type { Evidence, FetchHistory, GroupPartition, PartitionView } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, ownerReads, seconds } from './detector.ts';
+import { type Detection, type Detector, found, ownerReads, seconds } from './detector.ts';
 
 /** A consumer that is waiting for the transaction to end. */
 type Reader = { readonly groupId: string | null; readonly client: Sender };
@@ -27,7 +27,7 @@ export const openTransaction: Detector = (evidence) => {
   return [...inGroups, ...withoutGroups];
 };
 
-function ofGroup(groupId: string, partition: GroupPartition, evidence: Evidence): Found[] {
+function ofGroup(groupId: string, partition: GroupPartition, evidence: Evidence): Detection[] {
   const { log, owner, committed } = partition;
   if (log === undefined || owner === undefined) return [];
 
@@ -39,17 +39,17 @@ function ofGroup(groupId: string, partition: GroupPartition, evidence: Evidence)
 }
 
 /** This covers consumers that assign partitions manually. Where a group has the same finding, that one is kept. */
-function withoutGroup(log: PartitionView, evidence: Evidence): Found[] {
+function withoutGroup(log: PartitionView, evidence: Evidence): Detection[] {
   const client = log.reads.find((read) => isWaiting(read, log))?.client;
   const reader = client === undefined ? undefined : { groupId: null, client };
   return ofPartition(log, evidence, reader);
 }
 
-function isWaiting({ isReadCommitted, offset, closedMs }: Read, { lastStableOffset }: PartitionView): boolean {
+function isWaiting({ isReadCommitted, offset, closedMs }: FetchHistory, { lastStableOffset }: PartitionView): boolean {
   return isReadCommitted && closedMs === null && offset >= lastStableOffset;
 }
 
-function ofPartition(log: PartitionView, { nowMs, settleMs, isFinal }: Evidence, reader?: Reader): Found[] {
+function ofPartition(log: PartitionView, { nowMs, settleMs, isFinal }: Evidence, reader?: Reader): Detection[] {
   const { transaction } = log;
   if (transaction === null) return [];
 
@@ -61,7 +61,7 @@ function ofPartition(log: PartitionView, { nowMs, settleMs, isFinal }: Evidence,
   return [describe({ log, reader, openMs, isAbandoned }, status)];
 }
 
-function describe(blocked: BlockedPartition, status: Found['status']): Found {
+function describe(blocked: BlockedPartition, status: Detection['status']): Detection {
   const { log, reader } = blocked;
   const producer = log.transaction?.producer;
 

@@ -1,7 +1,14 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { type Evidence, type GroupPartition, type GroupView, RECENT_MS, type Read, type Start } from '../evidence.ts';
+import {
+  type Evidence,
+  type FetchHistory,
+  type GroupPartition,
+  type GroupView,
+  RECENT_MS,
+  type Start,
+} from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, type Found, found, showAndSkip, withMemberReads } from './detector.ts';
+import { type Detection, type Detector, found, showAndSkip, withMemberReads } from './detector.ts';
 
 /** Applications commonly retry a record three times on purpose, so only further retries are suspicious. */
 const MIN_RETRIES = 4;
@@ -25,9 +32,9 @@ export const poisonPill: Detector = (evidence) =>
 function ofPartition(
   group: GroupView,
   partition: GroupPartition,
-  reads: readonly Read[],
+  reads: readonly FetchHistory[],
   evidence: Evidence,
-): Found | undefined {
+): Detection | undefined {
   const { start, committed } = partition;
   if (start === undefined) return undefined;
 
@@ -44,7 +51,7 @@ function ofPartition(
 
 type Stuck = { readonly offset: number; readonly times: number; readonly isCertain: boolean };
 
-function describe(groupId: string, at: GroupPartition, start: Start, { offset, times, isCertain }: Stuck): Found {
+function describe(groupId: string, at: GroupPartition, start: Start, { offset, times, isCertain }: Stuck): Detection {
   const { client } = start.member;
   const restarts = start.restarts > 0 ? ', and has restarted in between' : '';
   const record = isCertain ? 'This record' : 'Unless it pauses or waits on purpose, this record';
@@ -61,7 +68,7 @@ function describe(groupId: string, at: GroupPartition, start: Start, { offset, t
 }
 
 function retried(
-  reads: readonly Read[],
+  reads: readonly FetchHistory[],
   start: Start,
   { topic }: GroupPartition,
   hasOthers: boolean,
@@ -91,7 +98,7 @@ function retried(
   return { offset: latest.offset, times: retries + same.length, isCertain: isCertain || (isFinal && isRetrying) };
 }
 
-function restarted(reads: readonly Read[], start: Start, { log }: GroupPartition, nowMs: number) {
+function restarted(reads: readonly FetchHistory[], start: Start, { log }: GroupPartition, nowMs: number) {
   if (start.restarts < MIN_RESTARTS || nowMs - start.atMs > RECENT_MS || log === undefined) return undefined;
 
   const offset = start.offset >= 0 ? start.offset : log.logStartOffset;

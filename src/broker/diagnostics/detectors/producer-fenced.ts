@@ -1,10 +1,10 @@
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, type IncidentOf, incidentsOf } from './detector.ts';
+import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
 
 /** A transactional producer has used an epoch that is no longer valid. */
 export const producerFenced: Detector = (evidence) => incidentsOf(evidence, 'fenced').map(describe);
 
-function describe({ client, transactionalId, by }: IncidentOf<'fenced'>): Found {
+function describe({ client, transactionalId, by }: IncidentOf<'fenced'>): Detection {
   const config = termsOf(client).transactionalId;
   const cause =
     by === null

@@ -1,6 +1,6 @@
 import { RECENT_MS } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
-import { type Detector, type Found, found, incidentsOf } from './detector.ts';
+import { type Detection, type Detector, found, incidentsOf } from './detector.ts';
 
 /** Scripts and test suites also start many producers, but rarely as many as a service under load. */
 const NOTE_PER_MINUTE = 10;
@@ -14,7 +14,7 @@ export const producerPerRecord: Detector = (evidence) =>
     return describe(client, topic, length, length < WARNING_PER_MINUTE ? 'note' : 'warning');
   });
 
-function describe(client: Sender, topic: string, times: number, status: Found['status']): Found {
+function describe(client: Sender, topic: string, times: number, status: Detection['status']): Detection {
   const text =
     `${nameOf(client)} has connected at least ${times} times within a minute, ` +
     `each time to send a single record to ${topic}.`;

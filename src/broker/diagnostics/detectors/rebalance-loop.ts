@@ -1,7 +1,7 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import type { GroupView } from '../evidence.ts';
 import { applicationOf, nameOf, type Sender, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found } from './detector.ts';
+import { type Detection, type Detector, found } from './detector.ts';
 
 const MIN_REBALANCES = 4;
 /** A membership shorter than this is suspicious. Instances live longer, even between rolling restarts. */
@@ -19,7 +19,7 @@ export const rebalanceLoop: Detector = ({ groups, nowMs }) =>
     return visits === undefined ? [] : describeVisits(groupId, visits[0]!.client, visits.length);
   });
 
-function describeFlaps(groupId: string, client: Sender, times: number): Found {
+function describeFlaps(groupId: string, client: Sender, times: number): Detection {
   const text =
     `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has switched its subscription ` +
     `back and forth ${times} times within two minutes.`;
@@ -27,7 +27,7 @@ function describeFlaps(groupId: string, client: Sender, times: number): Found {
   return found(client, { code: 'rebalance-loop', status: 'warning', groupId, text, advice });
 }
 
-function describeVisits(groupId: string, client: Sender, times: number): Found {
+function describeVisits(groupId: string, client: Sender, times: number): Detection {
   const text =
     `Group ${groupId} keeps rebalancing, because ${nameOf(client)} has joined and left it ${times} times ` +
     'within two minutes. Each rebalance interrupts the other members.';

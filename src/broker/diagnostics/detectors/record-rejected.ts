@@ -1,6 +1,6 @@
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, type IncidentOf, incidentsOf } from './detector.ts';
+import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
 
 /** Kafka's messages for wrong offset deltas, in the records or in the batch header. */
 const WRONG_OFFSETS = /does not have incremental offsets|Inconsistent batch offset range/;
@@ -14,7 +14,7 @@ function isPermanent({ client, error, records }: IncidentOf<'rejected'>): boolea
   return !(error === 'MESSAGE_TOO_LARGE' && records > 1 && client.family === 'java');
 }
 
-function describe(incident: IncidentOf<'rejected'>): Found {
+function describe(incident: IncidentOf<'rejected'>): Detection {
   const { client, topic, error, message, bytes, maxBytes, records } = incident;
   const what = records === 1 ? 'A record' : `A batch of ${count(records, 'record')}`;
   const rejected = `${what} that ${nameOf(client)} sent to ${topic} was rejected with ${error}.`;

@@ -1,7 +1,7 @@
 import { explanationOf, isTransient } from '../error-codes.ts';
 import { type Failure, TRANSIENT_GAP_MS } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found } from './detector.ts';
+import { type Detection, type Detector, found } from './detector.ts';
 
 const MIN_REPEATS = 3;
 /** A transient error is reported after this long, which exceeds a leader election or a coordinator failover. */
@@ -20,7 +20,7 @@ export const requestFailed: Detector = ({ failures, nowMs }) =>
     return count >= MIN_REPEATS && hasLasted ? describe(failure, 'note') : [];
   });
 
-function describe(failure: Failure, status: Found['status']): Found {
+function describe(failure: Failure, status: Detection['status']): Detection {
   const { client, api, error, message, count, groupId, topic, transactionalId } = failure;
   const { cause, fix } = explanationOf(error);
   const times = count > 1 ? ` ${count} times` : '';

@@ -1,6 +1,6 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, type Found, found, type IncidentOf, incidentsOf, showRecord } from './detector.ts';
+import { type Detection, type Detector, found, type IncidentOf, incidentsOf, showRecord } from './detector.ts';
 
 /** A topic has a subject in the schema registry, but receives values that a deserializer cannot look up. */
 export const schemaIds: Detector = (evidence) =>
@@ -9,7 +9,7 @@ export const schemaIds: Detector = (evidence) =>
     .filter(({ schemaId }) => schemaId === null || !evidence.schemas?.ids.has(schemaId))
     .map(describe);
 
-function describe(value: IncidentOf<'value'>): Found {
+function describe(value: IncidentOf<'value'>): Detection {
   const { client, topic, partition, offset, schemaId } = value;
   const wrote = `${nameOf(client)} wrote offset ${offset} of ${partitionName(value)}`;
   const see = `See the record with: ${showRecord(value, offset)}`;

@@ -1,6 +1,6 @@
 import { RECENT_MS, type Timeout } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, seconds } from './detector.ts';
+import { type Detection, type Detector, found, seconds } from './detector.ts';
 
 /**
  * A member has lost its partitions although its process kept running. Only kafkajs sends heartbeats between calls of
@@ -16,7 +16,7 @@ export const slowHandler: Detector = ({ groups, nowMs }) =>
     return describe(groupId, timeout, isHandler);
   });
 
-function describe(groupId: string, { client, kind, timeoutMs }: Timeout, isHandler: boolean): Found {
+function describe(groupId: string, { client, kind, timeoutMs }: Timeout, isHandler: boolean): Detection {
   const terms = termsOf(client);
   const interval = `${terms.pollInterval} (${seconds(timeoutMs)})`;
   const blame = isHandler ? 'The handler is probably too slow. ' : '';

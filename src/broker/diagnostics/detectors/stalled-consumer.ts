@@ -1,10 +1,17 @@
 import { groupByTopic, partitionName } from '../../../../protocol/topic-partition.ts';
 import { count } from '../../../common/collections/wording.ts';
-import { type Evidence, type GroupPartition, type GroupView, RECENT_MS, type Read, type Start } from '../evidence.ts';
+import {
+  type Evidence,
+  type FetchHistory,
+  type GroupPartition,
+  type GroupView,
+  RECENT_MS,
+  type Start,
+} from '../evidence.ts';
 import { isSameClient, nameOf, type Sender } from '../libraries.ts';
 import {
+  type Detection,
   type Detector,
-  type Found,
   found,
   hasSeenCommits,
   isFetching,
@@ -92,7 +99,7 @@ function causeWhileRunning({ member }: Start, isOwner: boolean, forMs: number, {
   return heartbeatsShowProgress && sendsHeartbeats ? 'slow' : 'slow or hung';
 }
 
-function causeOfExit({ rejoins }: Start, offset: number, read: Read, reads: readonly Read[]) {
+function causeOfExit({ rejoins }: Start, offset: number, read: FetchHistory, reads: readonly FetchHistory[]) {
   const hasRetried = read.rewind?.offset === offset && read.rewind.count > rejoins;
   if (hasRetried) return 'exited after retries';
   const earlierRuns = reads.filter(({ closedMs }) => closedMs !== null && closedMs <= read.firstMs);
@@ -100,7 +107,7 @@ function causeOfExit({ rejoins }: Start, offset: number, read: Read, reads: read
   return read.firstOffset === offset && wasReceivedBefore ? 'exited again' : 'exited';
 }
 
-function describe({ groupId }: GroupView, stalls: readonly Stall[], { isFinal }: Evidence): Found {
+function describe({ groupId }: GroupView, stalls: readonly Stall[], { isFinal }: Evidence): Detection {
   const first = stalls[0]!;
   const { cause, client, topic, partition, offset } = first;
   const topics = [...new Set(stalls.map((each) => each.topic))].slice(0, MAX_TOPICS);

@@ -1,8 +1,8 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
-import type { Evidence, GroupPartition, GroupView, Read } from '../evidence.ts';
+import type { Evidence, FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { isSameClient, nameOf, type Sender, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, ownerReads, SKEW_MS, withMemberReads } from './detector.ts';
+import { type Detection, type Detector, found, ownerReads, SKEW_MS, withMemberReads } from './detector.ts';
 
 /** A consumer has started at the end of a topic that had records, and has received nothing since. */
 export const startsAtLatest: Detector = (evidence) => [
@@ -10,7 +10,7 @@ export const startsAtLatest: Detector = (evidence) => [
   ...evidence.tailing.flatMap((reader) => withoutGroup(reader, evidence)),
 ];
 
-function ofGroup(group: GroupView, { isFinal }: Evidence): Found[] {
+function ofGroup(group: GroupView, { isFinal }: Evidence): Detection[] {
   const { groupId } = group;
   const partitions = withMemberReads(group).map(([partition, reads]) => {
     // A test may stop its consumer before it checks the findings.
@@ -31,7 +31,7 @@ function ofGroup(group: GroupView, { isFinal }: Evidence): Found[] {
   });
 }
 
-function describeGroup(client: Sender, groupId: string, topic: string, records: string, status: Found['status']) {
+function describeGroup(client: Sender, groupId: string, topic: string, records: string, status: Detection['status']) {
   const text =
     `${nameOf(client)} has skipped the ${records} already in ${topic}, ` +
     `because its group ${groupId} had no committed offset and started at the latest.`;
@@ -44,7 +44,10 @@ function describeGroup(client: Sender, groupId: string, topic: string, records: 
 }
 
 /** Always a note: a consumer that stores its own offsets and has caught up looks the same. */
-function withoutGroup({ client, topic, logs }: Evidence['tailing'][number], { nowMs, settleMs }: Evidence): Found[] {
+function withoutGroup(
+  { client, topic, logs }: Evidence['tailing'][number],
+  { nowMs, settleMs }: Evidence,
+): Detection[] {
   const reads = logs.flatMap((log) => log.reads.findLast((read) => isSameClient(read.client, client)) ?? []);
   const isDeliberate = client.family === 'samsa' || /StreamThread|StateUpdater/.test(client.clientId);
   if (isDeliberate || reads.some(hasDelivered)) return [];
@@ -53,7 +56,7 @@ function withoutGroup({ client, topic, logs }: Evidence['tailing'][number], { no
   return hasSkipped ? [describeReader(client, topic, recordsIn(reads))] : [];
 }
 
-function describeReader(client: Sender, topic: string, records: string): Found {
+function describeReader(client: Sender, topic: string, records: string): Detection {
   const text =
     `${nameOf(client)} has skipped the ${records} already in ${topic}, ` +
     'because it started at the latest offset, without a group. Nothing has arrived since.';
@@ -61,16 +64,16 @@ function describeReader(client: Sender, topic: string, records: string): Found {
   return found(client, { code: 'starts-at-latest', status: 'note', topic, text, advice });
 }
 
-function hasDelivered({ firstDeliveryMs }: Read): boolean {
+function hasDelivered({ firstDeliveryMs }: FetchHistory): boolean {
   return firstDeliveryMs !== null;
 }
 
-function recordsIn(parts: readonly Pick<Read, 'skipped'>[]): string {
+function recordsIn(parts: readonly Pick<FetchHistory, 'skipped'>[]): string {
   const total = parts.reduce((sum, { skipped }) => sum + skipped, 0);
   return count(total, 'record');
 }
 
-function skippedIn({ start, committed }: GroupPartition, reads: readonly Read[]): number {
+function skippedIn({ start, committed }: GroupPartition, reads: readonly FetchHistory[]): number {
   if (start?.offset !== -1) return 0;
 
   const read = reads.find((each) => {

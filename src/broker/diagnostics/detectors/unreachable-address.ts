@@ -1,6 +1,6 @@
 import { RECENT_MS } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
-import { type Detector, type Found, found } from './detector.ts';
+import { type Detection, type Detector, found } from './detector.ts';
 
 const MIN_RETRIES = 3;
 
@@ -16,7 +16,7 @@ export const unreachableAddress: Detector = ({ bootstraps, nowMs, settleMs }) =>
     return isTrying && isCurrent ? describe(client, advertised, isCertain ? 'warning' : 'note') : [];
   });
 
-function describe(client: Sender, advertised: readonly string[], status: Found['status']): Found {
+function describe(client: Sender, advertised: readonly string[], status: Detection['status']): Detection {
   const text =
     `${nameOf(client)} at ${client.host} has fetched metadata, ` +
     `but has not connected to the advertised address ${advertised.join(' or ')}.`;

@@ -1,10 +1,10 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
-import type { GroupPartition, GroupView, Read } from '../evidence.ts';
+import type { FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
 import {
+  type Detection,
   type Detector,
-  type Found,
   found,
   hasSeenCommits,
   isFetching,
@@ -18,7 +18,7 @@ const RULE = 'Commit the offset of the next record to read, which is the last pr
 export const wrongCommit: Detector = ({ groups, nowMs }) =>
   groups.flatMap((group) => beyondTheEnd(group) ?? oneShort(group, nowMs) ?? []);
 
-function beyondTheEnd({ groupId, partitions }: GroupView): Found | undefined {
+function beyondTheEnd({ groupId, partitions }: GroupView): Detection | undefined {
   const wrong = partitions.find(isBeyondTheEnd);
   if (wrong === undefined) return undefined;
 
@@ -36,8 +36,8 @@ function describeBeyondTheEnd(
   groupId: string,
   wrong: GroupPartition,
   client: Sender | undefined,
-  status: Found['status'],
-): Found {
+  status: Detection['status'],
+): Detection {
   const text =
     `Group ${groupId} has committed offset ${wrong.committed} of ${partitionName(wrong)}, ` +
     `which ends at offset ${wrong.log!.logEndOffset}. After a restart, it will skip records or read them again.`;
@@ -51,7 +51,7 @@ function describeBeyondTheEnd(
 }
 
 /** A handler that is slow on the last record of each partition looks the same, so this is a note. */
-function oneShort(group: GroupView, nowMs: number): Found | undefined {
+function oneShort(group: GroupView, nowMs: number): Detection | undefined {
   const { groupId, partitions } = group;
   const received = partitions.filter((each) => each.committed !== null && lastOfferMs(each) !== undefined);
   const [first] = received;
@@ -67,11 +67,11 @@ function isOneShort(partition: GroupPartition, nowMs: number): boolean {
   if (committed !== log.highWatermark - 1) return false;
 
   const idleMs = nowMs - Math.max(start.member.progressMs, lastOfferMs(partition)!);
-  const isFetchingAtEnd = (read: Read) => read.offset === log.highWatermark && isFetching(read, nowMs);
+  const isFetchingAtEnd = (read: FetchHistory) => read.offset === log.highWatermark && isFetching(read, nowMs);
   return idleMs >= UNCOMMITTED_MS && ownerReads(partition).some(isFetchingAtEnd);
 }
 
-function describeOneShort(groupId: string, first: GroupPartition, otherCount: number): Found {
+function describeOneShort(groupId: string, first: GroupPartition, otherCount: number): Detection {
   const { client } = first.owner!;
   const others = otherCount > 0 ? ` The same goes for ${count(otherCount, 'other partition')}.` : '';
   const text =

@@ -1,5 +1,5 @@
 import { nameOf, termsOf } from '../libraries.ts';
-import { type Detector, type Found, found, type IncidentOf, incidentsOf } from './detector.ts';
+import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
 
 const MISMATCHES = {
   'needs TLS': { did: 'without TLS', because: 'requires it', fix: null },
@@ -11,7 +11,7 @@ const MISMATCHES = {
 /** A client uses the wrong security protocol. After a TLS mismatch, its client ID is unknown. */
 export const wrongListener: Detector = (evidence) => incidentsOf(evidence, 'listener').map(describe);
 
-function describe({ client, listener, mismatch }: IncidentOf<'listener'>): Found {
+function describe({ client, listener, mismatch }: IncidentOf<'listener'>): Detection {
   const { did, because, fix } = MISMATCHES[mismatch];
   const isKnown = fix !== null;
   const tls = mismatch === 'needs TLS' ? 'on' : 'off';

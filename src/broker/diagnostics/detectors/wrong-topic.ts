@@ -1,7 +1,7 @@
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { Evidence, GroupView, MissingTopic } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
-import { type Detector, type Found, found, isSettled } from './detector.ts';
+import { type Detection, type Detector, found, isSettled } from './detector.ts';
 
 /** One lookup of a topic may only be a check whether it exists. */
 const MIN_LOOKUPS = 3;
@@ -29,7 +29,7 @@ function isAwaited(lookup: MissingTopic, evidence: Evidence): boolean {
   return hasLasted && (groupId !== null || isRetrying) && !readsSimilar(lookup, evidence);
 }
 
-function ofGroup({ groupId, members, partitions }: GroupView, evidence: Evidence): Found[] {
+function ofGroup({ groupId, members, partitions }: GroupView, evidence: Evidence): Detection[] {
   const { isFinal, similar, partitionCount } = evidence;
   const subscribers = new Map(members.flatMap(({ topics, client }) => (topics ?? []).map((topic) => [topic, client])));
 
@@ -62,7 +62,11 @@ function isLikelyTypo(topic: string, other: string, { written, createdTopics }: 
   return !areBothIntended && written(topic) === 0 && (written(other) ?? 0) > 0;
 }
 
-function describeEmpty({ client, topic, groupId }: Use, other: string, { groups, isFinal, written }: Evidence): Found {
+function describeEmpty(
+  { client, topic, groupId }: Use,
+  other: string,
+  { groups, isFinal, written }: Evidence,
+): Detection {
   // Two topics that each have their own consumers may both be intended.
   const isOtherRead = groups.some(({ partitions }) => partitions.some((each) => each.topic === other));
   const status = isFinal && !isOtherRead ? 'warning' : 'note';
@@ -81,7 +85,7 @@ function readsSimilar({ topic, groupId, consumes }: MissingTopic, { groups, simi
   return other !== undefined && (consumes.includes(other) || members.some(({ topics }) => topics?.includes(other)));
 }
 
-function describeMissing({ client, topic, groupId }: Use, evidence: Evidence): Found {
+function describeMissing({ client, topic, groupId }: Use, evidence: Evidence): Detection {
   const other = evidence.similar.get(topic);
   const create = shellCommand`samsa topic create ${topic}`;
   return found(client, {

@@ -34,7 +34,7 @@ export interface RequestedPartition extends PartitionId {
 }
 
 /** The result of applying a request's acknowledgements to one partition. */
-export interface Acknowledged extends PartitionId {
+export interface AcknowledgeResult extends PartitionId {
   readonly error: KafkaError | undefined;
 }
 
@@ -104,8 +104,8 @@ export async function acknowledgeAll(
   { groupId, memberId, isRenewAck }: ShareMember & Pick<ShareRequest, 'isRenewAck'>,
   context: RequestContext,
   broker: BrokerContext,
-): Promise<Acknowledged[]> {
-  const acknowledge = async (each: RequestedPartition): Promise<Acknowledged> => {
+): Promise<AcknowledgeResult[]> {
+  const acknowledge = async (each: RequestedPartition): Promise<AcknowledgeResult> => {
     const { topicId, partition: index, batches } = each;
     let partition: Partition | undefined;
     try {
@@ -133,7 +133,7 @@ export async function acknowledgeAll(
     }
   };
 
-  const results: Promise<Acknowledged>[] = [];
+  const results: Promise<AcknowledgeResult>[] = [];
   await new Promise<void>((resolve) => {
     broker.shares.ports.turns.run(broker.shares.ownerOf(groupId, poolClientOf(context)), () => {
       const each = requested[results.length];

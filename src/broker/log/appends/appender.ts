@@ -14,7 +14,7 @@ import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, checkNotMirror, mirrorBatches } from './mirror-batches.ts';
 import type { Preparation } from './preparation.ts';
-import { checkInPlace, type Prepared, type PrepareRules, prepare } from './prepare.ts';
+import { checkInPlace, type PreparedBatches, type PrepareRules, prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
 import { WaitingAppends } from './waiting-appends.ts';
 
@@ -93,7 +93,7 @@ type Queue = Pick<WorkQueue<PendingAppend>, 'push' | 'afterChange'>;
 
 type LeaderRules = PrepareRules & { readonly origin: AppendOrigin };
 
-interface ValidatedAppend extends Prepared {
+interface ValidatedAppend extends PreparedBatches {
   /** The batches as they arrived. */
   readonly sent: readonly BatchView[];
   /** The batches in `records`. */
@@ -309,7 +309,7 @@ export class Appender {
   }
 
   /** Validates the records, unless a preparation has done so. Returns `wait` if it has had to start one. */
-  #prepare(pending: PendingAppend, sent: BatchView[], rules: LeaderRules): Prepared | 'wait' {
+  #prepare(pending: PendingAppend, sent: BatchView[], rules: LeaderRules): PreparedBatches | 'wait' {
     const { records, listener } = pending;
     if (pending.preparation !== undefined) return pending.preparation.outcome(sent, rules);
     if (sent.every((batch) => checkInPlace(batch, rules))) return { records };

@@ -15,7 +15,7 @@ import {
   tryOnEventLoop,
 } from '../../../common/records/decompression.ts';
 import type { LogConfig } from '../log-config.ts';
-import { checkDecompressed, type Prepared, type PrepareRules, prepare, workOn } from './prepare.ts';
+import { checkDecompressed, type PreparedBatches, type PrepareRules, prepare, workOn } from './prepare.ts';
 
 export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
@@ -25,7 +25,7 @@ export interface PreparationInput extends PrepareRules {
  * The result of preparing a batch. Most batches are not modified, so the worker returns 'unchanged' instead of a copy
  * that the main thread would have to garbage-collect.
  */
-type Output = Prepared<Uint8Array> | 'unchanged';
+type Output = PreparedBatches<Uint8Array> | 'unchanged';
 
 export const preparation = decompression('preparation', prepareInput, (output) =>
   output === 'unchanged' ? [] : [output.records, output.scheduled],
@@ -100,7 +100,7 @@ export class Preparation {
   /** The client's memory for the result. */
   lease: Lease | undefined;
   readonly #sent: Buffer;
-  #prepared: Prepared | undefined;
+  #prepared: PreparedBatches | undefined;
   #failure: unknown;
   #isAborted = false;
   #job: AbortController | undefined;
@@ -220,7 +220,7 @@ export class Preparation {
   }
 
   /** Returns the result of `prepare`, or throws its error. Does the work now if the executor was closed. */
-  outcome(found: readonly BatchView[], rules: PrepareRules): Prepared {
+  outcome(found: readonly BatchView[], rules: PrepareRules): PreparedBatches {
     if (this.#failure !== undefined) throw this.#failure;
     return this.#prepared ?? prepare(this.#sent, found, rules);
   }

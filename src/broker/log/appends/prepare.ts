@@ -18,7 +18,7 @@ export interface PrepareRules extends RecordRules {
   readonly origin: BatchOrigin;
 }
 
-export interface Prepared<Bytes extends Uint8Array = Buffer> {
+export interface PreparedBatches<Bytes extends Uint8Array = Buffer> {
   /** The batches to write to the log. */
   readonly records: Bytes;
   /** An uncompressed batch with the scheduled records that were removed from a client's batch (ADR 0098). */
@@ -46,7 +46,7 @@ export function prepare(
   found: readonly BatchView[],
   rules: PrepareRules,
   maxBytes = rules.config.maxDecompressedBatchBytes,
-): Prepared {
+): PreparedBatches {
   const changed = found.map((batch) => prepareBatch(batch, rules, maxBytes));
   if (changed.every((each) => each === undefined)) return { records: buffer };
   if (changed.length === 1) return changed[0]!;
@@ -85,7 +85,7 @@ export function workOn(batch: BatchView, rules: PrepareRules): 'nothing' | 'chec
 }
 
 /** Prepares one batch. Returns `undefined` if it can be written as it is. */
-function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number): Prepared | undefined {
+function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number): PreparedBatches | undefined {
   const work = workOn(batch, rules);
   if (work === 'nothing') return undefined;
 

@@ -11,7 +11,7 @@ export interface LocatedBatch {
 }
 
 /** The slice of a buffer that is returned to a reader. */
-export interface Cut {
+export interface BatchSlice {
   readonly start: number;
   readonly end: number;
   /** The offset that follows the last batch in the slice, or the requested offset if the slice is empty. */
@@ -70,7 +70,13 @@ export function startOfBatch(buffer: Buffer, from: number, at = 0): number {
  * the first batch may be larger.
  * @throws CORRUPT_MESSAGE for an invalid batch size
  */
-export function cutBatches(buffer: Buffer, from: number, bound: number, maxBytes: number, minOneMessage: boolean): Cut {
+export function cutBatches(
+  buffer: Buffer,
+  from: number,
+  bound: number,
+  maxBytes: number,
+  minOneMessage: boolean,
+): BatchSlice {
   const start = startOfBatch(buffer, from);
   let end = Math.min(start, buffer.length);
   let nextOffset = from;

@@ -15,7 +15,7 @@ export interface Decision<T> {
   readonly records: readonly MetadataRecord[];
   readonly response: T;
   /** Whether the records are written atomically, and how many are allowed. Defaults to `USER_ATOMIC`. */
-  readonly writing?: Writing;
+  readonly writing?: WriteMode;
 }
 
 /** The controller's dependencies, which an operation can use to compute its decision. */
@@ -37,15 +37,15 @@ export type UncleanLeaderChoice = (
 export const MAX_USER_RECORDS = 10_000;
 
 /** Whether a decision's records are written atomically, and how many records it may have. */
-export interface Writing {
+export interface WriteMode {
   readonly isAtomic: boolean;
   readonly maxRecords: number;
 }
 
-export const USER_ATOMIC: Writing = { isAtomic: true, maxRecords: MAX_USER_RECORDS };
-export const USER_NON_ATOMIC: Writing = { isAtomic: false, maxRecords: MAX_USER_RECORDS };
-export const ATOMIC: Writing = { isAtomic: true, maxRecords: Number.POSITIVE_INFINITY };
-export const NON_ATOMIC: Writing = { isAtomic: false, maxRecords: Number.POSITIVE_INFINITY };
+export const USER_ATOMIC: WriteMode = { isAtomic: true, maxRecords: MAX_USER_RECORDS };
+export const USER_NON_ATOMIC: WriteMode = { isAtomic: false, maxRecords: MAX_USER_RECORDS };
+export const ATOMIC: WriteMode = { isAtomic: true, maxRecords: Number.POSITIVE_INFINITY };
+export const NON_ATOMIC: WriteMode = { isAtomic: false, maxRecords: Number.POSITIVE_INFINITY };
 
 /**
  * Throws POLICY_VIOLATION if a request generates too many records. Call this while the records are still being

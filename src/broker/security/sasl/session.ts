@@ -7,7 +7,7 @@ import {
   type SaslIdentity,
   type SaslStep,
 } from '../../../common/security/sasl-mechanism.ts';
-import { assertSaslTransition, type Incoming, type SaslState, saslVerdicts, type Verdict } from './states.ts';
+import { assertSaslTransition, type SaslRequestKind, type SaslState, saslVerdicts, type Verdict } from './states.ts';
 
 export interface EnabledMechanism {
   /** The maximum session lifetime (`connections.max.reauth.ms`). A value of 0 or less means that there is no limit. */
@@ -19,7 +19,7 @@ export interface SaslSessionOptions {
   /** The enabled mechanisms by name, in the order in which they are listed to clients. */
   readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
   readonly clock: Pick<Clock, 'now' | 'monotonic'>;
-  onAuthenticated(authenticated: Authenticated): void;
+  onAuthenticated(authenticated: AuthenticationResult): void;
   /**
    * Called when a token is rejected (see `SaslStep.refusal`). Some clients disconnect immediately, before the step that
    * would report the failure.
@@ -27,7 +27,7 @@ export interface SaslSessionOptions {
   onRefused?(reason: string): void;
 }
 
-export interface Authenticated {
+export interface AuthenticationResult {
   readonly principal: Principal;
   readonly isReauthentication: boolean;
   readonly supportsReauthentication: boolean;
@@ -98,7 +98,7 @@ export class SaslSession {
    * Decides how to handle a request in the current SASL state. Any result other than `serve` causes authentication to
    * fail.
    */
-  judge(incoming: Incoming): Verdict {
+  judge(incoming: SaslRequestKind): Verdict {
     const verdict = saslVerdicts[this.#state][incoming];
     if (verdict !== 'serve' && this.#state !== 'FAILED') this.#fail(this.#unexpected(incoming));
     return verdict;
@@ -216,7 +216,7 @@ export class SaslSession {
     return lifetimeMs;
   }
 
-  #unexpected(incoming: Incoming): string {
+  #unexpected(incoming: SaslRequestKind): string {
     if (this.#state === 'REAUTH_BAD_MECHANISM') {
       return `a SASL mechanism other than ${this.#mechanismBefore} was requested for re-authentication`;
     }

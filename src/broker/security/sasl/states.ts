@@ -25,7 +25,7 @@ export const saslTransitions: Readonly<Record<SaslState, readonly SaslState[]>> 
 };
 
 /** The kinds of request that the SASL state machine distinguishes. */
-export type Incoming = 'ApiVersions' | 'SaslHandshake' | 'SaslAuthenticate' | 'other';
+export type SaslRequestKind = 'ApiVersions' | 'SaslHandshake' | 'SaslAuthenticate' | 'other';
 
 export type Verdict =
   /** The request is passed to its handler. */
@@ -44,7 +44,7 @@ const allOf = <V extends Verdict>(verdict: V) =>
  * How each kind of request is handled in each SASL state. The raw SASL tokens that may follow a v0 handshake are not
  * Kafka requests, so they are not listed here.
  */
-export const saslVerdicts: Readonly<Record<SaslState, Readonly<Record<Incoming, Verdict>>>> = {
+export const saslVerdicts: Readonly<Record<SaslState, Readonly<Record<SaslRequestKind, Verdict>>>> = {
   HANDSHAKE_OR_VERSIONS_REQUEST: { ...allOf('close'), ApiVersions: 'serve', SaslHandshake: 'serve' },
   HANDSHAKE_REQUEST: { ...allOf('close'), SaslHandshake: 'serve' },
   AUTHENTICATE: { ...allOf('refuse'), SaslAuthenticate: 'serve' },

@@ -13,7 +13,7 @@ export interface Boundary {
 }
 
 /** The result of validating a buffer: the point at which its valid batches end. */
-export interface Checked extends Boundary {
+export interface ValidationResult extends Boundary {
   /** The number of bytes that must be read in order to validate the next batch. */
   readonly neededBytes: number;
   /** A description of the problem if the next batch is corrupt. */
@@ -25,10 +25,14 @@ export interface Checked extends Boundary {
  * detect, because the CRC does not cover it and offset gaps are legitimate in a topic that has ever been compacted. A
  * batch that follows a gap is therefore accepted only if it ends before the next batch begins.
  */
-export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOffset }: RemoteSegment): Checked {
+export function checkBatches(
+  buffer: Buffer,
+  start: Boundary,
+  { sizeBytes, endOffset }: RemoteSegment,
+): ValidationResult {
   let { position, nextOffset } = start;
-  const needs = (neededBytes: number): Checked => ({ position, nextOffset, neededBytes });
-  const corrupt = (fault: string): Checked => ({ position, nextOffset, neededBytes: 0, fault });
+  const needs = (neededBytes: number): ValidationResult => ({ position, nextOffset, neededBytes });
+  const corrupt = (fault: string): ValidationResult => ({ position, nextOffset, neededBytes: 0, fault });
 
   while (position < sizeBytes) {
     const at = position - start.position;

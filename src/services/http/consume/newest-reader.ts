@@ -8,7 +8,7 @@ import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { messageBytes } from '../messages/messages.ts';
-import type { Admitted } from '../server/admission.ts';
+import type { Reservation } from '../server/admission.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 
 export interface NewestReaderOptions {
@@ -20,7 +20,7 @@ export interface NewestReaderOptions {
   readonly ranges: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
   readonly isolation: Isolation;
   /** Tracks the memory used by messages that stay buffered while newer messages from other partitions are returned. */
-  readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
+  readonly memory: Pick<Reservation, 'grow' | 'shrink'>;
 }
 
 /** The unread part of a partition. */

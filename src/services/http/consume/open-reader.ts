@@ -7,7 +7,7 @@ import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { consumeQuery } from '../open-api/consume.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import type { Admitted } from '../server/admission.ts';
+import type { Reservation } from '../server/admission.ts';
 import { NewestReader } from './newest-reader.ts';
 import { type MessageReader, startingOffsets, TopicReader } from './topic-reader.ts';
 
@@ -17,7 +17,7 @@ export interface ReaderPorts {
   readonly client: LocalClient;
   readonly clock: Clock;
   readonly slices: Slices;
-  readonly memory: Admitted;
+  readonly memory: Reservation;
 }
 
 /**

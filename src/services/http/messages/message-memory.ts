@@ -8,7 +8,7 @@ import { sleep } from '../../../common/async/sleep.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
-import type { Admitted } from '../server/admission.ts';
+import type { Reservation } from '../server/admission.ts';
 import { messageBytes } from './messages.ts';
 
 /** The minimum size of the pool, so that a low `http.max.in.flight.bytes` does not stall streams. */
@@ -20,7 +20,7 @@ const POLL_MS = 250;
 /** A character of a string takes up to two bytes, and six more as JSON. */
 const CHARACTER_BYTES = 8;
 
-type Memory = Pick<Admitted, 'grow' | 'shrink'>;
+type Memory = Pick<Reservation, 'grow' | 'shrink'>;
 
 /** Thrown if the memory for messages cannot be reserved within `http.max.in.flight.bytes`. */
 export class NoMemory extends KafkaError {

@@ -8,7 +8,7 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import { type MessageMemory, NoMemory, reserve, sentBytes } from '../messages/message-memory.ts';
-import type { Admitted } from '../server/admission.ts';
+import type { Reservation } from '../server/admission.ts';
 
 /**
  * A consumer leaves its group once it has had no requests and no locks for this long. Until then, it keeps its
@@ -41,7 +41,7 @@ export interface Caller {
   /** The client that a newly created consumer is counted against, for the per-client consumer limit. */
   readonly holder: string;
   /** The request's share of `http.max.in.flight.bytes`. */
-  readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
+  readonly memory: Pick<Reservation, 'grow' | 'shrink'>;
   newClient(): LocalClient;
   newMemory(): MessageMemory;
 }

@@ -8,7 +8,7 @@ import { converted, messageText } from '../messages/message-texts.ts';
 import { decoding } from '../messages/schema-messages.ts';
 import { consumeQuery, page } from '../open-api/consume.ts';
 import { documented } from '../open-api/schemas.ts';
-import { type Found, search } from '../search/search.ts';
+import { type SearchResult, search } from '../search/search.ts';
 
 export function consumeRoutes(app: FastifyInstance, context: HttpContext): void {
   const { httpConsumeMaxRecords, httpConsumeMaxBytes, httpConsumeMaxWaitMs } = context.config;
@@ -40,7 +40,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
 
       const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
-      const { messages, ...counts }: Found = isSearch
+      const { messages, ...counts }: SearchResult = isSearch
         ? await search(reader, text, { ...limits, decode }, searching)
         : { messages: await reader.read(limits) };
 

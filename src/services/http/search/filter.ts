@@ -2,7 +2,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { compileRe2, Re2Error } from '../../../common/patterns/re2.ts';
 import { compareNumbers, isJsonNumber } from './numbers.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
-import { parseTerms, type Term, type Wanted } from './terms.ts';
+import { type Criterion, parseTerms, type Term } from './terms.ts';
 
 const MAX_TERMS = 20;
 /** The maximum number of regular expressions per search. Each one needs a cache of several megabytes. */
@@ -140,7 +140,7 @@ function compiled(source: string, ignoresCase: boolean) {
   }
 }
 
-function scalarTest(wanted: Exclude<Wanted, { kind: 'pattern' }>): ScalarTest {
+function scalarTest(wanted: Exclude<Criterion, { kind: 'pattern' }>): ScalarTest {
   const text = wanted.kind === 'text' ? wanted.text.toLowerCase() : wanted.number;
   const number = Number(text);
   const needsDigits = (found: number): boolean => found === number;

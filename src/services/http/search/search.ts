@@ -8,7 +8,7 @@ import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts'
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import { detach, NoMemory } from '../messages/message-memory.ts';
 import { messageBytes } from '../messages/messages.ts';
-import type { Admitted } from '../server/admission.ts';
+import type { Reservation } from '../server/admission.ts';
 import { batchFilterOf, messageFilterOf } from './filter.ts';
 import { type MatchResults, matchMessages } from './search-task.ts';
 import { type Content, contentOf } from './searched-message.ts';
@@ -31,7 +31,7 @@ const TASK_STRINGS = 10_000;
 /** The maximum number of messages and bytes that a search reads at a time. */
 const PIECE = { maxMessages: 5000, maxBytes: 1024 * 1024 } as const;
 
-export interface Found {
+export interface SearchResult {
   readonly messages: ConsumedMessage[];
   /** The number of messages scanned. Set only for searches. */
   readonly searched?: number;
@@ -50,7 +50,7 @@ interface SearchPorts {
   readonly sandbox: Sandbox;
   /** The client that is charged for the sandbox time. */
   readonly owner: string;
-  readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
+  readonly memory: Pick<Reservation, 'grow' | 'shrink'>;
 }
 
 /** Reads until enough messages match, the topic is exhausted, or a limit is reached. */
@@ -59,7 +59,7 @@ export async function search(
   text: string,
   { maxMessages, maxBytes, maxWaitMs, decode = false, ...limits }: SearchOptions,
   { clock, slices, sandbox, owner, memory }: SearchPorts,
-): Promise<Found> {
+): Promise<SearchResult> {
   const mayBeIn = batchFilterOf(text);
   const mayMatch = messageFilterOf(text);
   const candidatesOf = (messages: readonly ConsumedMessage[]) =>
@@ -94,7 +94,7 @@ export async function search(
   };
 
   let heldBytes = 0;
-  const finish = (): Found => {
+  const finish = (): SearchResult => {
     memory.shrink(heldBytes);
     return { messages: found, searched: searched + reader.leftOut, undecoded };
   };

@@ -3,7 +3,7 @@
  * this module must not import any other module.
  */
 
-export type Wanted =
+export type Criterion =
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'pattern'; readonly source: string; readonly ignoresCase: boolean }
   | { readonly kind: 'comparison'; readonly operator: string; readonly number: string };
@@ -13,7 +13,7 @@ export interface Term {
   readonly isExcluded: boolean;
   /** The dotted path of the field to search, or undefined to search the whole message. */
   readonly field: string | undefined;
-  readonly wanted: Wanted;
+  readonly wanted: Criterion;
   /** The term as it was written, without a leading minus. */
   readonly written: string;
 }
@@ -41,7 +41,10 @@ export function parseTerms(search: string): Term[] {
   });
 }
 
-function wantedOf({ phrase, pattern, flag, word = '' }: Partial<Record<string, string>>, isOfField: boolean): Wanted {
+function wantedOf(
+  { phrase, pattern, flag, word = '' }: Partial<Record<string, string>>,
+  isOfField: boolean,
+): Criterion {
   if (phrase !== undefined) return { kind: 'text', text: unquoted(phrase) };
   if (pattern !== undefined) return { kind: 'pattern', source: pattern, ignoresCase: flag !== undefined };
   const [, operator, number = ''] = (isOfField && COMPARISON.exec(word)) || [];

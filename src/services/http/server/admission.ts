@@ -20,7 +20,7 @@ export interface AdmissionLimits {
 }
 
 /** The capacity that one request has reserved under the in-flight limits. Releasing it more than once has no effect. */
-export interface Admitted {
+export interface Reservation {
   /** Reserves more bytes. Returns false and reserves nothing if there is not enough capacity. */
   grow(bytes: number): boolean;
   /** Releases some of the reserved bytes. */
@@ -77,7 +77,7 @@ export class Admission {
    * the client retries.
    * @param client the key that identifies the client, as returned by `poolClient`
    */
-  admit(client: string, bytes: number): Admitted {
+  admit(client: string, bytes: number): Reservation {
     if (!this.#unsent.hasRoom(client)) {
       throw new KafkaError('BROKER_NOT_AVAILABLE', `${client} has too many unread responses; read or close them`);
     }

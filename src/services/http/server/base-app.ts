@@ -10,7 +10,7 @@ import { problemOfBody } from '../json/json-bodies.ts';
 import { Schemas, WITHOUT_COMPILERS } from '../json/schemas.ts';
 import type { HttpMetrics } from '../observability/http-metrics.ts';
 import { PROBLEM_TYPE, type Problem, problem, problemOf, RETRY_AFTER_S } from '../problem.ts';
-import type { Admitted } from './admission.ts';
+import type { Reservation } from './admission.ts';
 import { type Authentication, isProbe } from './authentication.ts';
 import type { ConnectionSlots } from './connection-slots.ts';
 import type { Https } from './https.ts';
@@ -115,7 +115,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     else done();
   });
 
-  const shares = new WeakMap<FastifyRequest, Admitted>();
+  const shares = new WeakMap<FastifyRequest, Reservation>();
   app.addHook('onRequest', (request, reply, done) => {
     // Health probes bypass admission control, so that unauthenticated clients cannot use up request slots.
     if (isProbe(request)) return done();

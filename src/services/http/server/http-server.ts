@@ -21,7 +21,7 @@ import { OperationRunner } from '../operation-runner.ts';
 import { Idempotence } from '../produce/idempotence.ts';
 import type { UnfinishedProduce } from '../produce/producers.ts';
 import type { BrokerRouteOptions } from '../routes/broker.ts';
-import { Admission, type Admitted } from './admission.ts';
+import { Admission, type Reservation } from './admission.ts';
 import { type AppOptions, httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
 import { ConnectionSlots } from './connection-slots.ts';
@@ -255,7 +255,7 @@ function createContext(parts: ContextParts): HttpContext {
 
   const poolClientOf = (request: FastifyRequest): string =>
     poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
-  const admitted = new WeakMap<FastifyRequest, Admitted>();
+  const admitted = new WeakMap<FastifyRequest, Reservation>();
   let turn = 0;
   let registry: Promise<SchemaRegistry> | undefined;
 

@@ -1,5 +1,5 @@
 /** An HTTP response or an open WebSocket. Both emit 'close' when the client disconnects. */
-export interface Closing {
+export interface ClientStream {
   readonly destroyed?: boolean;
   once(event: 'close', listener: () => void): unknown;
 }
@@ -8,7 +8,7 @@ export interface Closing {
  * Returns a signal that aborts when the client disconnects or the server stops. `AbortSignal.any` would leak: in Node
  * 20, the server's signal retains a reference to each derived signal.
  */
-export function abortSignalOf(client: Closing, stopping: AbortSignal): AbortSignal {
+export function abortSignalOf(client: ClientStream, stopping: AbortSignal): AbortSignal {
   const life = new AbortController();
   if (stopping.aborted) life.abort(stopping.reason);
   if (client.destroyed === true) life.abort();

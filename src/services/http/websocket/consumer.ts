@@ -16,7 +16,7 @@ import {
   readConsumerFrame,
   send,
 } from './frames.ts';
-import { Unacknowledged } from './unacknowledged.ts';
+import { UnacknowledgedMessages } from './unacknowledged.ts';
 
 /** The maximum number of messages per read, even if the client has granted permits for more. */
 const MAX_MESSAGES_PER_READ = 500;
@@ -51,7 +51,7 @@ export class WebSocketConsumer {
   #reader: TopicReader | undefined;
   /** The offset after the last delivered message in each partition. */
   #delivered = new Map<number, number>();
-  readonly #unacknowledged = new Unacknowledged((bytes) => this.#options.memory.shrink(bytes));
+  readonly #unacknowledged = new UnacknowledgedMessages((bytes) => this.#options.memory.shrink(bytes));
   #permits = 0;
   #kept: ReadonlyMap<number, number> = new Map();
   readonly #keeping = new Coalesced(() => this.#keep());

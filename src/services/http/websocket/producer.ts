@@ -5,7 +5,7 @@ import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { mapInSlices } from '../json/sliced-json.ts';
 import { produceEach } from '../produce/produce-each.ts';
-import type { Admitted } from '../server/admission.ts';
+import type { Reservation } from '../server/admission.ts';
 import { endWith, type ProducerFrame, readProducerFrame, resultFrame, send } from './frames.ts';
 
 /** Backpressure: the socket is paused once this many frames are awaiting a response. */
@@ -24,7 +24,7 @@ export interface ProducerOptions {
    * The memory reservation for frames that are awaiting a response. A record is rejected if no memory can be reserved
    * for it.
    */
-  readonly share: Admitted;
+  readonly share: Reservation;
 }
 
 /**

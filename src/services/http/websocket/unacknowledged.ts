@@ -22,7 +22,7 @@ interface Entry extends Delivery {
  * Tracks messages that were delivered but not yet acknowledged, and the offsets from which another reader could resume
  * without missing a message. Rejected messages are redelivered after a delay.
  */
-export class Unacknowledged {
+export class UnacknowledgedMessages {
   readonly #entries = new Map<string, Entry>();
   readonly #refused = new Set<Entry>();
   readonly #release: (reservedBytes: number) => void;

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { WebSocket } from 'ws';
 import type { Login } from '../../../common/security/sasl-mechanism.ts';
 import type { HttpContext } from '../context.ts';
-import type { Admitted } from '../server/admission.ts';
+import type { Reservation } from '../server/admission.ts';
 
 /** Close codes (RFC 6455, 7.4.1, and its registry). */
 const GOING_AWAY = 1001;
@@ -22,7 +22,7 @@ export interface WatchOptions {
   readonly socket: WebSocket;
   readonly connection: Connection;
   readonly login: Login;
-  readonly share: Admitted;
+  readonly share: Reservation;
   readonly context: HttpContext;
 }
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../../../protocol/errors.ts';
-import { type Authenticated, SaslSession } from '../../../../src/broker/security/sasl/session.ts';
+import { type AuthenticationResult, SaslSession } from '../../../../src/broker/security/sasl/session.ts';
 import {
-  type Incoming,
+  type SaslRequestKind,
   type SaslState,
   saslTransitions,
   saslVerdicts,
@@ -33,7 +33,7 @@ const exchange: SaslExchange = {
 
 function begin(maxReauthMs = 0) {
   const clock = new SimulatedClock(START_MS);
-  const known: Authenticated[] = [];
+  const known: AuthenticationResult[] = [];
   const session = new SaslSession({
     mechanisms: new Map([
       ['A', { maxReauthMs, begin: () => exchange }],
@@ -54,7 +54,7 @@ function begin(maxReauthMs = 0) {
 
 describe('a SASL session', () => {
   test('is authenticated after the handshake and the token exchange, whether or not an ApiVersions request came first', () => {
-    for (const first of [['ApiVersions', 'SaslHandshake'], ['SaslHandshake']] as Incoming[][]) {
+    for (const first of [['ApiVersions', 'SaslHandshake'], ['SaslHandshake']] as SaslRequestKind[][]) {
       const { session, known, authenticate } = begin();
       for (const incoming of first) {
         expect(session.judge(incoming)).toBe('serve');
@@ -177,7 +177,7 @@ describe('the SASL state table', () => {
 
   test('never authenticates a client without a valid token or after a failure, regardless of the sequence of messages', async () => {
     const action = fc.oneof(
-      fc.record({ incoming: fc.constantFrom<Incoming>('ApiVersions', 'SaslAuthenticate', 'other') }),
+      fc.record({ incoming: fc.constantFrom<SaslRequestKind>('ApiVersions', 'SaslAuthenticate', 'other') }),
       fc.record({ mechanism: fc.constantFrom('A', 'B', 'C'), version: fc.nat(1) }),
       fc.record({ token: fc.constantFrom('more', 'user alice', 'user bob', 'guess', 'told') }),
       fc.record({ waitMs: fc.constantFrom(1, 999, 1000, 6000) }),

@@ -7,7 +7,7 @@ import { rangeAssignor } from '../assignors/range.ts';
 import { uniformAssignor } from '../assignors/uniform.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
-import { type Assigning, type NextGroup, updatedTarget } from '../modern/targets.ts';
+import { type NextGroup, type TargetAssigner, updatedTarget } from '../modern/targets.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import { topicIdsOf } from './subscriptions.ts';
 
@@ -42,7 +42,7 @@ export function preferredAssignor(state: GroupState, members: Iterable<ConsumerM
 export function consumerAssigning(
   state: GroupState,
   next: NextGroup<ConsumerMember, ConsumerGroup>,
-): Assigning<ConsumerMember, GroupSpec> {
+): TargetAssigner<ConsumerMember, GroupSpec> {
   const { groupId } = next.group;
   return {
     intervalMs: () => state.config.groupNumber(groupId, 'consumer.assignment.interval.ms'),

@@ -30,7 +30,7 @@ export interface NextGroup<M extends ModernMember, G extends ModernGroup<M> = Mo
 }
 
 /** How a group type computes its target assignment. */
-export interface Assigning<M extends ModernMember, Spec> {
+export interface TargetAssigner<M extends ModernMember, Spec> {
   /** The minimum time between assignments, so that a burst of joins triggers a single computation. */
   intervalMs(): number;
   /** Looks up the current group when a background computation completes. */
@@ -63,7 +63,7 @@ export function updatedTarget<M extends ModernMember, Spec>(
   state: GroupState,
   next: NextGroup<M>,
   epoch: number,
-  assigning: Assigning<M, Spec>,
+  assigning: TargetAssigner<M, Spec>,
   records: ModernRecord[],
 ): Target {
   const { group, member, replacedId } = next;

@@ -14,7 +14,7 @@ import { areSamePartitions, type CurrentAssignment } from '../modern/current-ass
 import { checkMissingTopics, checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
-import { type Assigning, type NextGroup, nextMembers, type Target, updatedTarget } from '../modern/targets.ts';
+import { type NextGroup, nextMembers, type Target, type TargetAssigner, updatedTarget } from '../modern/targets.ts';
 import { existingOrNewShareGroup, existingShareGroup } from './find-group.ts';
 import { type ShareGroup, type ShareMember, topicNamesOf } from './share-group.ts';
 import {
@@ -182,7 +182,7 @@ function removeMembers(state: GroupState, group: ShareGroup, members: readonly S
   ];
 }
 
-function shareAssigning(state: GroupState, group: ShareGroup): Assigning<ShareMember, ShareGroupSpec> {
+function shareAssigning(state: GroupState, group: ShareGroup): TargetAssigner<ShareMember, ShareGroupSpec> {
   const { groupId } = group;
   return {
     intervalMs: () => state.config.groupNumber(groupId, 'share.assignment.interval.ms'),

@@ -3,7 +3,7 @@ import type { Job } from '../../../../common/platform/workers/executor.ts';
 import type { GroupAssignment } from '../assignors/assignor.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
-import { type Assigning, type NextGroup, type Target, updatedTarget } from '../modern/targets.ts';
+import { type NextGroup, type Target, type TargetAssigner, updatedTarget } from '../modern/targets.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
 import { type Status, status } from './status.ts';
 import { stickyTaskAssignor } from './sticky-task-assignor.ts';
@@ -79,7 +79,7 @@ function assigning(
   state: GroupState,
   group: StreamsGroup,
   topology: ConfiguredTopology,
-): Assigning<StreamsMember, StreamsGroupSpec> {
+): TargetAssigner<StreamsMember, StreamsGroupSpec> {
   const { groupId } = group;
   return {
     intervalMs: () => state.config.groupNumber(groupId, 'streams.assignment.interval.ms'),

@@ -22,7 +22,7 @@ import { holdingShare } from '../../messages/schema-messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { detailOf } from '../../produce/outcomes.ts';
 import { produceEach } from '../../produce/produce-each.ts';
-import type { Admitted } from '../../server/admission.ts';
+import type { Reservation } from '../../server/admission.ts';
 import { loginEnded } from '../../server/authentication.ts';
 import { RETRIABLE_KAFKA_ERROR, RestError } from '../rest-error.ts';
 import { JsonStream, JsonStreamError } from './json-stream.ts';
@@ -139,7 +139,7 @@ async function* reportsOf(
   target: Target & { readonly login: Login },
   body: Readable,
   { config, timeBudget }: HttpContext,
-  share: Admitted,
+  share: Reservation,
 ): AsyncGenerator<Report> {
   const stream = new JsonStream(config.httpRequestMaxBytes);
   const read = async (text: string): Promise<Parsed | RestError> => {

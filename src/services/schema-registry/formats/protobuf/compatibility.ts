@@ -9,7 +9,7 @@ import type { Declaration } from './link.ts';
 
 type Messages = Comparison<Declaration>;
 
-export interface Linked {
+export interface LinkedFile {
   readonly file: FileDescriptor;
   readonly declarations: ReadonlyMap<string, Declaration>;
 }
@@ -24,7 +24,7 @@ interface Member {
 /** Groups of field types that have compatible wire encodings. */
 const GROUPS = [/^TYPE_(U?INT\d+|BOOL|ENUM)$/, /SINT/, /FIXED32/, /FIXED64/, /STRING|BYTES/, /FLOAT/, /DOUBLE/];
 
-export function protobufProblems(reader: Linked, writer: Linked): Incompatibility[] {
+export function protobufProblems(reader: LinkedFile, writer: LinkedFile): Incompatibility[] {
   const messages: Messages = new Comparison((...pair) => compare(messages, ...pair));
   const problems: Incompatibility[] = [];
   if (reader.file.package !== writer.file.package) {

@@ -36,16 +36,16 @@ export interface Range {
   end?: number;
 }
 
-export interface Reserving extends Declared {
+export interface DescriptorWithReservations extends Declared {
   reservedRange?: Range[];
   reservedName?: string[];
 }
 
-export interface EnumDescriptor extends Reserving {
+export interface EnumDescriptor extends DescriptorWithReservations {
   value?: (Declared & { number?: number })[];
 }
 
-export interface MessageDescriptor extends Reserving {
+export interface MessageDescriptor extends DescriptorWithReservations {
   field?: FieldDescriptor[];
   oneofDecl?: Declared[];
   nestedType?: MessageDescriptor[];
@@ -259,7 +259,10 @@ function describeService({ name, methodsArray, options }: protobuf.Service, tabl
 
 type Reserved = readonly (readonly number[] | string)[] | undefined;
 
-function reservedOf(reserved: Reserved, beyond: number): Pick<Reserving, 'reservedRange' | 'reservedName'> {
+function reservedOf(
+  reserved: Reserved,
+  beyond: number,
+): Pick<DescriptorWithReservations, 'reservedRange' | 'reservedName'> {
   const reservedName = (reserved ?? []).filter((each) => typeof each === 'string');
   return { reservedRange: rangesOf(reserved, beyond), reservedName };
 }

@@ -2,13 +2,13 @@
 import { isUtf8 } from 'node:buffer';
 import {
   camelCase,
+  type DescriptorWithReservations,
   type EnumDescriptor,
   type FieldDescriptor,
   type FileDescriptor,
   isMapEntry,
   type MessageDescriptor,
   type Range,
-  type Reserving,
   type ServiceDescriptor,
   scalarOf,
 } from './descriptor.ts';
@@ -121,7 +121,11 @@ function extensions(fields: readonly FieldDescriptor[] = [], syntax: string): st
   return fields.flatMap((each) => block(`extend ${each.extendee}`, [labelled(each, syntax)]));
 }
 
-function reserved({ reservedRange, reservedName = [] }: Reserving, beyond: number, syntax: string): string[] {
+function reserved(
+  { reservedRange, reservedName = [] }: DescriptorWithReservations,
+  beyond: number,
+  syntax: string,
+): string[] {
   // Editions write reserved names as identifiers, and proto2 and proto3 as strings.
   const names = reservedName.map((name) => (syntax === 'editions' ? `reserved ${name};` : `reserved "${name}";`));
   return [...ranges('reserved', reservedRange, beyond), ...names];

@@ -7,13 +7,13 @@ import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
 import { invalidSchema, messageOf } from '../../errors.ts';
 import {
+  type DescriptorWithReservations,
   type EnumDescriptor,
   type FieldDescriptor,
   type FileDescriptor,
   isMapEntry,
   type MessageDescriptor,
   type Range,
-  type Reserving,
 } from './descriptor.ts';
 
 const require = createRequire(import.meta.url);
@@ -126,7 +126,7 @@ function normalizedEnum(type: EnumDescriptor): EnumDescriptor {
   return { ...withSortedReservations(type), value: byNumber(byName) };
 }
 
-function withSortedReservations<T extends Reserving>(type: T): T {
+function withSortedReservations<T extends DescriptorWithReservations>(type: T): T {
   return { ...type, reservedRange: byStart(type.reservedRange), reservedName: type.reservedName?.toSorted() };
 }
 

@@ -1,8 +1,8 @@
 /**
- * Collects the final report of a backup, restore, mirror or promotion: its warnings, and what it did not copy and why
+ * Collects the final summary of a backup, restore, mirror or promotion: its warnings, and what it did not copy and why
  * (ADR 0093).
  */
-export class Account {
+export class CopySummary {
   readonly #warnings = new Set<string>();
   readonly #notCopied = new Set<string>();
 
@@ -18,12 +18,12 @@ export class Account {
   /** Like `omit`, for something that is left out by design or on request. It causes no warning. */
   readonly note = (sentence: string): void => void this.#notCopied.add(sentence);
 
-  get result(): AccountResult {
+  get result(): CopyOutcome {
     return { warnings: [...this.#warnings], notCopied: [...this.#notCopied] };
   }
 }
 
-export interface AccountResult {
+export interface CopyOutcome {
   readonly warnings: readonly string[];
   /** One sentence for each thing that was not copied, with the reason. */
   readonly notCopied: readonly string[];

@@ -3,11 +3,11 @@
  * documented convention or a run without faults explains it. If only a heuristic does, it becomes a question for the
  * user. The checkers judge the rest.
  */
-import { type Expected, identifier } from '../outputs/expected.ts';
+import { type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { identityOf } from '../outputs/item.ts';
 import { mapInSteps, runToEnd, type Steps } from '../outputs/steps.ts';
 import { classifyExtraItems, pairChangedItems } from './changes.ts';
-import type { Account } from './classification.ts';
+import type { OutputDiff } from './classification.ts';
 import { excuseDeadLetters, mayBeDeadLettered } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { checkGeneratedIds, noteDuplicateIds } from './generated-ids.ts';
@@ -15,13 +15,13 @@ import { askAboutSkippedUpdates, excuseOrderAcrossPartitions } from './order.ts'
 import { originsOf, wordsOfInput } from './origins.ts';
 import { compareAcknowledged } from './requests.ts';
 
-/** Returns one account for each output of the reference. */
-export function accountFor(reference: readonly Expected[], evidence: Evidence): Account[] {
-  return runToEnd(accountInSteps(reference, evidence));
+/** Returns one diff for each output of the reference. */
+export function diffOutputs(reference: readonly ExpectedOutput[], evidence: Evidence): OutputDiff[] {
+  return runToEnd(diffOutputsInSteps(reference, evidence));
 }
 
-/** Like `accountFor`, but yields between short steps, so that the broker can respond while a run is being judged. */
-export function* accountInSteps(reference: readonly Expected[], evidence: Evidence): Steps<Account[]> {
+/** Like `diffOutputs`, but yields between short steps, so that the broker can respond while a run is being judged. */
+export function* diffOutputsInSteps(reference: readonly ExpectedOutput[], evidence: Evidence): Steps<OutputDiff[]> {
   // Most of the time goes into parsing items and finding their origins. Both are memoized, so do them ahead.
   yield* mapInSteps([...evidence.outputs.values(), ...evidence.baseline.values()].flat(), identityOf);
   for (const expected of reference) {
@@ -29,38 +29,38 @@ export function* accountInSteps(reference: readonly Expected[], evidence: Eviden
   }
 
   // Find what is missing, unexpected, duplicated or reordered. A failed request need not have had its effects.
-  let accounts = reference.map((expected) => compareAcknowledged(expected, evidence));
-  yield* findOriginsAhead(accounts, evidence);
+  let diffs = reference.map((expected) => compareAcknowledged(expected, evidence));
+  yield* findOriginsAhead(diffs, evidence);
 
   // A missing item is not lost if a dead letter holds it or its input.
-  accounts = yield* excuseDeadLetters(accounts, reference, evidence);
-  const hasDeadLetters = accounts.some(mayBeDeadLettered);
+  diffs = yield* excuseDeadLetters(diffs, reference, evidence);
+  const hasDeadLetters = diffs.some(mayBeDeadLettered);
   yield;
 
   // An unexpected item is either another version of a missing one, or extra.
-  for (const [index, account] of accounts.entries()) {
-    accounts[index] = yield* pairChangedItems(account, evidence, hasDeadLetters);
+  for (const [index, diff] of diffs.entries()) {
+    diffs[index] = yield* pairChangedItems(diff, evidence, hasDeadLetters);
   }
-  accounts = accounts.map((account) => classifyExtraItems(account, evidence, hasDeadLetters));
+  diffs = diffs.map((diff) => classifyExtraItems(diff, evidence, hasDeadLetters));
   yield;
 
   // A missing PUT or DELETE may not matter if a later one replaces it.
-  accounts = accounts.map(askAboutSkippedUpdates);
+  diffs = diffs.map(askAboutSkippedUpdates);
 
   // Kafka guarantees order only within a partition.
-  accounts = accounts.map((account) => excuseOrderAcrossPartitions(account, evidence));
+  diffs = diffs.map((diff) => excuseOrderAcrossPartitions(diff, evidence));
   yield;
 
   // The comparison has left out generated IDs, so check how they relate to each other.
-  accounts = checkGeneratedIds(accounts);
+  diffs = checkGeneratedIds(diffs);
   yield;
-  return accounts.map(noteDuplicateIds);
+  return diffs.map(noteDuplicateIds);
 }
 
-function* findOriginsAhead(accounts: readonly Account[], evidence: Evidence): Steps {
+function* findOriginsAhead(diffs: readonly OutputDiff[], evidence: Evidence): Steps {
   yield;
   const inputs = [...evidence.readTopics].flatMap((topic) => evidence.outputs.get(topic) ?? []);
-  for (const { expected, missing, unexpected, reorderings } of accounts) {
+  for (const { expected, missing, unexpected, reorderings } of diffs) {
     if (missing.length + reorderings.length === 0) continue;
     yield* mapInSteps(inputs, wordsOfInput);
     yield* mapInSteps([...expected.items, ...unexpected], (item) => originsOf(item, evidence, expected.ignored));
