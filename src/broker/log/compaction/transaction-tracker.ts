@@ -5,6 +5,13 @@ import { inlineRecords } from '../../../common/records/inline.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { AbortedQueue } from './aborted-queue.ts';
 
+/** An aborted transaction whose marker has not been read yet. */
+interface OpenAbort {
+  /** Its number in the `AbortedQueue`. */
+  readonly id: number;
+  hasData: boolean;
+}
+
 /**
  * Tracks transactions while compaction scans a log in offset order. It determines which records were aborted, and which
  * markers belong to transactions with no remaining records. Equivalent to Kafka's `CleanedTransactionMetadata`.
@@ -22,11 +29,8 @@ export class TransactionTracker {
   readonly #committed = new IntegerSet();
   /** Aborted transactions whose batches have not been read yet. */
   readonly #pending = new AbortedQueue();
-  /**
-   * The aborted transaction that each producer is in: twice its number in `#pending`, plus 1 once any of its data has
-   * been read.
-   */
-  readonly #aborted = new Map<IntegerKey, number>();
+  /** The aborted transaction that each producer is in. */
+  readonly #aborted = new Map<IntegerKey, OpenAbort>();
 
   /** Adds aborted transactions, before their batches are read. See `AbortedQueue.add`. */
   expect(slice: Float64Array, from: number): void {
@@ -41,13 +45,12 @@ export class TransactionTracker {
     this.#begin(batch.lastOffset);
     if (batch.isControl) return this.#passControl(batch);
     if (!batch.isTransactional) return false;
-    const key = integerKey(batch.producerId);
-    const aborted = this.#aborted.get(key);
+    const aborted = this.#aborted.get(integerKey(batch.producerId));
     if (aborted === undefined) {
       this.#committed.add(batch.producerId);
       return false;
     }
-    if (aborted % 2 === 0) this.#aborted.set(key, aborted + 1);
+    aborted.hasData = true;
     return true;
   }
 
@@ -60,8 +63,8 @@ export class TransactionTracker {
     if (type !== 'abort') return false;
     const aborted = this.#aborted.get(integerKey(batch.producerId));
     this.#aborted.delete(integerKey(batch.producerId));
-    if (aborted === undefined || aborted % 2 === 0) return true;
-    this.onAborted(this.#pending.at((aborted - 1) / 2));
+    if (aborted === undefined || !aborted.hasData) return true;
+    this.onAborted(this.#pending.at(aborted.id));
     return false;
   }
 
@@ -72,7 +75,7 @@ export class TransactionTracker {
       // later records would be removed.
       if (pending.lastOffset(id) < offset) continue;
       const key = integerKey(pending.producerId(id));
-      if (!this.#aborted.has(key)) this.#aborted.set(key, 2 * id);
+      if (!this.#aborted.has(key)) this.#aborted.set(key, { id, hasData: false });
     }
   }
 }
