@@ -194,6 +194,7 @@ export class GroupCoordinator implements Coordinator {
     }
     if (request.protocols.length > MAX_PROTOCOLS) return { error: 'INCONSISTENT_GROUP_PROTOCOL', memberId };
     return this.#parked<JoinResult>(
+      'JoinGroup',
       groupId,
       (state, reply) => {
         state.checkGroupLimit(groupId);
@@ -223,6 +224,7 @@ export class GroupCoordinator implements Coordinator {
     const { groupId } = request;
     if (groupId === '') return { error: 'INVALID_GROUP_ID' };
     return this.#parked<SyncResult>(
+      'SyncGroup',
       groupId,
       (state, reply) => {
         const group = state.consumerGroup(groupId);
@@ -421,6 +423,7 @@ export class GroupCoordinator implements Coordinator {
    * be committed, responds with an error instead.
    */
   #parked<T>(
+    api: 'JoinGroup' | 'SyncGroup',
     groupId: string,
     operation: (state: GroupState, reply: (result: T) => void) => GroupWrite<void>,
     failed: (error: ErrorName) => T,
@@ -429,10 +432,10 @@ export class GroupCoordinator implements Coordinator {
     return new Promise((resolve) => {
       const reply = (result: T): void => this.#timeBudget.wait('members', () => resolve(result));
       this.#runtime
-        .write('join-or-sync', this.partitionFor(groupId), ({ state }) => operation(state, reply))
+        .write(api, this.partitionFor(groupId), ({ state }) => operation(state, reply))
         .catch((failure: unknown) => {
           const error = toCoordinatorError(failure);
-          if (error === 'UNKNOWN_SERVER_ERROR') this.#logger.error({ err: failure, groupId }, 'JoinGroup failed');
+          if (error === 'UNKNOWN_SERVER_ERROR') this.#logger.error({ err: failure, groupId }, `${api} failed`);
           reply(failed(error));
         });
     });

@@ -57,6 +57,7 @@ describe('SyncGroup', () => {
     const leading = fixture.sync(leader, 1, { [leader]: 'x'.repeat(1_100_000) });
     expect([(await leading).error, (await waiting).error]).toEqual(['UNKNOWN_SERVER_ERROR', 'UNKNOWN_SERVER_ERROR']);
     expect(await fixture.state()).toBe('PreparingRebalance');
+    expect(fixture.logged).toContain('SyncGroup failed');
   });
 
   it('returns REBALANCE_IN_PROGRESS if a rebalance started while the assignment was being written', async () => {

@@ -5,8 +5,8 @@ import { GroupCoordinator } from '../../../../src/broker/coordinator/group/group
 import type { FetchedOffset, OffsetToCommit } from '../../../../src/broker/coordinator/group/requests.ts';
 import { emptyImage, type MetadataImage } from '../../../../src/broker/metadata/image/image.ts';
 import { TimeBudget } from '../../../../src/common/async/time-budget.ts';
-import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../../src/common/platform/random.ts';
+import { linesLogger } from '../../../support/lines-logger.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { settled } from './counters.ts';
 import { DEFAULT_GROUP_COORDINATOR_CONFIG } from './default-configs.ts';
@@ -46,6 +46,7 @@ export interface JoinOptions {
 export class GroupFixture {
   readonly clock = new SimulatedClock();
   readonly persister = new FakePersister();
+  readonly logged: string[] = [];
   readonly writer: FakePartitionWriter;
   readonly coordinator: GroupCoordinator;
   image: MetadataImage = emptyImage('cluster');
@@ -57,7 +58,7 @@ export class GroupFixture {
       clock: this.clock,
       timeBudget: new TimeBudget(this.clock),
       image: () => this.image,
-      logger: silentLogger,
+      logger: linesLogger(this.logged),
       random: seededRandom(1),
       config: { ...DEFAULT_GROUP_COORDINATOR_CONFIG, ...config },
       persister: this.persister,
