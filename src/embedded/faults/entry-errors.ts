@@ -2,33 +2,65 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
 import type { Around } from '../../broker/dispatch/running-request.ts';
+import { isObject, type JsonObject } from '../../common/collections/json-objects.ts';
 import type { FaultTarget } from './fault.ts';
 import { type Candidate, selectsPartition } from './selection.ts';
 
-/** The names of a message's list of topics and, if it has one, of each topic's list of partitions. */
-type Path = readonly [topics: string, partitions?: string];
-type Struct = Readonly<Record<string, unknown>>;
+/** An array in a message. `key` is the field that identifies an entry; an array of plain values has none. */
+interface List {
+  readonly field: string;
+  readonly key?: string;
+}
 
-const USUAL: Path = ['topics', 'partitions'];
+/** Where a message has its topics and, if they fail one by one, each topic's partitions. */
+interface Layout {
+  readonly topics: List;
+  readonly partitions?: List;
+}
+
+const TOPICS: List = { field: 'topics', key: 'name' };
+const PARTITIONS: List = { field: 'partitions', key: 'partitionIndex' };
+const BY_TOPIC: Layout = { topics: TOPICS };
+const BY_PARTITION: Layout = { topics: TOPICS, partitions: PARTITIONS };
+const LIKE_FETCH: Layout = {
+  topics: { field: 'topics', key: 'topic' },
+  partitions: { field: 'partitions', key: 'partition' },
+};
+/** A DeleteTopics request before version 6. */
+const BY_PLAIN_NAME: Layout = { topics: { field: 'topicNames' } };
 
 /** The APIs whose topics succeed or fail independently. Any other request fails as a whole. */
-const PATHS: Readonly<Record<string, { readonly request: Path; readonly response: Path }>> = {
-  Produce: { request: ['topicData', 'partitionData'], response: ['responses', 'partitionResponses'] },
-  Fetch: { request: USUAL, response: ['responses', 'partitions'] },
-  ListOffsets: { request: USUAL, response: USUAL },
-  OffsetCommit: { request: USUAL, response: USUAL },
-  TxnOffsetCommit: { request: USUAL, response: USUAL },
-  OffsetForLeaderEpoch: { request: USUAL, response: USUAL },
-  DeleteRecords: { request: USUAL, response: USUAL },
-  DescribeProducers: { request: ['topics', 'partitionIndexes'], response: USUAL },
-  Metadata: { request: ['topics'], response: ['topics'] },
-  CreateTopics: { request: ['topics'], response: ['topics'] },
-  CreatePartitions: { request: ['topics'], response: ['results'] },
-  DeleteTopics: { request: ['topics'], response: ['responses'] },
+export const LAYOUTS: Readonly<Record<string, { readonly request: Layout; readonly response: Layout }>> = {
+  Produce: {
+    request: { topics: { field: 'topicData', key: 'name' }, partitions: { field: 'partitionData', key: 'index' } },
+    response: {
+      topics: { field: 'responses', key: 'name' },
+      partitions: { field: 'partitionResponses', key: 'index' },
+    },
+  },
+  Fetch: { request: LIKE_FETCH, response: { topics: { field: 'responses', key: 'topic' }, partitions: PARTITIONS } },
+  ListOffsets: { request: BY_PARTITION, response: BY_PARTITION },
+  OffsetCommit: { request: BY_PARTITION, response: BY_PARTITION },
+  TxnOffsetCommit: { request: BY_PARTITION, response: BY_PARTITION },
+  OffsetForLeaderEpoch: { request: LIKE_FETCH, response: LIKE_FETCH },
+  DeleteRecords: { request: BY_PARTITION, response: BY_PARTITION },
+  DescribeProducers: { request: { topics: TOPICS, partitions: { field: 'partitionIndexes' } }, response: BY_PARTITION },
+  Metadata: { request: BY_TOPIC, response: BY_TOPIC },
+  CreateTopics: { request: BY_TOPIC, response: BY_TOPIC },
+  CreatePartitions: { request: BY_TOPIC, response: { topics: { field: 'results', key: 'name' } } },
+  DeleteTopics: { request: BY_TOPIC, response: { topics: { field: 'responses', key: 'name' } } },
 };
 
 export function hasEntryErrors(api: string): boolean {
-  return Object.hasOwn(PATHS, api);
+  return Object.hasOwn(LAYOUTS, api);
+}
+
+/** The entries that fail. Newer API versions identify a topic by its ID, which a missing topic does not have. */
+interface Selection {
+  readonly topic: string;
+  readonly topicId: string | undefined;
+  /** Undefined selects every partition. */
+  readonly partition: number | undefined;
 }
 
 export interface EntryError {
@@ -43,35 +75,26 @@ export function failEntries(
   candidate: Candidate,
   { target, error, applies }: EntryError,
 ): Around {
-  const paths = PATHS[candidate.api]!;
+  const layouts = LAYOUTS[candidate.api]!;
   const topicId = broker.image().topicsByName.get(target.topic)?.id;
-
-  const isTopic = (entry: unknown): boolean => {
-    const { name, topic, topicId: id } = Object(entry);
-    return [entry, name, topic].includes(target.topic) || (id !== undefined && id === topicId);
-  };
-  const isPartition = (entry: unknown): boolean => {
-    const { index, partition, partitionIndex } = Object(entry);
-    return target.partition === undefined || [entry, index, partition, partitionIndex].includes(target.partition);
-  };
+  const selection: Selection = { topic: target.topic, topicId, partition: target.partition };
 
   const isFetch = candidate.api === 'Fetch';
   return async (request, handle) => {
-    // DeleteTopics lists plain names before version 6.
-    const path: Path = listIn(request, 'topicNames').length > 0 ? ['topicNames'] : paths.request;
-    const [selected, rest] = split(request, path, isTopic, isPartition);
+    const layout = entriesOf(request, BY_PLAIN_NAME.topics).length > 0 ? BY_PLAIN_NAME : layouts.request;
+    const [selected, rest] = split(request, layout, selection);
 
     // A fetch changes nothing but its session, which must keep all its partitions.
     const isWhole = isFetch || applies !== undefined;
-    if (!isWhole && listIn(rest, path[0]).length === 0) return handler.failed(request, error, context);
+    if (!isWhole && entriesOf(rest, layout.topics).length === 0) return handler.failed(request, error, context);
 
     const response = await handle(isWhole ? request : rest);
     if (applies?.() === false) return response;
 
     const failed = isFetch ? failedFetch(candidate, target, topicId, error) : handler.failed(selected, error, context);
-    if (response === null || (isFetch && Object(response).errorCode)) return response;
-    const [, spared] = split(response, paths.response, isTopic, isPartition);
-    return join(spared, failed, paths.response, isTopic);
+    if (response === null || (isFetch && fieldOf(response, 'errorCode'))) return response;
+    const [, spared] = split(response, layouts.response, selection);
+    return join(spared, failed, layouts.response, selection);
   };
 }
 
@@ -89,34 +112,54 @@ function failedFetch({ partitions }: Candidate, target: FaultTarget, topicId: st
 }
 
 /** Returns two copies of a message: one with only the selected entries, and one with only the others. */
-function split(
-  message: object,
-  [topics, partitions]: Path,
-  isTopic: (entry: unknown) => boolean,
-  isPartition: (entry: unknown) => boolean,
-): [selected: Struct, rest: Struct] {
-  const part = (isSelected: boolean): Struct => {
-    const entries = listIn(message, topics).flatMap((entry) => {
-      if (partitions === undefined || !isTopic(entry)) return isTopic(entry) === isSelected ? [entry] : [];
-      const inner = listIn(entry, partitions).filter((each) => isPartition(each) === isSelected);
-      return inner.length === 0 ? [] : [{ ...Object(entry), [partitions]: inner }];
+function split(message: object, layout: Layout, selection: Selection): [selected: JsonObject, rest: JsonObject] {
+  const { topics, partitions } = layout;
+  const part = (isSelected: boolean): JsonObject => {
+    const entries = entriesOf(message, topics).flatMap((entry) => {
+      if (!isSelectedTopic(entry, topics, selection)) return isSelected ? [] : [entry];
+      if (partitions === undefined) return isSelected ? [entry] : [];
+      const inner = entriesOf(entry, partitions).filter(
+        (each) => isSelectedPartition(each, partitions, selection) === isSelected,
+      );
+      return inner.length === 0 ? [] : [withEntries(entry, partitions, inner)];
     });
-    return { ...message, [topics]: entries };
+    return withEntries(message, topics, entries);
   };
   return [part(true), part(false)];
 }
 
 /** Adds the failed entries to a response, which must not list a topic twice. */
-function join(response: Struct, failed: object, [topics, partitions]: Path, isTopic: (entry: unknown) => boolean) {
-  const entries = listIn(response, topics);
-  const failures = listIn(failed, topics);
-  const index = entries.findIndex(isTopic);
-  if (partitions === undefined || index < 0) return { ...response, [topics]: [...entries, ...failures] };
-  const inner = [entries[index], ...failures].flatMap((entry) => listIn(entry, partitions));
-  return { ...response, [topics]: entries.with(index, { ...Object(entries[index]), [partitions]: inner }) };
+function join(response: object, failed: object, { topics, partitions }: Layout, selection: Selection): object {
+  const entries = entriesOf(response, topics);
+  const failures = entriesOf(failed, topics);
+  const index = entries.findIndex((entry) => isSelectedTopic(entry, topics, selection));
+  if (partitions === undefined || index < 0) return withEntries(response, topics, [...entries, ...failures]);
+
+  const inner = [entries[index], ...failures].flatMap((entry) => entriesOf(entry, partitions));
+  return withEntries(response, topics, entries.with(index, withEntries(entries[index], partitions, inner)));
 }
 
-function listIn(struct: unknown, field: string): readonly unknown[] {
-  const value: unknown = Object(struct)[field];
+function isSelectedTopic(entry: unknown, topics: List, { topic, topicId }: Selection): boolean {
+  return keyOf(entry, topics) === topic || (topicId !== undefined && fieldOf(entry, 'topicId') === topicId);
+}
+
+function isSelectedPartition(entry: unknown, partitions: List, { partition }: Selection): boolean {
+  return partition === undefined || keyOf(entry, partitions) === partition;
+}
+
+function keyOf(entry: unknown, { key }: List): unknown {
+  return key === undefined ? entry : fieldOf(entry, key);
+}
+
+function entriesOf(struct: unknown, { field }: List): readonly unknown[] {
+  const value = fieldOf(struct, field);
   return Array.isArray(value) ? value : [];
+}
+
+function withEntries(struct: unknown, { field }: List, entries: readonly unknown[]): JsonObject {
+  return { ...(isObject(struct) && struct), [field]: entries };
+}
+
+function fieldOf(struct: unknown, field: string): unknown {
+  return isObject(struct) ? struct[field] : undefined;
 }
