@@ -73,7 +73,7 @@ async function runAll(): Promise<Results> {
   const startedAt = performance.now();
   for (const [name, scenario] of scenarios) {
     try {
-      results.scenarios[name] = await runScenario(name, scenario, how);
+      results.scenarios[name] = { run: results.startedAt, ...(await runScenario(name, scenario, how)) };
       print(name, results.scenarios[name]);
     } catch (error) {
       // A failure must not prevent the remaining scenarios from running.

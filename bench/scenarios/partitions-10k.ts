@@ -6,7 +6,7 @@ import { Topics } from '../support/topics.ts';
 
 export default {
   title: 'one node creates 10,000 partitions, and restarts after a clean shutdown; then resident memory when idle',
-  maxRounds: 2,
+  maxRounds: 3,
   isCold: true,
   async run(name, { seconds }, where) {
     const cluster = await startCluster(name, where, 1);

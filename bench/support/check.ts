@@ -1,11 +1,14 @@
 /** Compares results with bench/guards.ts. */
 import { guards } from '../guards.ts';
-import type { Results } from './results.ts';
+import type { ScenarioResult } from './results.ts';
 import { median, ratiosOf } from './stats.ts';
 import { columns, number, valuesOf } from './table.ts';
 
 /** Returns a verdict for each guard of the named scenarios. A guard whose figure was not measured fails. */
-export function checkGuards(scenarios: Results['scenarios'], names: string[]): { passed: boolean; line: string }[] {
+export function checkGuards(
+  scenarios: Record<string, ScenarioResult>,
+  names: string[],
+): { passed: boolean; line: string }[] {
   return guards
     .filter(({ scenario }) => names.includes(scenario))
     .map(({ scenario, figure, ratio, value }) => {

@@ -16,7 +16,8 @@ export interface ScenarioResult {
 
 export interface Results extends ReturnType<typeof describeRun> {
   readonly timing: Timing;
-  readonly scenarios: Record<string, ScenarioResult>;
+  /** `run` is the `startedAt` of the run that measured the scenario. It exposes a result copied from another file. */
+  readonly scenarios: Record<string, ScenarioResult & { readonly run: string }>;
   minutes: number;
 }
 
