@@ -9,10 +9,10 @@ const names = readdirSync(join(root, 'docs', 'adr'))
   .filter((name) => name !== 'README.md')
   .sort();
 const numbers = names.map((name) => name.slice(0, 4));
-/** The entries of the index, which look like `- 0001: [Title](0001-title.md) (**superseded by 0002**)`. */
-const entries = Array.from(read('README.md').matchAll(/^- .*?\]\((.*?)\)(.*)/gm), ([, name, note]) => ({
+/** The entries of the index, which look like `- 0001: [Title](0001-title.md)`. */
+const entries = Array.from(read('README.md').matchAll(/^- \d{4}: \[(.*)\]\((.*?)\)$/gm), ([, title, name]) => ({
+  title: title!,
   name: name!,
-  note: note!,
 }));
 
 test('each ADR has a unique number', () => {
@@ -23,14 +23,11 @@ test('the index lists each ADR once', () => {
   expect(entries.map(({ name }) => name).sort()).toEqual(names);
 });
 
-test('the index marks exactly the ADRs that have a note about being superseded', () => {
-  const noted = entries.flatMap(({ name }) => {
-    const notes = read(name).match(/^\*\*[^*]*superseded\s+by[^*]*/gim) ?? [];
-    return Array.from(notes.join().matchAll(/ADR\s(\d{4})/g), ([, by]) => `${name} by ${by}`);
-  });
-  const marked = entries.flatMap(({ name, note }) => (note.match(/\d{4}/g) ?? []).map((by) => `${name} by ${by}`));
-  expect(marked).toEqual(noted);
-  expect(noted).not.toEqual([]);
+test('the index has the title of each ADR', () => {
+  for (const { title, name } of entries) {
+    const [heading] = read(name).split('\n');
+    expect(heading!.toLowerCase()).toBe(`# ${name.slice(0, 4)}: ${title.toLowerCase()}`);
+  }
 });
 
 test('each referenced ADR exists', () => {
