@@ -1,6 +1,7 @@
 import { createHook } from 'node:async_hooks';
 import { expect, test } from 'vitest';
 import { freeMemory } from '../../../src/common/platform/free-memory.ts';
+import { discard } from '../../../src/common/platform/network/http-client.ts';
 import { nextTurn } from '../../../src/common/platform/real-time.ts';
 
 function freedLength(): number {
@@ -24,4 +25,10 @@ test('freeing leaves nothing for the event loop to clean up, which does not run 
   hook.disable();
 
   expect(handles).toBe(0);
+});
+
+test('a chunk of a download is freed', () => {
+  const chunk = Buffer.allocUnsafeSlow(64 * 1024);
+  discard(chunk);
+  expect(chunk.length).toBe(0);
 });

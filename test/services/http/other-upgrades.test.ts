@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { authority } from '../../support/certificates.ts';
 import { metric, startHttp, type TestHttp } from './support.ts';
 
 /** The upgrade headers that Java's HttpClient sends with its first request to an `http://` address. */
@@ -45,6 +47,21 @@ describe('a request with an HTTP/2 upgrade is served over HTTP/1.1', () => {
     socket.write(`GET /consume?topic=t HTTP/1.1\r\nHost: localhost\r\n${H2C}\r\n`);
     expect(await response(socket)).toMatchObject({ status: 200, body: { messages: [{ value: 'é'.repeat(50_000) }] } });
     socket.write('GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    expect(await response(socket)).toEqual({ status: 200, body: { status: 'ok' } });
+  });
+
+  test('also over TLS', async () => {
+    const ca = authority();
+    const { cert, key } = ca.issue({ CN: 'broker' });
+    const http = await startHttp({
+      'http.listeners': 'https://127.0.0.1:0',
+      'ssl.keystore.type': 'PEM',
+      'ssl.keystore.certificate.chain': cert.replaceAll('\r', ''),
+      'ssl.keystore.key': key,
+    });
+    const socket = connectTls({ port: http.httpPort, host: '127.0.0.1', servername: 'localhost', ca: ca.cert });
+    onTestFinished(() => void socket.destroy());
+    socket.write(`GET /health HTTP/1.1\r\nHost: localhost\r\n${H2C}\r\n`);
     expect(await response(socket)).toEqual({ status: 200, body: { status: 'ok' } });
   });
 

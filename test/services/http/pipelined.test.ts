@@ -4,7 +4,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { watchPipelined } from '../../../src/services/http/server/pipelined.ts';
+import { MAX_UNFINISHED, watchPipelined } from '../../../src/services/http/server/pipelined.ts';
 import { eventually } from '../../support/eventually.ts';
 import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
 import { LONG_WAITS, metric, startHttp, type TestHttp } from './support.ts';
@@ -74,10 +74,25 @@ test('a malformed HTTP request does not affect the response to the preceding req
   expect(text.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200']);
 });
 
-test('no further requests are served on a connection that was closed for excessive pipelining', async () => {
+test('an event stream that is pipelined behind another request starts after that response', async () => {
+  const http = await startHttp();
+  await http.call('POST', '/topics', { name: 't' });
+  const socket = connect(http.httpPort, '127.0.0.1');
+  onTestFinished(() => void socket.destroy());
+  let text = '';
+  socket.on('data', (piece) => {
+    text += piece;
+  });
+  socket.write(asked('/consume?topic=t&wait=200') + asked('/topics/t/stream'));
+  await eventually(async () => expect(text).toMatch(/application\/json.*text\/event-stream/s));
+});
+
+test('no further requests are parsed or served on a connection that was closed for excessive pipelining', async () => {
   let served = 0;
   const server = createServer(() => void served++);
   watchPipelined(server, new TimeBudget(new SystemClock()));
+  let parsed = 0;
+  server.on('request', () => void parsed++);
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());
@@ -85,4 +100,5 @@ test('no further requests are served on a connection that was closed for excessi
   socket.write(asked('/').repeat(1000));
   await once(socket, 'close');
   expect(served).toBeLessThan(50);
+  expect(parsed).toBe(MAX_UNFINISHED + 1);
 });

@@ -64,7 +64,7 @@ nowhere.close();
  * byte received, and leaving that to the garbage collector would trigger a full collection for every 13 MB downloaded
  * (ADR 0060).
  */
-function discard({ buffer, length }: Buffer): void {
+export function discard({ buffer, length }: Buffer): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) nowhere.postMessage(null, [buffer]);
 }
 

@@ -1,10 +1,6 @@
 /**
- * The only module that uses undocumented internals of Node's networking. All of them exist in Node 20 to 26. If one is
- * missing, the broker still works, with the corresponding limitation:
- * - Records are read from files instead of being sent with zero-copy.
- * - Node allocates a new buffer for each socket read.
- * - Requests on a closed HTTP connection are still parsed.
- * - A pipelined WebSocket upgrade stays open until it is evicted.
+ * The only module that uses undocumented properties of Node's sockets. All of them exist in Node 20 to 26. If one is
+ * missing, the broker still works, with the fallback that docs/maintainers/dependencies.md lists.
  */
 import * as net from 'node:net';
 import type { Socket } from './network.ts';

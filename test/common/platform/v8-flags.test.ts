@@ -1,0 +1,9 @@
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+
+test.each(['--allocation-site-pretenuring', '--heap-growing-percent'])(
+  'V8 still has the flag %s, which `samsa start` sets',
+  (flag) => {
+    expect(execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })).toContain(`  ${flag} `);
+  },
+);
