@@ -40,8 +40,9 @@ test('a warning says what happened, and not which property was wanted', () => {
 });
 
 test('the summary of a failure says that the repeated call had a different idempotency key', () => {
-  const [first, second] = ['a', 'b'].map((idempotencyKey) => ({ ...charge, idempotencyKey }));
-  const text = linesOf('failed', [warned, runWith([first!, second!], [first!])]).join('\n');
+  const first = { ...charge, idempotencyKey: 'a' };
+  const second = { ...charge, idempotencyKey: 'b' };
+  const text = linesOf('failed', [warned, runWith([first, second], [first])]).join('\n');
   expect(text).toContain('Warnings:\n  a call was repeated in 1 run: kill [repeated]\n');
   expect(text).toContain('Failed:\n  a call was repeated with a different idempotency key in 1 run: kill [repeated]\n');
 });
