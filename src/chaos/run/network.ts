@@ -1,7 +1,7 @@
 import { hostAndPort } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
-import { findFreePort, TcpProxy } from '../../common/platform/network/tcp-proxy.ts';
+import { claimPort, findFreePort, TcpProxy } from '../../common/platform/network/tcp-proxy.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { type Setup, UntestableError } from '../options.ts';
@@ -33,7 +33,7 @@ export class Network {
   /** The addresses for the application. */
   readonly env: NodeJS.ProcessEnv = {};
   readonly #setup: Setup;
-  readonly #servers: (TcpProxy | HttpApi)[] = [];
+  readonly #servers: { close(): unknown }[] = [];
   #broker: TestBroker | undefined;
 
   constructor(setup: Setup) {
@@ -63,7 +63,7 @@ export class Network {
   }
 
   async close(): Promise<void> {
-    for (const server of this.#servers) await server.close();
+    for (const server of this.#servers.splice(0)) await server.close();
     await this.#broker?.stop();
   }
 
@@ -90,11 +90,19 @@ export class Network {
     });
   }
 
-  /** Avoids the ephemeral ports, because the system could give such a port to another socket while the broker is down. */
-  #forwardAnyPort(targetPort: number, attempts = 10): Promise<TcpProxy> {
+  /**
+   * Nothing listens on the port while the broker is down. So this avoids the ephemeral ports, which the system could give
+   * to another socket, and claims the port, so that the application does not reach the broker of another `samsa chaos`.
+   */
+  async #forwardAnyPort(targetPort: number, attempts = 10): Promise<TcpProxy> {
     const port = STABLE_PORTS.first + Math.floor(systemRandom.float() * STABLE_PORTS.count);
-    const opening = this.#forward(port, LOOPBACK, targetPort);
-    return attempts === 1 ? opening : opening.catch(() => this.#forwardAnyPort(targetPort, attempts - 1));
+    try {
+      this.#servers.push(await claimPort(port));
+      return await this.#forward(port, LOOPBACK, targetPort);
+    } catch (failure) {
+      if (attempts === 1) throw failure;
+      return this.#forwardAnyPort(targetPort, attempts - 1);
+    }
   }
 
   async #forward(port: number, targetHost: string, targetPort: number): Promise<TcpProxy> {

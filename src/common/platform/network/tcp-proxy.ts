@@ -1,3 +1,4 @@
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { Transform } from 'node:stream';
@@ -84,4 +85,20 @@ export async function findFreePort(): Promise<number> {
   const { port } = Object(server.address());
   await once(server.close(), 'close');
   return port;
+}
+
+/**
+ * Claims a TCP port's number among the processes that call this, even while nothing listens on it. The claim is a UDP
+ * socket with the same number, so it ends with its process.
+ * @throws if the number is already claimed
+ */
+export async function claimPort(port: number): Promise<{ close(): unknown }> {
+  const socket = createSocket('udp4');
+  try {
+    await once(socket.bind(port, '127.0.0.1'), 'listening');
+    return socket;
+  } catch (failure) {
+    socket.close();
+    throw failure;
+  }
 }
