@@ -154,7 +154,7 @@ const restrictedModules: Readonly<Record<string, readonly string[]>> = {
   tls: ['common/platform'],
   dns: ['common/platform'],
   'dns/promises': ['common/platform'],
-  dgram: [],
+  dgram: ['common/platform'],
   http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts', 'chaos/test-broker.ts', 'chaos/run'],
   https: ['services/http', 'common/platform'],
   http2: [],
