@@ -34,7 +34,7 @@ export function codeBlock(page: string, language: string, text: string): string 
   return found[0]![2]!;
 }
 
-export type Started = Awaited<ReturnType<typeof started>>;
+export type StartedProgram = Awaited<ReturnType<typeof started>>;
 
 /** Starts a program in a process group of its own, and waits until it has printed `expected`. */
 export async function started(

@@ -13,7 +13,7 @@ import type { FuzzRandom } from './support.ts';
  */
 export type Values = Readonly<Record<string, readonly unknown[]>>;
 
-export interface Known {
+export interface KnownValues {
   /** Valid values for each field, keyed by field name. */
   readonly byName: Values;
   /** Values for fields that are never fuzzed, because they set a wait time or could legitimately stop the broker. */
@@ -36,7 +36,7 @@ const LIMITS: Partial<Record<ScalarKind, readonly [number, number]>> = {
   uint32: [0, 0xffffffff],
 };
 
-function anyScalar(random: FuzzRandom, kind: ScalarKind, known: Known): unknown {
+function anyScalar(random: FuzzRandom, kind: ScalarKind, known: KnownValues): unknown {
   switch (kind) {
     case 'bool':
       return random.oneIn(2);
@@ -62,7 +62,7 @@ function asKind(value: unknown, kind: ScalarKind): unknown {
   return Math.min(Math.max(value, least), most);
 }
 
-export function bodyOf(random: FuzzRandom, fields: Fields, version: number, known: Known, parent = ''): object {
+export function bodyOf(random: FuzzRandom, fields: Fields, version: number, known: KnownValues, parent = ''): object {
   const body: Record<string, unknown> = {};
   for (const [name, field] of Object.entries(fields)) {
     if (!inVersions(field.versions, version)) continue;

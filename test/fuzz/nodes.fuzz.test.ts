@@ -10,7 +10,7 @@ import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
 import { BrokerConnection } from '../../src/client/connection/broker-connection.ts';
 import { clientConfig } from '../../src/client/connection/client-config.ts';
 import { BrokerCluster, CLIENT, imageOf } from '../simulation/broker-cluster.ts';
-import { bodyOf, type Known } from './bodies.ts';
+import { bodyOf, type KnownValues } from './bodies.ts';
 import { fuzz, timeoutMs } from './support.ts';
 
 const REQUESTS = 60;
@@ -22,7 +22,7 @@ const byKey = new Map(apis.map((each) => [each.request.apiKey, each]));
 
 const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA';
 
-function ofQuorum(epoch: number, offset: number): Known['byName'] {
+function ofQuorum(epoch: number, offset: number): KnownValues['byName'] {
   const epochs = [epoch, epoch, epoch + 1, epoch + 7];
   return {
     topicName: ['__cluster_metadata'],
@@ -42,7 +42,10 @@ function ofQuorum(epoch: number, offset: number): Known['byName'] {
   };
 }
 
-function known({ topicsByName, brokers, clusterId, offset, epoch: quorumEpoch }: MetadataImage, apiKey: number): Known {
+function known(
+  { topicsByName, brokers, clusterId, offset, epoch: quorumEpoch }: MetadataImage,
+  apiKey: number,
+): KnownValues {
   const topic = topicsByName.get('t')!;
   const { epoch, directories } = brokers.get(2) ?? { epoch: 0, directories: [] };
   const { leaderEpoch, partitionEpoch } = topic.partitions.get(0)!;

@@ -6,7 +6,7 @@
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { type Fields, inVersions, type Message, versionRange } from '../../protocol/schema/table.ts';
 import { seededRandom } from '../../src/common/platform/random.ts';
-import { bodyOf, type Known, type Values } from './bodies.ts';
+import { bodyOf, type KnownValues, type Values } from './bodies.ts';
 import { COLLIDING_LENGTH, JSON_SHAPES, longName, MAX_HASHED_LENGTH, PATTERNS } from './corpus/hostile.ts';
 import { fitting, fittingOfApi, HARMLESS_BY_API, type Scene, WAITS } from './corpus/requests.ts';
 import { FuzzRandom } from './support.ts';
@@ -83,7 +83,7 @@ export function requestVariants(request: Message, scene: Scene, sizes: Sizes) {
   const records = [buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('v') }])];
   const byName: Values = { ...fitting(scene, () => known), ...fittingOfApi(key, scene, true), records };
   const fixed = { ...FIXED_BY_API[request.name], ...WAITS, ...HARMLESS_BY_API[key] };
-  const known: Known = { byName, fixed, oddness: 1, numbers: [0], strings: [scene.name], uuids: scene.topicIds };
+  const known: KnownValues = { byName, fixed, oddness: 1, numbers: [0], strings: [scene.name], uuids: scene.topicIds };
   const random = new FirstChoice(seededRandom(1));
   const valid = bodyOf(random, request.fields, version, known);
   const present = Object.entries(byName).filter(([, [first]]) => first !== null && Object(first).length !== 0);

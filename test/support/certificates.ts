@@ -2,18 +2,18 @@
 import { generateKeyPairSync } from 'node:crypto';
 import forge from 'node-forge';
 
-export interface Issued {
+export interface IssuedCertificate {
   /** The PEM-encoded certificate. The private key in `key` is also PEM-encoded. */
   readonly cert: string;
   readonly key: string;
 }
 
-export interface Authority extends Issued {
+export interface Authority extends IssuedCertificate {
   /**
    * Issues a certificate for `subject`, keeping its attributes in the given order. The certificate is valid for
    * `localhost` unless `names` is given.
    */
-  issue(subject: Readonly<Record<string, string>>, names?: readonly string[], strength?: Strength): Issued;
+  issue(subject: Readonly<Record<string, string>>, names?: readonly string[], strength?: Strength): IssuedCertificate;
 }
 
 /** The cryptographic strength of a certificate. The defaults are SHA-256 and a 2048-bit RSA key. */

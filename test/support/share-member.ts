@@ -37,7 +37,7 @@ export type Ack = readonly [first: number, last: number, ...types: number[]];
 /** Acknowledgements by partition. */
 export type Acks = Readonly<Record<number, readonly Ack[]>>;
 
-export interface Delivered {
+export interface DeliveredRecord {
   readonly partition: number;
   readonly offset: number;
   readonly deliveryCount: number;
@@ -104,7 +104,7 @@ export function partitionsOf({ responses }: Decoded<typeof shareFetchResponse>) 
 }
 
 /** Returns each offset that a ShareFetch response acquired, together with its record value. */
-export function deliveredBy(response: Decoded<typeof shareFetchResponse>): Delivered[] {
+export function deliveredBy(response: Decoded<typeof shareFetchResponse>): DeliveredRecord[] {
   return partitionsOf(response).flatMap(({ partitionIndex: partition, acquiredRecords, records: bytes }) => {
     const data = allBatches(bytes ?? Buffer.alloc(0)).filter(({ isControl }) => !isControl);
     const values = new Map(

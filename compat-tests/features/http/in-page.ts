@@ -1,6 +1,6 @@
 /** Functions that run in the browser. Each is sent there as text, so it can use nothing else from this file. */
 
-export interface Delivered {
+export interface DeliveredMessage {
   type: 'message';
   id: string;
   partition: number;
@@ -8,10 +8,10 @@ export interface Delivered {
   value: string;
 }
 
-type Frame = Delivered | { type: 'assigned' | 'position'; offset: string };
+type Frame = DeliveredMessage | { type: 'assigned' | 'position'; offset: string };
 
 type MemberEvent =
-  | Delivered
+  | DeliveredMessage
   | { type: 'ack'; partition: number; offset: number }
   | { type: 'assigned' | 'position'; offsets: [partition: number, offset: number][] };
 
@@ -22,7 +22,7 @@ export interface PageState {
   count: number;
   /** How long the next record blocks the page. */
   busyMs: number;
-  got(message: Delivered): void;
+  got(message: DeliveredMessage): void;
   /** The next offset, by partition. */
   next: Record<string, number>;
   events: MemberEvent[];
@@ -60,15 +60,17 @@ export async function roundTrip(url: string, topic: string) {
     body,
   });
   if (written.headers.get('x-request-id') !== 'page') throw new Error('the page cannot read its request ID');
-  const { messages } = (await (await fetch(`${url}/consume?topic=${topic}`)).json()) as { messages: [Delivered] };
+  const { messages } = (await (await fetch(`${url}/consume?topic=${topic}`)).json()) as {
+    messages: [DeliveredMessage];
+  };
   const source = new EventSource(`${url}/topics/${topic}/stream?offset=earliest`);
   const socket = new WebSocket(`${url.replace('http', 'ws')}/topics/${topic}/consume/ws?offset=earliest`);
   socket.onopen = () => socket.send(JSON.stringify({ type: 'permit', count: 1 }));
-  const event = new Promise<Delivered>((resolve, reject) => {
+  const event = new Promise<DeliveredMessage>((resolve, reject) => {
     source.onmessage = ({ data }) => resolve(JSON.parse(data));
     source.onerror = () => reject(new Error('the EventSource failed'));
   });
-  const frame = new Promise<Delivered>((resolve, reject) => {
+  const frame = new Promise<DeliveredMessage>((resolve, reject) => {
     socket.onmessage = ({ data }) => data.includes('"message"') && resolve(JSON.parse(data));
     socket.onerror = () => reject(new Error('the WebSocket failed'));
   });
@@ -135,7 +137,7 @@ export function openMember(path: string) {
     offsets === '' ? [] : offsets.split(',').map((each) => each.split(':').map(Number) as [number, number]);
   const connect = () => {
     const socket = new WebSocket(`ws://${location.host}${path}/consume/ws?group=readers&offset=earliest`);
-    const acknowledge = ({ id, partition, offset }: Delivered) => {
+    const acknowledge = ({ id, partition, offset }: DeliveredMessage) => {
       if (socket.readyState !== WebSocket.OPEN) return;
       socket.send(JSON.stringify({ type: 'ack', id }));
       window.events.push({ type: 'ack', partition, offset });

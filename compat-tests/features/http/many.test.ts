@@ -13,7 +13,7 @@ import { post } from '../../harness/http.ts';
 import { cpuMsOf, memoryBytes } from '../../harness/proc.ts';
 import { step, suiteOptions, useBroker } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
-import type { Delivered as Frame } from './in-page.ts';
+import type { DeliveredMessage as Frame } from './in-page.ts';
 
 const options = suiteOptions({
   consumers: { type: 'string', default: '1000' },

@@ -22,7 +22,7 @@ import { run } from '../../harness/install.ts';
 import { startSeaweedFs } from '../../harness/seaweedfs.ts';
 import { assertSandboxed, fullTest } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
-import { CODEC_TOPICS, checkConsole, kafkajs, type Started, started } from '../support.ts';
+import { CODEC_TOPICS, checkConsole, kafkajs, type StartedProgram, started } from '../support.ts';
 
 const CONSOLE = /console and HTTP API on/;
 /** Make the broker recompress batches, because it loads the lz4 library only when it has to compress. */
@@ -82,7 +82,7 @@ test('single file: starts a three-node cluster even if its unpacked files are co
 test('single file: old segments move to S3, and are read from there', async () => {
   const s3 = await startSeaweedFs();
   const settings = [...s3.settings('one'), 'log.segment.bytes=1048576', 'log.local.retention.bytes=1'];
-  let broker: Started | undefined;
+  let broker: StartedProgram | undefined;
   try {
     broker = await started(start('tiered', ...settings.flatMap((each) => ['--set', each])), CONSOLE);
     const input = Array.from({ length: 300 }, (_, at) => `${String(at).padEnd(10_000, '.')}\n`).join('');
@@ -153,7 +153,7 @@ for (const [target, magic, native] of [
   });
 }
 
-async function serves(broker: Started): Promise<void> {
+async function serves(broker: StartedProgram): Promise<void> {
   await kafkajs('produce', 'localhost:9092', CODEC_TOPICS);
   await kafkajs('consume', 'localhost:9092', CODEC_TOPICS);
   await checkConsole('http://localhost:8082/');

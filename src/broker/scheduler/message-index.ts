@@ -5,7 +5,7 @@ export interface IndexEntry {
   readonly offset: number;
   readonly dueMs: number;
   readonly target: number;
-  /** The number of the `Account` that the message is charged to, and the bytes charged. */
+  /** The number of the `UsageAccount` that the message is charged to, and the bytes charged. */
   readonly account: number;
   readonly bytes: number;
 }

@@ -1,4 +1,4 @@
-/** The result of classifying the differences of one output, which each step of `diff.ts` refines. */
+/** The result of classifying the differences of one output, which each step of `diff-outputs.ts` refines. */
 import type { Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';

@@ -13,7 +13,7 @@ import { Producer } from '../../../src/client/produce/producer.ts';
 import { sleep } from '../../../src/common/async/sleep.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
-import { authority, type Issued } from '../../support/certificates.ts';
+import { authority, type IssuedCertificate } from '../../support/certificates.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
@@ -27,7 +27,7 @@ const nextCa = authority('next authority');
 async function clusterUnderTraffic() {
   const home = mkdtempSync(join(tmpdir(), 'samsa-test-'));
   onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-  const install = (ids: readonly number[], { key, cert }: Issued, trusted: string): void => {
+  const install = (ids: readonly number[], { key, cert }: IssuedCertificate, trusted: string): void => {
     for (const id of ids) {
       writeFileSync(join(home, `${id}.pem`), key + cert);
       writeFileSync(join(home, `${id}-ca.pem`), trusted);
@@ -79,7 +79,7 @@ async function clusterUnderTraffic() {
     first,
     install,
     /** Installs the files on all nodes, and waits until both TLS listeners of each have loaded them. */
-    async renew(issued: Issued, trusted: string) {
+    async renew(issued: IssuedCertificate, trusted: string) {
       lines.length = 0;
       install(IDS, issued, trusted);
       await expect.poll(() => lines.filter((line) => line.includes('reloaded the listener'))).toHaveLength(6);

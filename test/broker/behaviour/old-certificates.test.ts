@@ -14,7 +14,7 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import { nodeTls } from '../../../src/common/security/client-tls.ts';
 import { startHttp } from '../../services/http/support.ts';
 import * as api from '../../support/apis.ts';
-import { authority, type Issued } from '../../support/certificates.ts';
+import { authority, type IssuedCertificate } from '../../support/certificates.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
@@ -24,7 +24,7 @@ const broker = ca.issue({ CN: 'broker' }, ['localhost'], old);
 const alice = ca.issue({ CN: 'alice' }, ['localhost'], old);
 
 const pem = (text: string): string => text.replaceAll('\r\n', '\n');
-const stores = (shown: Issued): Record<string, string> => ({
+const stores = (shown: IssuedCertificate): Record<string, string> => ({
   'ssl.keystore.type': 'PEM',
   'ssl.keystore.certificate.chain': pem(shown.cert),
   'ssl.keystore.key': pem(shown.key),
@@ -32,7 +32,7 @@ const stores = (shown: Issued): Record<string, string> => ({
   'ssl.truststore.certificates': pem(ca.cert),
 });
 
-async function start(shown: Issued, more: Record<string, string> = {}) {
+async function start(shown: IssuedCertificate, more: Record<string, string> = {}) {
   const lines: string[] = [];
   const settings = { listeners: 'SSL://127.0.0.1:0', ...stores(shown), 'ssl.client.auth': 'required', ...more };
   const { broker: started } = await startTestBroker(

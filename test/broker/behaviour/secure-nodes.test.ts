@@ -20,7 +20,7 @@ import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { encodePrincipal } from '../../../src/common/security/principal.ts';
 import * as api from '../../support/apis.ts';
-import { authority, type Issued } from '../../support/certificates.ts';
+import { authority, type IssuedCertificate } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
@@ -28,7 +28,7 @@ import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 const ca = authority();
 
 /** Settings for a node that presents this certificate and requires one from its peers. */
-function secured(id: number, { cert, key }: Issued): Record<string, string> {
+function secured(id: number, { cert, key }: IssuedCertificate): Record<string, string> {
   return {
     'node.id': String(id),
     listeners: 'SSL://localhost:0,CONTROLLER://localhost:0',

@@ -12,7 +12,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 import type { ClientTls } from '../../../src/common/platform/network/network.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import * as api from '../../support/apis.ts';
-import { authority, type Issued } from '../../support/certificates.ts';
+import { authority, type IssuedCertificate } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -24,7 +24,7 @@ const alice = ca.issue({ C: 'DE', O: 'Example', CN: 'alice' });
 const untrusted = authority('another authority').issue({ CN: 'mallory' });
 const BROKER = 4;
 
-async function keystoreFile(...stores: Issued[]): Promise<string> {
+async function keystoreFile(...stores: IssuedCertificate[]): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-tls-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const location = join(directory, 'keystore.pem');
@@ -47,7 +47,7 @@ async function startTls(settings: Record<string, string> = {}, lines: string[] =
     lines,
   );
   const port = started.broker.boundListeners.find(({ name }) => name === 'SSL')!.port;
-  const open = async (shown?: Issued, tls: Partial<ClientTls> = {}): Promise<BrokerConnection> => {
+  const open = async (shown?: IssuedCertificate, tls: Partial<ClientTls> = {}): Promise<BrokerConnection> => {
     const connection = await BrokerConnection.open(
       { host: 'localhost', port },
       {

@@ -10,7 +10,7 @@ import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import * as api from '../../support/apis.ts';
-import { authority, type Issued } from '../../support/certificates.ts';
+import { authority, type IssuedCertificate } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -42,7 +42,11 @@ function connectionsWith(settings: Record<string, string>, lines: string[] = [])
   return { connections, current };
 }
 
-function ssl({ cert, key }: Issued, trusted: string, more: Record<string, string> = {}): Record<string, string> {
+function ssl(
+  { cert, key }: IssuedCertificate,
+  trusted: string,
+  more: Record<string, string> = {},
+): Record<string, string> {
   return {
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,NODES:SSL',
     'listener.name.nodes.ssl.keystore.type': 'PEM',

@@ -8,7 +8,7 @@ import { framed } from '../../broker/network/framed.ts';
 import * as api from '../../support/apis.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { compressedBatch, damagedBatch, validBatch } from '../batches.ts';
-import { bodyOf, type Known, type Values } from '../bodies.ts';
+import { bodyOf, type KnownValues, type Values } from '../bodies.ts';
 import { fitting, fittingOfApi, HARMLESS_BY_API, type Scene, THEMES, WAITS } from '../corpus/requests.ts';
 import { HIGHEST_INT64, LOWEST_INT64, STRINGS } from '../corpus/values.ts';
 import { type FuzzRandom, inTime } from '../support.ts';
@@ -78,7 +78,7 @@ class Round {
   readonly #scene: Scene;
   readonly #fitting: Values;
   readonly #byApi = new Map<string, Values>();
-  #known: Known;
+  #known: KnownValues;
 
   constructor(broker: BrokerProcess, random: FuzzRandom, scene: Scene, damage: Damage) {
     this.#broker = broker;

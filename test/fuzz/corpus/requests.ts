@@ -7,7 +7,7 @@ import {
 } from '../../../protocol/schema/records/consumer-protocol.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
-import { bodyOf, type Known, type Values } from '../bodies.ts';
+import { bodyOf, type KnownValues, type Values } from '../bodies.ts';
 import type { FuzzRandom } from '../support.ts';
 
 /**
@@ -85,7 +85,7 @@ const CONFIG_VALUES = [
 ];
 
 /** Generates a consumer protocol message of the kind that is embedded in JoinGroup and SyncGroup requests. */
-const embedded = (message: Message, known: () => Known) => (random: FuzzRandom) => {
+const embedded = (message: Message, known: () => KnownValues) => (random: FuzzRandom) => {
   const version = random.below(4);
   const writer = new Writer();
   writer.int16(version);
@@ -94,7 +94,7 @@ const embedded = (message: Message, known: () => Known) => (random: FuzzRandom) 
 };
 
 /** Valid values for the fields of all APIs. */
-export function fitting({ name, directory, topicIds, learnt }: Scene, known: () => Known): Values {
+export function fitting({ name, directory, topicIds, learnt }: Scene, known: () => KnownValues): Values {
   const topics = [name, name, `${name}-b`];
   const last = (field: string, first: unknown) => () => learnt[field] ?? first;
   const epoch = last('memberEpoch', 0);

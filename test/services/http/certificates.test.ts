@@ -4,7 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
-import { authority, type Issued } from '../../support/certificates.ts';
+import { authority, type IssuedCertificate } from '../../support/certificates.ts';
 import { startHttp, type TestHttp } from './support.ts';
 
 const ca = authority();
@@ -29,7 +29,7 @@ const ANONYMOUS = 'PLAINTEXT://127.0.0.1:0';
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_carol="c";';
 
 /** Tries to create a topic, which only super users may do. Returns the status, or null if the connection fails. */
-function statusFor(port: number, shown?: Issued, authorization?: string): Promise<number | null> {
+function statusFor(port: number, shown?: IssuedCertificate, authorization?: string): Promise<number | null> {
   return new Promise((resolve) => {
     const headers = { 'content-type': 'application/json', ...(authorization === undefined ? {} : { authorization }) };
     const to = { host: '127.0.0.1', port, path: '/topics', method: 'POST', agent: false };
