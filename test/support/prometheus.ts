@@ -1,6 +1,6 @@
 /** A parser for the Prometheus text format that follows the specification and rejects what Prometheus would reject. */
 
-export interface ScrapedMetrics {
+export interface MetricFamily {
   readonly type: string;
   readonly help: string;
   /** The sample values, keyed by metric name and labels exactly as they appear in the text, for example `x{a="1"}`. */
@@ -14,7 +14,7 @@ const SAMPLE =
  * Parses the text and returns the metrics, keyed by metric family name. Throws on a malformed line, a duplicate family
  * or series, or a sample without a family.
  */
-export function parsePrometheus(text: string): ReadonlyMap<string, ScrapedMetrics> {
+export function parsePrometheus(text: string): ReadonlyMap<string, MetricFamily> {
   const families = new Map<string, { type: string; help: string; samples: Map<string, number> }>();
   if (!text.endsWith('\n')) throw new Error('the last line does not end');
   for (const line of text.slice(0, -1).split('\n')) {

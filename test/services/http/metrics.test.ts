@@ -4,18 +4,18 @@ import packageJson from '../../../package.json' with { type: 'json' };
 import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
 import { findCoordinatorRequest, findCoordinatorResponse } from '../../../protocol/schema/10-find-coordinator.ts';
 import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
-import { parsePrometheus, type ScrapedMetrics } from '../../support/prometheus.ts';
+import { type MetricFamily, parsePrometheus } from '../../support/prometheus.ts';
 import { startHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
-async function scrape(url: string): Promise<ReadonlyMap<string, ScrapedMetrics>> {
+async function scrape(url: string): Promise<ReadonlyMap<string, MetricFamily>> {
   const response = await fetch(`${url}/metrics`);
   expect(response.status).toBe(200);
   expect(response.headers.get('content-type')).toBe('text/plain; version=0.0.4; charset=utf-8');
   return parsePrometheus(await response.text());
 }
 
-function value(families: ReadonlyMap<string, ScrapedMetrics>, series: string): number | undefined {
+function value(families: ReadonlyMap<string, MetricFamily>, series: string): number | undefined {
   const name = series.replace(/\{.*/, '');
   return (families.get(name) ?? families.get(name.replace(/_count$/, '')))?.samples.get(series);
 }
