@@ -8,7 +8,8 @@
  *   --json FILE          where the results are saved after every scenario (.cache/bench/results.json)
  *   --check              fails if a guard of bench/guards.ts is violated or was not measured
  *   --from FILE          runs nothing: prints, and with --check checks, saved results
- *   --report             runs nothing: writes docs/concepts/performance/results.json into docs/concepts/performance.md and the README
+ *   --report             runs nothing: writes docs/concepts/performance/results.json into docs/concepts/performance.md and the README.
+ *                        Refuses results that are not one complete run
  *   --folder DIR         parent of the data directories (/dev/shm)
  *   --profile DIR        writes CPU profiles of Samsa there
  *   --list               lists the scenarios
@@ -19,7 +20,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../scripts/common/project.mjs';
 import { checkGuards } from './support/check.ts';
-import { withResults } from './support/report.ts';
+import { chart, checkPublishable, withResults } from './support/report.ts';
 import { describeRun, type Results, readResults, type ScenarioResult, writeResults } from './support/results.ts';
 import { runScenario } from './support/runner.ts';
 import { loadScenarios } from './support/scenarios.ts';
@@ -46,7 +47,10 @@ const scenarios = await loadScenarios(positionals);
 if (options.list) {
   for (const [name, { title }] of scenarios) console.log(`${name.padEnd(20)} ${title}`);
 } else if (options.report) {
-  const results = readResults(join(root, 'docs', 'concepts', 'performance', 'results.json'));
+  const published = join(root, 'docs', 'concepts', 'performance');
+  const results = readResults(join(published, 'results.json'));
+  checkPublishable(results);
+  writeFileSync(join(published, 'chart.svg'), chart(results));
   for (const document of [join(root, 'README.md'), join(root, 'docs', 'concepts', 'performance.md')]) {
     writeFileSync(document, withResults(readFileSync(document, 'utf8'), results));
   }

@@ -1,5 +1,6 @@
-/** Generates the benchmark tables in docs/concepts/performance.md and the README. */
+/** Generates the benchmark tables and the chart in docs/concepts/performance.md and the README. */
 
+import { chartOf, type Winner } from './chart.ts';
 import type { Results, ScenarioResult } from './results.ts';
 import { median } from './stats.ts';
 import { type Figure, number } from './table.ts';
@@ -52,49 +53,85 @@ const LABELS = {
   floodPerSecond: 'requests/s of the flood, without quotas',
   withQuotaPercent: '% of its usual rate, if the other has a quota',
   withoutQuotaPercent: '% of its usual rate, without quotas',
+  searchRatio: 'CPU time of a search, relative to `kcat` and `grep`',
+  importRatio: 'CPU time of an import, relative to `kcat`',
+  exportGrowthMb: 'added memory during an export, MB',
 } satisfies Partial<Record<Figure, string>>;
 
-/** Each scenario's description, followed by the metrics to show. */
-const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LABELS)[]]> = {
-  start: ['Start a broker, without HTTP', 'firstRecordMs', 'idleMb'],
+type Metric = keyof typeof LABELS;
+
+/** Each scenario's label in the chart, its description in the tables, and the metrics to show. */
+const WORKLOADS: Record<string, [label: string, workload: string, ...metrics: Metric[]]> = {
+  start: ['Start a broker', 'Start a broker, without HTTP', 'firstRecordMs', 'idleMb'],
   'java-12p-1k': [
+    'Java: produce and consume',
     'Java client: produce 1 KB records to 12 partitions, then consume them',
     'mbPerSecond',
     'p99Ms',
     'consumeMbPerSecond',
   ],
   'java-tls-disk': [
+    'Java: TLS, on disk',
     'Java client: produce and consume 1 KB records over TLS, on disk',
     'mbPerSecond',
     'brokerCpuPerGb',
     'consumeMbPerSecond',
   ],
-  'pace-100k': ['Java client: produce 100,000 records per second to one partition', 'messagesPerSecond', 'p95Ms'],
-  'latency-1000': ['Java client: 1,000 records per second, end to end', 'p50Ms', 'p99Ms'],
+  'pace-100k': [
+    'Java: 100,000 records per second',
+    'Java client: produce 100,000 records per second to one partition',
+    'messagesPerSecond',
+    'p95Ms',
+  ],
+  'latency-1000': [
+    'Latency at 1,000 records per second',
+    'Java client: 1,000 records per second, end to end',
+    'p50Ms',
+    'p99Ms',
+  ],
   'latency-10k-disk': [
+    'Latency at 10 MB/s, on disk',
     'Java client: 10,000 records of 1 KB per second, end to end, on disk',
     'p50Ms',
     'p99Ms',
     'p999Ms',
   ],
   'json-100p-zstd': [
+    'Keyed JSON to 100 partitions, zstd',
     'Java client: 5,000 keyed JSON records per second to 100 partitions, with zstd, end to end',
     'p50Ms',
     'p99Ms',
     'brokerCores',
     'afterBurstP50Ms',
   ],
-  'json-30k': ['Java client: 30,000 compressed JSON records per second, end to end', 'zstdCores', 'lz4Cores'],
-  'transactions-100': ['Java client: transactions of 100 records', 'p50Ms', 'p99Ms'],
-  'queue-drain': ['Java client: 8 share consumers drain a queue', 'messagesPerSecond', 'cpuPerMillion'],
+  'json-30k': [
+    'CPU for compressed JSON',
+    'Java client: 30,000 compressed JSON records per second, end to end',
+    'zstdCores',
+    'lz4Cores',
+  ],
+  'transactions-100': ['Transactions', 'Java client: transactions of 100 records', 'p50Ms', 'p99Ms'],
+  'queue-drain': [
+    'Share consumers drain a queue',
+    'Java client: 8 share consumers drain a queue',
+    'messagesPerSecond',
+    'cpuPerMillion',
+  ],
   'produce-12p-1k': [
+    'Produce 1 KB records',
     'Load generator: produce 1 KB records to 12 partitions',
     'mbPerSecond',
     'brokerCpuPerGb',
     'residentMb',
   ],
-  'produce-small-16': ['Load generator: produce 3 records per request', 'requestsPerSecond', 'p99Ms'],
+  'produce-small-16': [
+    'Produce in small requests',
+    'Load generator: produce 3 records per request',
+    'requestsPerSecond',
+    'p99Ms',
+  ],
   'json-produce': [
+    'Produce compressed JSON',
     'Load generator: produce compressed JSON records of 270 bytes',
     'zstdBatch100PerSecond',
     'gzipBatch100PerSecond',
@@ -105,32 +142,53 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
     'lz4Batch2500PerSecond',
     'snappyBatch2500PerSecond',
   ],
-  'peak-rate': ['Load generator: produce and consume 1 MB lz4 batches', 'messagesPerSecond', 'cpuPerMillion'],
+  'peak-rate': [
+    'Peak rate',
+    'Load generator: produce and consume 1 MB lz4 batches',
+    'messagesPerSecond',
+    'cpuPerMillion',
+  ],
   'consume-4-readers': [
+    'Consume from the page cache',
     'Load generator: 4 consumers read 1 KB records from the page cache',
     'mbPerSecond',
     'brokerCpuPerGb',
   ],
   'consumers-1000': [
+    '1,000 consumers',
     'Load generator: 1,000 consumers in 100 groups',
     'joinSeconds',
     'deliverSeconds',
     'rebalanceSeconds',
   ],
   'durable-100p': [
+    'Durable mode, against Kafka without flushes',
     'Load generator: produce 1 KB records to disk, with Samsa in durable mode and Kafka not flushing',
     'mbPerSecond',
   ],
   'replicas-3': [
+    'Three replicas',
     'Load generator: produce 1 KB records to three nodes, with three replicas',
     'mbPerSecond',
     'brokerCpuPerGb',
     'residentMb',
   ],
-  failover: ['The longest pause in writes to three nodes', 'brokerKilledMs', 'controllerKilledMs', 'nodeStoppedMs'],
-  'group-settle': ['A consumer group (KIP-848) finishes rebalancing', 'thirdJoinsMs', 'thousandJoinMs'],
-  'partitions-10k': ['One broker with 10,000 partitions', 'restartSeconds', 'idleMb'],
+  failover: [
+    'Failover',
+    'The longest pause in writes to three nodes',
+    'brokerKilledMs',
+    'controllerKilledMs',
+    'nodeStoppedMs',
+  ],
+  'group-settle': [
+    'Rebalance (KIP-848)',
+    'A consumer group (KIP-848) finishes rebalancing',
+    'thirdJoinsMs',
+    'thousandJoinMs',
+  ],
+  'partitions-10k': ['10,000 partitions', 'One broker with 10,000 partitions', 'restartSeconds', 'idleMb'],
   'json-compaction': [
+    'Compaction',
     'Compact 40,000 batches of three JSON records',
     'noneSeconds',
     'zstdSeconds',
@@ -138,6 +196,7 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
     'lz4Seconds',
   ],
   'backfill-neighbour': [
+    'Latency beside a backfill',
     'Java client: 1,000 records per second, while another producer backfills at full speed',
     'noneP99Ms',
     'lz4P99Ms',
@@ -145,6 +204,7 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
     'gzipP99Ms',
   ],
   'quota-neighbour': [
+    'Produce beside a flood',
     'One client produces while another floods the broker',
     'alonePerSecond',
     'besideFloodPerSecond',
@@ -152,28 +212,42 @@ const WORKLOADS: Record<string, [workload: string, ...metrics: (keyof typeof LAB
     'withQuotaPercent',
     'withoutQuotaPercent',
   ],
+  'record-tools': [
+    'Record tools',
+    "Samsa's tools search, import and export JSON records",
+    'searchRatio',
+    'importRatio',
+    'exportGrowthMb',
+  ],
 };
 
-/** The rows of the README. */
-const SUMMARY: [label: string, scenario: string, metric: Figure, unit: string][] = [
-  ['Start to first record, without HTTP', 'start', 'firstRecordMs', 'ms'],
-  ['Idle memory, without HTTP', 'start', 'idleMb', 'MB'],
-  ['Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'],
-  ['Produce with a load generator', 'produce-12p-1k', 'mbPerSecond', 'MB/s'],
-  ['Produce JSON with zstd, in batches of 100', 'json-produce', 'zstdBatch100PerSecond', 'messages/s'],
-  ['Produce JSON with lz4, in batches of 100', 'json-produce', 'lz4Batch100PerSecond', 'messages/s'],
-  ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
-  ['Consume with a load generator', 'consume-4-readers', 'mbPerSecond', 'MB/s'],
-  ['End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'],
-  [
-    'Produce while another client floods the broker, without quotas',
-    'quota-neighbour',
-    'besideFloodPerSecond',
-    'requests/s',
-  ],
-];
+/** With fewer rounds, a median and a range mean little. */
+const MIN_ROUNDS = 3;
+
+/** A faster flood is neither a win nor a loss, so it appears only in the full table. */
+const NEUTRAL: Metric = 'floodPerSecond';
 
 const SECTIONS = { summary, losses, results: allResults };
+
+/** @throws if the results are not one complete run of one commit */
+export function checkPublishable({ commit, startedAt, scenarios }: Results): void {
+  const problems = commit.endsWith('+') ? [`${commit} had uncommitted changes`] : [];
+  for (const name of Object.keys(WORKLOADS)) {
+    const scenario = scenarios[name];
+    if (scenario === undefined) {
+      problems.push(`${name} is missing`);
+      continue;
+    }
+    if (scenario.run !== startedAt) problems.push(`${name} is from another run`);
+    const { samsa = [], kafka = [] } = scenario.brokers;
+    if (Math.min(samsa.length, kafka.length) < MIN_ROUNDS) {
+      problems.push(`${name} has fewer than ${MIN_ROUNDS} rounds on each broker`);
+    }
+  }
+  if (problems.length > 0) {
+    throw new Error(`cannot publish these results: ${problems.join('; ')}. Run all scenarios on a clean checkout.`);
+  }
+}
 
 /** Fills in each section of the document that lies between `<!-- bench:NAME -->` and `<!-- /bench -->`. */
 export function withResults(document: string, results: Results): string {
@@ -183,18 +257,58 @@ export function withResults(document: string, results: Results): string {
   );
 }
 
+/** Returns an SVG image with every metric that can be won or lost. */
+export function chart({ scenarios }: Results): string {
+  const rows = workloadsOf(scenarios).map(({ label, scenario, compared }) => ({
+    label,
+    points: compared.map((metric) => ({ ratio: advantageOf(scenario, metric), winner: winnerOf(scenario, metric) })),
+  }));
+  return chartOf(rows.filter(({ points }) => points.length > 0));
+}
+
+/** The table in the README. */
 function summary({ scenarios }: Results): string {
-  const measured = SUMMARY.filter(([, name]) => name in scenarios);
-  const rows = measured.map(([label, name, metric, unit]) => [
+  const row = (label: string, name: string, metric: Metric, unit: string): string[] => [
     label,
     ...valuesOf(scenarios[name]!, metric).map((values) => `${number(median(values))} ${unit}`),
     winnerOf(scenarios[name]!, metric),
-  ]);
+  ];
+
+  const { scenario, compared } = workloadsOf(scenarios).find(({ name }) => name === 'json-produce')!;
+  const worstFirst = compared.toSorted((a, b) => advantageOf(scenario, a) - advantageOf(scenario, b));
+  const compressed = (rank: string, metric: Metric): string[] => {
+    const codecAndSize = LABELS[metric].replace('messages/s, ', '');
+    return row(`Produce compressed JSON, ${rank} case: ${codecAndSize}`, 'json-produce', metric, 'messages/s');
+  };
+
+  const rows = [
+    row('Start to first record, without HTTP', 'start', 'firstRecordMs', 'ms'),
+    row('Idle memory, without HTTP', 'start', 'idleMb', 'MB'),
+    row('Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'),
+    row('Produce with a load generator', 'produce-12p-1k', 'mbPerSecond', 'MB/s'),
+    compressed('best', worstFirst.at(-1)!),
+    compressed('worst', worstFirst[0]!),
+    row('Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'),
+    row('Consume with a load generator', 'consume-4-readers', 'mbPerSecond', 'MB/s'),
+    row('End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'),
+    row(
+      'Produce while another client floods the broker, without quotas',
+      'quota-neighbour',
+      'besideFloodPerSecond',
+      'requests/s',
+    ),
+  ];
   return table(['Median'], rows, ['Better']);
 }
 
+/** How many times better Samsa's median is than Kafka's. Below 1, it is worse. */
+function advantageOf(scenario: ScenarioResult, metric: Figure): number {
+  const [samsa = 0, kafka = 0] = mediansOf(scenario, metric);
+  return isHigherBetter(metric) ? samsa / kafka : kafka / samsa;
+}
+
 /** A broker wins only if its worst round is better than the other broker's best round. */
-function winnerOf(scenario: ScenarioResult, metric: Figure): string {
+function winnerOf(scenario: ScenarioResult, metric: Figure): Winner {
   const [samsa = [], kafka = []] = valuesOf(scenario, metric);
   const isHigher = Math.min(...samsa) > Math.max(...kafka);
   const isLower = Math.max(...samsa) < Math.min(...kafka);
@@ -208,9 +322,9 @@ function isHigherBetter(metric: Figure): boolean {
 
 /** Lists the results in which Samsa's median is more than 10% worse than Kafka's. */
 function losses({ scenarios }: Results): string {
-  const rows = measuredWorkloads(scenarios).flatMap(({ name, workload, metrics }) =>
-    metrics.flatMap((metric) => {
-      const [samsa = 0, kafka = 0] = valuesOf(scenarios[name]!, metric).map((values) => median(values)!);
+  const rows = workloadsOf(scenarios).flatMap(({ scenario, workload, compared }) =>
+    compared.flatMap((metric) => {
+      const [samsa = 0, kafka = 0] = mediansOf(scenario, metric);
       const loses = isHigherBetter(metric) ? samsa < 0.9 * kafka : samsa > 1.1 * kafka;
       return loses ? [[workload, LABELS[metric], number(samsa), number(kafka)]] : [];
     }),
@@ -218,27 +332,31 @@ function losses({ scenarios }: Results): string {
   return table(['Workload', 'Median'], rows);
 }
 
-function allResults({ commit, machine, node, java, kafka, scenarios }: Results): string {
-  const rows = measuredWorkloads(scenarios).flatMap(({ name, workload, metrics }) =>
+function allResults({ commit, startedAt, machine, node, java, kafka, scenarios }: Results): string {
+  const rows = workloadsOf(scenarios).flatMap(({ name, scenario, workload, metrics }) =>
     metrics.map((metric, index) => [
       index === 0 ? `${workload} (\`${name}\`)` : '',
       LABELS[metric],
-      ...valuesOf(scenarios[name]!, metric).map(withRange),
+      ...valuesOf(scenario, metric).map(withRange),
     ]),
   );
-  const versions = `Measured with Samsa \`${commit}\` on Node ${node}, and Apache Kafka ${kafka} on Java ${java}.`;
+  const versions = `Measured in one run on ${startedAt.slice(0, 10)}, with Samsa \`${commit}\` on Node ${node}, and Apache Kafka ${kafka} on Java ${java}.`;
   return `${table(['Workload', 'Metric'], rows)}\n\n${versions}\nMachine: ${machine}.`;
 }
 
-/** The workloads and metrics that a run has measured. It may be older than some of them. */
-function measuredWorkloads(scenarios: Results['scenarios']) {
-  return Object.entries(WORKLOADS)
-    .filter(([name]) => name in scenarios)
-    .map(([name, [workload, ...metrics]]) => ({
-      name,
-      workload,
-      metrics: metrics.filter((metric) => valuesOf(scenarios[name]!, metric).flat().length > 0),
-    }));
+/** `compared` are the metrics that can be won or lost against Apache Kafka. */
+function workloadsOf(scenarios: Results['scenarios']) {
+  return Object.entries(WORKLOADS).map(([name, [label, workload, ...metrics]]) => {
+    const scenario = scenarios[name]!;
+    const compared = metrics.filter(
+      (metric) => metric !== NEUTRAL && valuesOf(scenario, metric).every((values) => values.length > 0),
+    );
+    return { name, label, workload, scenario, metrics, compared };
+  });
+}
+
+function mediansOf(scenario: ScenarioResult, metric: Figure): number[] {
+  return valuesOf(scenario, metric).map((values) => median(values)!);
 }
 
 /** The metric's value in each round, for Samsa and for Kafka. */
@@ -252,5 +370,6 @@ function table(firstColumns: string[], rows: string[][], lastColumns: string[] =
 }
 
 function withRange(values: number[]): string {
+  if (values.length === 0) return '';
   return `**${number(median(values))}** (${number(Math.min(...values))}–${number(Math.max(...values))})`;
 }

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { checkGuards } from '../../bench/support/check.ts';
-import { withResults } from '../../bench/support/report.ts';
+import { chart, checkPublishable, withResults } from '../../bench/support/report.ts';
+import type { Results } from '../../bench/support/results.ts';
 import type { Figures } from '../../bench/support/table.ts';
 
 function verdicts(name: string, samsa: Figures[], kafka: Figures[] = []): boolean[] {
@@ -35,6 +36,37 @@ test.each(['README.md', 'docs/concepts/performance.md'])('%s shows the published
   const document = read(path);
   expect(document).toContain('<!-- /bench -->');
   expect(document).toBe(withResults(document, published()));
+});
+
+test('the chart shows the published results', () => {
+  expect(read('docs/concepts/performance/chart.svg')).toBe(chart(published()));
+});
+
+test('the published results are one complete run', () => {
+  expect(() => checkPublishable(published())).not.toThrow();
+});
+
+test.each<[string, (results: Results) => unknown]>([
+  ['start is from another run', ({ scenarios }) => Object.assign(scenarios.start!, { run: '2020-01-01T00:00:00Z' })],
+  ['start is missing', ({ scenarios }) => delete scenarios.start],
+  ['start has fewer than 3 rounds', ({ scenarios }) => scenarios.start!.brokers.kafka!.splice(2)],
+  ['had uncommitted changes', (results) => Object.assign(results, { commit: 'abc+' })],
+])('results cannot be published: %s', (problem, spoil) => {
+  const results = published();
+  spoil(results);
+  expect(() => checkPublishable(results)).toThrow(problem);
+});
+
+test('the chart has a lower rate on the left, and a lower latency on the right', () => {
+  const results = published();
+  results.scenarios['produce-small-16'].brokers = {
+    samsa: [{ requestsPerSecond: 50, p99Ms: 50 }],
+    kafka: [{ requestsPerSecond: 100, p99Ms: 100 }],
+  };
+  const image = chart(results);
+  const xOfTick = (label: string) => new RegExp(`<text x="(\\d+)"[^>]*>${label}<`).exec(image)![1];
+  const row = /Produce in small requests.*?<text/s.exec(image)![0];
+  expect(Array.from(row.matchAll(/cx="(\d+)"/g), ([, x]) => x)).toEqual([xOfTick('1/2'), xOfTick('2×')]);
 });
 
 test('the report shows every scenario that was measured', () => {
@@ -71,14 +103,15 @@ test.each([
   expect(/Produce with a load generator.*/.exec(report)?.[0]).toContain(`| ${ofRate} |`);
 });
 
-test('the summary shows compressed JSON if the run has measured it', () => {
-  const section = '<!-- bench:summary --><!-- /bench -->';
+test('the summary shows the best and the worst case of compressed JSON', () => {
   const results = published();
-  const brokers = { samsa: [{ zstdBatch100PerSecond: 100 }], kafka: [{ zstdBatch100PerSecond: 200 }] };
-
-  results.scenarios['json-produce'] = { brokers };
-  expect(withResults(section, results)).toMatch(/JSON with zstd.* 100 messages.* 200 messages.* Apache Kafka/);
-
-  delete results.scenarios['json-produce'];
-  expect(withResults(section, results)).not.toContain('JSON with zstd');
+  results.scenarios['json-produce'].brokers = {
+    samsa: [{ zstdBatch100PerSecond: 900, gzipBatch100PerSecond: 300, lz4Batch2500PerSecond: 500 }],
+    kafka: [{ zstdBatch100PerSecond: 900, gzipBatch100PerSecond: 100, lz4Batch2500PerSecond: 800 }],
+  };
+  const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
+  expect(report.match(/(?<=compressed JSON, ).*/g)).toEqual([
+    'best case: gzip, batches of 100 | 300 messages/s | 100 messages/s | Samsa |',
+    'worst case: lz4, batches of 2,500 | 500 messages/s | 800 messages/s | Apache Kafka |',
+  ]);
 });
