@@ -5,6 +5,7 @@ import { systemRandom } from '../../src/common/platform/random.ts';
 
 async function opened(): Promise<Network> {
   const launchBroker = async () => ({ ready: { bootstrapServers: '', schemaRegistryUrl: null }, stop: () => {} });
+  // A real Setup needs a whole command line, and Network reads only these two members.
   const network = new Network({ flags: {}, launchBroker } as unknown as Setup);
   onTestFinished(() => network.close());
   await network.open({});
