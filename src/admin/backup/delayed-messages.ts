@@ -20,7 +20,7 @@ export interface DelayedMessages {
 }
 
 /**
- * @param timeBudgetLog the partitions of __scheduled_messages
+ * @param schedulerLog the partitions of __scheduled_messages
  * @param earlierLog the same in the backup before the point in time. A partition that ends with that backup also gets
  * the messages that were pending then, because it lacks the later deliveries (ADR 0130).
  * @param names the restored topics, with their new names
