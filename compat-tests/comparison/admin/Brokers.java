@@ -5,6 +5,7 @@ import java.util.Random;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.common.errors.ApiException;
 
 /**
  * Samsa and Apache Kafka, and the same calls to both, one after the other. A line a call on standard error, since the client
@@ -108,7 +109,7 @@ final class Brokers implements AutoCloseable {
         else System.err.println("differs " + what + "\t" + ours + "\t" + theirs);
     }
 
-    /** What is answered, or the error and what it says. */
+    /** What is answered, or the class of the error. */
     static String answer(Call call, Admin admin) {
         try {
             return String.valueOf(call.on(admin)).replaceAll("\\s+", " ");
@@ -121,8 +122,8 @@ final class Brokers implements AutoCloseable {
 
     static String failed(Throwable failure) {
         String name = failure.getClass().getSimpleName();
-        // The client's own words, with times in them.
-        if (failure instanceof org.apache.kafka.common.errors.TimeoutException || failure instanceof TimeoutException) return name;
+        // Each broker words its errors itself, and the client's timeouts have times in them.
+        if (failure instanceof ApiException || failure instanceof TimeoutException) return name;
         return (name + ": " + failure.getMessage()).replaceAll("\\s+", " ");
     }
 

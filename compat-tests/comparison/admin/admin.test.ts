@@ -1,6 +1,6 @@
 /**
  * Sends the same generated Java Admin client calls to Samsa and to Apache Kafka, each with its authorizer, and compares
- * results and errors. Intentional differences are in known-differences.ts.
+ * results and error classes.
  *
  *   --seeds N,…   each seed selects the calls to new brokers (1)
  *   --calls N     per seed (400)
@@ -13,7 +13,6 @@ import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { type ExecResult, exec } from '../../harness/commands.ts';
 import { compileJava, loggingJvm, quickJvm } from '../../harness/java/jvm.ts';
 import { suiteOptions, useBroker } from '../../harness/suite.ts';
-import { knownDifferences } from './known-differences.ts';
 
 const options = suiteOptions({ seeds: { type: 'string', default: '1' }, calls: { type: 'string', default: '400' } });
 const CLASSES = [
@@ -56,14 +55,11 @@ describe.each(options.seeds.split(','))('seed %s', async (seed) => {
     assert.equal(report.code, 0, report.err.replaceAll(/^same .*\n/gm, ''));
   });
 
-  test('the results are identical, apart from known differences', () => {
+  test('the results are identical', () => {
     const same = report.err.match(/^same /gm)?.length ?? 0;
     const differences = Array.from(report.err.matchAll(/^differs (.*)/gm), ([, line]) => line!.split('\t'));
-    const unexpected = differences.filter(
-      ([what, ours, theirs]) => !knownDifferences.some((each) => each.isIt(what!, ours!, theirs!)),
-    );
-    assert.deepEqual(unexpected, []);
+    assert.deepEqual(differences, []);
     assert.ok(same > 0);
-    console.log(`${same} identical results, ${differences.length} known differences`);
+    console.log(`${same} identical results`);
   });
 });

@@ -70,7 +70,8 @@ async function exchange(address: string, first: string) {
     const { errorCode, errorMessage, authBytes, sessionLifetimeMs } = response;
     return {
       errorCode,
-      errorMessage,
+      // Each broker words its errors itself. Only the OAUTHBEARER error, which is JSON, has a fixed format.
+      errorMessage: errorMessage?.replace(/^[^{].*/, '<message>'),
       challenge: String(authBytes),
       hours: Math.round(Number(sessionLifetimeMs) / 3_600_000),
     };

@@ -19,6 +19,7 @@ import { users, useSaslBroker } from './brokers.ts';
 import { addScramUsers, exchanges, hold } from './exchanges.ts';
 import { kafkajsScenarios } from './kafkajs.ts';
 import { knownDifferences } from './known-differences.ts';
+import { withNumberedMessages } from './wording.ts';
 
 const options = suiteOptions({ kafka: { type: 'boolean' }, record: { type: 'boolean' } });
 const isKafka = options.kafka === true || options.record === true;
@@ -46,7 +47,8 @@ beforeAll(async () => {
 
 test.each(Object.keys({ ...expected, ...exchanges }))('raw: %s', (name) => {
   const change = isKafka ? undefined : knownDifferences[name];
-  assert.deepEqual(held[name], change?.(expected[name]!) ?? expected[name]);
+  const theirs = change?.(expected[name]!) ?? expected[name]!;
+  assert.deepEqual(withNumberedMessages(held[name]!), withNumberedMessages(theirs));
 });
 kafkajsScenarios(addresses);
 test('librdkafka: every mechanism works, and wrong passwords are rejected', librdkafka);

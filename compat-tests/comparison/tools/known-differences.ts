@@ -38,32 +38,6 @@ export const knownDifferences: KnownDifference[] = [
     'The record batch size in the append to <…> bytes which exceeds the maximum configured value of <…>.',
     'Kafka only logs the numbers; Samsa returns them.',
   ),
-  sentence(
-    /--add-config log\.cleaner\.threads=0/,
-    '/ by zero',
-    'Dynamic thread count update validation failed for log.cleaner.threads=0, value should be at least 1',
-    'Kafka fails on a division before it reaches its own error message.',
-  ),
-  {
-    command: /--add-config (log\.cleaner|num\.io)\.(threads|dedupe)/,
-    samsa: (block) =>
-      block.map((line) =>
-        line
-          .replace(
-            /Invalid value org\.apache\.kafka\.common\.config\.ConfigException: (.*) for configuration Invalid.*/,
-            '$1',
-          )
-          .replace(
-            /Log cleaner threads cannot be increased to more than/,
-            'Dynamic thread count update validation failed for log.cleaner.threads=3, value should not be greater than',
-          )
-          .replace(
-            /requirement failed: log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread/,
-            'log.cleaner.dedupe.buffer.size=1048576 must be above 1 MiB for each of log.cleaner.threads (1)',
-          ),
-      ),
-    why: 'Kafka wraps its messages in a generic one; Samsa names the values.',
-  },
   {
     command: /--group readers --describe --all/,
     samsa: (block) => block.map(withoutAssignmentInterval),
@@ -92,16 +66,6 @@ export const knownDifferences: KnownDifference[] = [
           ),
       ),
     why: 'the defaults that docs/reference/configuration.md lists as other than Kafka’s; all else is the same, key by key.',
-  },
-  {
-    command: /--add-config listener\.name\.ssl/,
-    samsa: (block) =>
-      block.map((line) =>
-        line
-          .replace(/Invalid value org\S+ConfigException: (?=Validation of dynamic)/, '')
-          .replace(/org\S+ConfigException: (?=Keystore)/, ''),
-      ),
-    why: 'Kafka wraps its messages in the names of Java exceptions.',
   },
   {
     command: /kafka-broker-api-versions/,

@@ -1,6 +1,7 @@
 /**
  * Runs Apache Kafka's unmodified command line tools, and checks their effects. Their output is compared line by line with
- * expected/, recorded from the same scenarios against Apache Kafka. Intentional differences are in known-differences.ts.
+ * expected/, recorded from the same scenarios against Apache Kafka. Intentional differences are in known-differences.ts,
+ * and wording.ts describes how error messages are compared.
  *
  *   --kafka    runs against Apache Kafka instead of Samsa
  *   --record   the same, and writes expected/

@@ -11,6 +11,7 @@ import { startToolbox, type Toolbox, type ToolTarget } from '../../harness/java/
 import { suiteOptions } from '../../harness/suite.ts';
 import { startToolsBroker } from './brokers.ts';
 import { knownDifferences } from './known-differences.ts';
+import { missingFacts, withoutMessages } from './wording.ts';
 
 /** Apache Kafka acknowledges a change before its broker applies it, so the suite waits this long after each change. */
 const KAFKA_SETTLES_MS = 350;
@@ -67,7 +68,8 @@ function compare(name: string, transcript: string[]): void {
   for (let at = 0; at < Math.max(expected.length, found.length); at++) {
     const theirs = asKnown(expected[at] ?? []);
     const ours = kind === 'kafka' ? asKnown(found[at] ?? []) : (found[at] ?? []);
-    if (theirs.join('\n') !== ours.join('\n')) wrong.push(...difference(ours, theirs));
+    wrong.push(...difference(withoutMessages(ours), withoutMessages(theirs)));
+    wrong.push(...missingFacts(ours, theirs).map((fact) => `${theirs[0]}\n  the error does not mention ${fact}`));
   }
   if (wrong.length > 0) assert.fail(`output differs from Apache Kafka:\n${wrong.join('\n')}`);
 }
@@ -89,6 +91,7 @@ function asKnown(block: string[]): string[] {
 }
 
 function difference(ours: string[], theirs: string[]): string[] {
+  if (ours.join('\n') === theirs.join('\n')) return [];
   const [command = ''] = theirs.length > 0 ? theirs : ours;
   const only = (some: string[], others: string[]) => some.filter((line) => !others.includes(line));
   const lines = [
