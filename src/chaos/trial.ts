@@ -4,8 +4,7 @@ import { INJECT } from './faults/faults.ts';
 import type { Trial } from './faults/plan.ts';
 import { NOT_REACHED } from './faults/steps.ts';
 import type { Journal } from './journal.ts';
-import { hasDatabase, type Setup, UntestableError } from './options.ts';
-import { countItems, isRow } from './outputs/item.ts';
+import { type Setup, UntestableError } from './options.ts';
 import { endOf } from './processes/application.ts';
 import type { ProcessTree } from './processes/process-tree.ts';
 import type { Reference } from './reference/reference.ts';
@@ -16,9 +15,8 @@ import { failureOf, Run } from './run/run.ts';
 import { type PendingOutput, seconds, type WaitOutcome } from './run/timing.ts';
 import type { OutputDiff } from './verdict/classification.ts';
 import { diffOutputsInSteps } from './verdict/diff-outputs.ts';
-import { type Evidence, mayBeOverwritten } from './verdict/evidence.ts';
-import { withoutAccepted } from './verdict/policy.ts';
-import { partialEffects } from './verdict/requests.ts';
+import type { Evidence } from './verdict/evidence.ts';
+import { pendingIn } from './verdict/pending.ts';
 
 /** The wait before each restart, as a share of `--timeout`. The later ones let a lock or a lease expire. */
 const RESTART_BACKOFF = [0, 0, 0.1, 0.5];
@@ -93,6 +91,7 @@ class Recovery {
       throw new UntestableError(failureOf('--state', stateFailure, ' after the fault had ended.'), run.log);
     }
     const result = { log: this.#log ?? run.firstLog, checkLog, waitedMs: run.timing.stalledMs };
+    if (outstanding?.note !== undefined) run.notes.push(outstanding.note);
     // Some applications flush only when they shut down.
     if (outstanding !== undefined && !isUnfinished) await run.stop();
     const outputs = new Map([...evidence.outputs, ...(await readWrites(run))]);
@@ -205,6 +204,7 @@ class Recovery {
       transactionalTopics,
       requests: run.requests.outcomes,
       mayStillSend: !run.input.isVisible && run.app.exit === undefined,
+      isPolling: run.timing.isPolling,
       isUnfinished: false,
       stall: undefined,
       isCheckPassed: checked && checked.exit === 0,
@@ -213,31 +213,10 @@ class Recovery {
       crash,
     };
     const outstanding: PendingOutput | undefined =
-      stateFailure === undefined ? await this.#outstandingIn(evidence) : { what: '--state to succeed', due: 'late' };
+      stateFailure === undefined
+        ? pendingIn(await this.#diff(evidence), evidence, flags)
+        : { what: '--state to succeed', due: 'late' };
     return { evidence, stateFailure, checkLog: checked?.exit ? checked.log : [], outstanding };
-  }
-
-  /** The differences from the reference that may disappear if the application gets more time. */
-  async #outstandingIn(evidence: Evidence): Promise<PendingOutput | undefined> {
-    const { crash, mayStillSend, isCheckPassed, traits } = evidence;
-    const all = await this.#diff(evidence);
-    const diffs = all.map((diff) => withoutAccepted(diff, this.#run.setup.flags));
-    // A changed value is only a warning if a paused instance or a repeated input has caused it.
-    const isRepeated = traits.has('duplicate-input');
-    const missing = diffs.flatMap(({ missing, outdated, changes }) => {
-      const overwritten = new Set(outdated.filter((item) => mayBeOverwritten(item, evidence)));
-      return missing.filter((item) => !(isRepeated ? changes : overwritten).has(item));
-    });
-    // Wait longer if the missing output may still be in a database, such as an outbox table, or in an instance that is
-    // backing off.
-    const due = hasDatabase(this.#run.setup.flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
-    if (missing.length > 0) return { what: `${countItems(missing)} of the reference`, due };
-    if (isCheckPassed === false) return { what: '--check to pass', due: isRepeated ? 'soon' : due };
-    const others = diffs.flatMap(({ expected, unexpected, duplicates, reorderings, idMismatches, questions }) =>
-      [unexpected, reorderings, idMismatches, questions, isRow(expected) ? duplicates : []].flat(),
-    );
-    const differs = others.length + partialEffects(diffs).length > 0;
-    return differs ? { what: 'the output to match the reference', due: 'soon' } : undefined;
   }
 
   /** Lets the broker and the proxies, which share the event loop, respond between the steps. */

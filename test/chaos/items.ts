@@ -34,6 +34,7 @@ export function evidenceOf(reference: ExpectedOutput[], items: Item[], facts: Pa
     transactionalTopics: new Set(),
     requests: new Map(),
     mayStillSend: false,
+    isPolling: false,
     isUnfinished: false,
     stall: undefined,
     isCheckPassed: undefined,

@@ -2,8 +2,10 @@
 import json
 import os
 import signal
+import socket
 import sqlite3
 import sys
+import threading
 import time
 import urllib.request
 import uuid
@@ -16,6 +18,7 @@ is_buggy = sys.argv[2] == "buggy"
 address = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 producer = Producer(address)
 postponed = []
+LEASE_SECONDS = 25
 
 
 def call(method, path, body, key=None):
@@ -148,6 +151,34 @@ def doubles_total(order):
         add_to_total(order)
 
 
+def ping_database():
+    """SQLite has no network traffic, so this stands in for a query's."""
+    with suppress(OSError), socket.create_connection(("127.0.0.1", int(os.environ["DB_PORT"]))) as server:
+        server.sendall(b"SELECT")
+
+
+def leases_total(order):
+    """Like `skips_total`, but the fixed version finishes an interrupted order once its lease has expired."""
+    ping_database()
+    if sql("INSERT OR IGNORE INTO invoices VALUES (?, ?) RETURNING 1", time.time() + LEASE_SECONDS, json.dumps(order)):
+        finish_leased(order)
+
+
+def finish_leased(order):
+    retry(charge, order)
+    with closing(sqlite3.connect("shop.db", timeout=60)) as database, database:
+        if database.execute("UPDATE invoices SET id = 0 WHERE id > 0 AND order_id = ?", [json.dumps(order)]).rowcount:
+            database.execute("UPDATE totals SET cents = cents + ?", [order["cents"]])
+
+
+def sweep_leases():
+    while True:
+        time.sleep(3)
+        ping_database()
+        for (order,) in sql("SELECT order_id FROM invoices WHERE id BETWEEN 1 AND ?", time.time()):
+            finish_leased(json.loads(order))
+
+
 def indexer(order):
     retry(call, "PUT", f"/documents/{order['id']}", order)
 
@@ -188,6 +219,9 @@ def parse(record):
 if design == "bulk":
     with open("rows") as rows:
         stored = {row.split("|")[0] for row in rows}
+
+if design == "leases-total" and not is_buggy:
+    threading.Thread(target=sweep_leases, daemon=True).start()
 
 if design == "token":
     retry(call, "POST", "/oauth/token", {"grant_type": "client_credentials"})

@@ -4,6 +4,8 @@
  *   --targeted   injects only the fault that exposes each bug, instead of the default plan
  */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { describe, test } from 'vitest';
 import { folder } from '../../harness/install.ts';
 import { freePort } from '../../harness/ports.ts';
@@ -94,7 +96,7 @@ const SERVICES: Record<string, Service> = {
   },
 };
 
-async function projectOf(design: string, version: Version, options: object = {}): Promise<Project> {
+async function projectOf(design: string, version: Version, options: object = {}, env = {}): Promise<Project> {
   const API_PORT = String(await freePort());
   const config = {
     command: ['python', folder(HERE, 'payments.py'), design, version],
@@ -103,7 +105,7 @@ async function projectOf(design: string, version: Version, options: object = {})
     topics: [{ name: 'orders', records: ORDERS }, { name: 'events' }, { name: 'orders.dlq' }],
     ...options,
   };
-  return new Project(config, { API_PORT });
+  return new Project(config, { API_PORT, ...env });
 }
 
 async function judge(design: string, version: Version, fault: string, options?: object): Promise<Result> {
@@ -159,6 +161,22 @@ describe.concurrent('the service', () => {
       assert.match(result.details, /Repeating the run, because samsa chaos and its broker were unresponsive/);
       if (version === 'buggy') assertFails(result, 'lost');
       else assertPasses(result);
+    });
+  }
+
+  for (const version of ['buggy', 'fixed'] as const) {
+    test(`leases-total gets the whole timeout only if it polls its database, if it is ${version}`, async (context) => {
+      const database = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
+      context.onTestFinished(() => void database.close());
+      await once(database, 'listening');
+      const DB_PORT = String(await freePort());
+      const proxy = `${DB_PORT}:127.0.0.1:${(database.address() as AddressInfo).port}`;
+      const project = await projectOf('leases-total', version, { proxy, state: rowsIn('totals') }, { DB_PORT });
+      const result = await project.report(chaosWith('kill:after-call:1'));
+      if (version === 'buggy') {
+        assertFails(result, 'changed');
+        assert.match(result.runs.at(-1)?.notes.join() ?? '', /set --timeout/);
+      } else assertPasses(result);
     });
   }
 

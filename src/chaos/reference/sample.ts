@@ -205,7 +205,7 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
     outputs: new Map(all.filter(([topic]) => !isRecord({ topic }) || topics.includes(topic))),
     topics: new Map(all),
     compactedTopics: await compactedTopics(run, topics),
-    roundTrips: run.network.dependencies.reduce((sum, { proxy }) => sum + proxy.requests, 0),
+    roundTrips: run.network.roundTrips,
     findings,
   };
 }

@@ -422,6 +422,7 @@ export class Run {
   async #tick(): Promise<void> {
     await sleep(this.setup.clock, POLL_MS, this.setup.signal);
     await this.refresh();
+    this.timing.noteRoundTrips(this.network.roundTrips);
     if (!this.isReady && this.#hasStarted()) this.#noteStarted();
   }
 

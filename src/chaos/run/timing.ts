@@ -29,6 +29,8 @@ export type Mode = 'reference' | 'fault' | 'brief';
 export interface PendingOutput {
   readonly what: string;
   readonly due: 'soon' | 'late';
+  /** What the report should say if the output does not arrive. */
+  readonly note?: string;
 }
 
 /** What the state machine can observe and do. */
@@ -86,6 +88,7 @@ export class Timing {
   #activityMs = 0;
   #progressMs = 0;
   #busyMs = 0;
+  #roundTrips = { count: 0, atMs: 0 };
   #retry: { readonly call: string; readonly isRejected: boolean; readonly atMs: number } | undefined;
 
   constructor(host: TimingHost) {
@@ -118,6 +121,16 @@ export class Timing {
     const gapMs = this.#host.clock.monotonic() - this.#retry.atMs;
     const isRecent = gapMs < Math.min(RETRY_GAP_MS, this.timeoutMs / 2);
     return isRecent && (this.#retry.isRejected || this.retriedCall !== undefined);
+  }
+
+  /** @param count how many requests the application has sent to its databases and APIs so far */
+  noteRoundTrips(count: number): void {
+    if (count !== this.#roundTrips.count) this.#roundTrips = { count, atMs: this.#host.clock.monotonic() };
+  }
+
+  /** Whether the application has used a database or an API although its last progress had settled. */
+  get isPolling(): boolean {
+    return this.#roundTrips.atMs > this.#progressMs + this.settleMs;
   }
 
   /** Records that the application has done some work, or has been given some. */

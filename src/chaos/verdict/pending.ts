@@ -1,0 +1,71 @@
+/** Decides which differences from the reference may still disappear, and how late. */
+import { type ChaosFlags, hasDatabase } from '../options.ts';
+import { countItems, type Item, isRow } from '../outputs/item.ts';
+import type { PendingOutput } from '../run/timing.ts';
+import type { OutputDiff } from './classification.ts';
+import { type Evidence, mayBeOverwritten } from './evidence.ts';
+import { withoutAccepted } from './policy.ts';
+import { partialEffects } from './requests.ts';
+import { changedNumbersIn, shiftOf } from './totals.ts';
+
+const SHORT_WAIT = 'it no longer uses its database (to wait for a later job, set --timeout)';
+
+/** Returns undefined if more time cannot improve the result. */
+export function pendingIn(all: OutputDiff[], evidence: Evidence, flags: ChaosFlags): PendingOutput | undefined {
+  const { crash, mayStillSend, isCheckPassed, traits } = evidence;
+  const diffs = all.map((diff) => withoutAccepted(diff, flags));
+  // A changed value is only a warning if a paused instance or a repeated input has caused it.
+  const isRepeated = traits.has('duplicate-input');
+  const missing = diffs.flatMap(({ missing, outdated, changes }) => {
+    const overwritten = new Set(outdated.filter((item) => mayBeOverwritten(item, evidence)));
+    return missing.filter((item) => !(isRepeated ? changes : overwritten).has(item));
+  });
+
+  // Wait longer if the missing output may still be in a database, such as an outbox table, or in an instance that is
+  // backing off.
+  const due = hasDatabase(flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
+  if (missing.length > 0) {
+    const what = `${countItems(missing)} of the reference`;
+    return { what, due, ...(due === 'late' && waitForTotals(missing, diffs, evidence, flags)) };
+  }
+  if (isCheckPassed === false) {
+    return { what: '--check to pass', due: isRepeated ? 'soon' : due };
+  }
+  const mayMatch = diffs.some((diff) => hasRevocableDifference(diff, evidence)) || partialEffects(diffs).length > 0;
+  return mayMatch ? { what: 'the output to match the reference', due: 'soon' } : undefined;
+}
+
+/** Shortens the wait if the missing items stem from wrong totals, and nothing suggests that they will be corrected. */
+function waitForTotals(
+  missing: Item[],
+  diffs: OutputDiff[],
+  evidence: Evidence,
+  flags: ChaosFlags,
+): Omit<PendingOutput, 'what'> | undefined {
+  const numbers = diffs.flatMap(changedNumbersIn);
+  // An extra row may be pending work, such as a leased job. A user who expects late output sets the timeout.
+  const hasExtraRows = diffs.some(({ extra }) => extra.some(isRow));
+  const mayResume = hasExtraRows || evidence.isPolling || evidence.mayStillSend || flags.timeout !== undefined;
+  if (numbers.length === 0 || mayResume) {
+    return undefined;
+  }
+
+  // More work cannot correct a total that has too much already.
+  const totals = new Set(numbers.map(({ item }) => item));
+  if (missing.every((item) => totals.has(item)) && shiftOf(numbers, evidence)?.effect === 'doubled') {
+    return { due: 'soon' };
+  }
+
+  // A new instance has no retries in memory, so it can find unfinished work only in its database. The proxy shows that
+  // it does not look there.
+  const isAbandoned = evidence.crash !== undefined && flags.proxy !== undefined && missing.every(isRow);
+  return isAbandoned ? { due: 'soon', note: SHORT_WAIT } : undefined;
+}
+
+function hasRevocableDifference(diff: OutputDiff, { traits }: Evidence): boolean {
+  const { expected, unexpected, extra, duplicates, reorderings, idMismatches, questions } = diff;
+  // Nothing takes back or excuses a record or a call that a bad record has caused.
+  const isFinal = traits.has('bad-record') && !expected.isTable && !isRow(expected);
+  const revocable = unexpected.length - (isFinal ? extra.length : 0);
+  return revocable > 0 || [reorderings, idMismatches, questions, isRow(expected) ? duplicates : []].flat().length > 0;
+}
