@@ -93,14 +93,13 @@ async function untilActive({ cluster, ask }: Run, kinds: Set<Kind>, check?: () =
   }
 }
 
-/** Asserts that the upgrade is rejected with the error messages of Apache Kafka's `FeatureControlManager`. */
+/** Asserts that the upgrade is rejected because of a node's supported levels, in the words of either controller. */
 async function expectRefusal({ tools }: Run) {
   const { code, out, err } = await tools.run(`kafka-features upgrade --release-version ${featureRelease}`, {
     isPrivate: true,
   });
   assert.equal(code, 1);
-  const reason =
-    /Invalid update version \d+ for feature metadata\.version\. (Broker|Local controller) \d only supports versions 7-30/;
+  const reason = /metadata\.version.* (broker|controller) \d (only supports versions 7-30|supports levels 7 to 30)/i;
   assert.match(`${out}${err}`, reason);
 }
 

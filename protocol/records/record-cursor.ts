@@ -271,7 +271,7 @@ export class RecordCursor {
 }
 
 function malformed(what: string): KafkaError {
-  return new KafkaError('INVALID_RECORD', `Found invalid record structure: ${what}`);
+  return new KafkaError('INVALID_RECORD', `malformed record: ${what}`);
 }
 
 /** For short keys, this loop is several times faster than `Buffer.compare`. */

@@ -27,7 +27,10 @@ export const SPAN_HEADER = 'samsa-dlq-span';
  */
 export function reservedNameProblem(topic: string): string | undefined {
   if (!topic.endsWith(RESOLVED_TOPIC_SUFFIX) && !topic.startsWith(RETRY_TOPIC_PREFIX)) return undefined;
-  return `DLQ topic name must not end with '${RESOLVED_TOPIC_SUFFIX}' or start with '${RETRY_TOPIC_PREFIX}'`;
+  return (
+    `names that end with '${RESOLVED_TOPIC_SUFFIX}' or start with '${RETRY_TOPIC_PREFIX}' are reserved for queues. ` +
+    'Choose another dead-letter topic.'
+  );
 }
 
 /** Error messages are truncated to this length. */

@@ -123,7 +123,7 @@ function formatCluster(options: StorageOptions, given: FormatArguments, brokers:
   // their directories.
   if (given.ignoreFormatted) return Promise.resolve(['The cluster is already formatted.']);
   throw new DirectoryError(
-    `Log directory ${config.logDirs[0]} is already formatted. Add users to an existing cluster with samsa user add.`,
+    `${config.logDirs[0]} is already formatted. Add users to an existing cluster with samsa user add.`,
   );
 }
 
@@ -292,7 +292,9 @@ async function initialQuorum(config: StorageConfig, given: FormatArguments): Pro
   if (standalone && initialControllers !== undefined && initialControllers !== true) {
     throw new ConfigError('--standalone, --initial-controllers and --no-initial-controllers are mutually exclusive.');
   }
-  if (standalone && !config.roles.controller) throw new ConfigError('You cannot use --standalone on a broker node.');
+  if (standalone && !config.roles.controller) {
+    throw new ConfigError('--standalone formats a controller. Add controller to process.roles, or omit the flag.');
+  }
 
   if (isStatic) return { kind: 'static' };
   if (initialControllers === false || (!config.roles.controller && !flag)) return { kind: 'join' };
@@ -358,18 +360,18 @@ export function parseScramArgument(text: string): ScramUpsertion {
   const password = members.get('password');
   const saltedText = members.get('saltedpassword');
   const saltText = members.get('salt');
-  if (name === undefined) throw new ConfigError("--add-scram: You must supply 'name' to add-scram");
+  if (name === undefined) throw new ConfigError('--add-scram names no user. Add name=….');
   if ((password === undefined) === (saltedText === undefined)) {
-    throw new ConfigError("--add-scram: You must supply one of 'password' or 'saltedpassword' to add-scram");
+    throw new ConfigError('--add-scram needs either password=… or saltedpassword=…, but not both.');
   }
   if (saltedText !== undefined && saltText === undefined) {
-    throw new ConfigError("--add-scram: You must supply 'salt' with 'saltedpassword' to add-scram");
+    throw new ConfigError('--add-scram has saltedpassword without its salt. Add salt=….');
   }
 
   const iterations = Number(members.get('iterations') ?? 4096);
   if (!Number.isInteger(iterations) || iterations < mechanism.minIterations) {
     throw new ConfigError(
-      `--add-scram: The 'iterations' value must be >= ${mechanism.minIterations} for add-scram using ${match[1]}`,
+      `--add-scram has invalid iterations. ${match[1]} needs an integer of at least ${mechanism.minIterations}.`,
     );
   }
 

@@ -207,10 +207,10 @@ describe('samsa format', () => {
     rmSync(join(directory, 'a'), { recursive: true });
     rmSync(join(directory, 'b'), { recursive: true });
     expect(await run({ feature: ['other.version=1'] })).toBe(1);
-    expect(err).toContain('Unsupported feature: other.version');
+    expect(err).toContain('no feature other.version');
     expect(await run({ feature: [`metadata.version=${NEW_CLUSTER_VERSION + 1}`] })).toBe(1);
     expect(await run({ feature: ['kraft.version=0'], standalone: true })).toBe(1);
-    expect(err).toContain('Cannot set kraft.version to 0');
+    expect(err).toContain('kraft.version=0 means a static quorum');
     expect(await run({ releaseVersion: '2.8' })).toBe(1);
     expect(readdirSync(directory)).toEqual([]);
   });
@@ -256,12 +256,13 @@ describe('samsa format', () => {
   it('leaves formatted directories unchanged', async () => {
     expect(await run({}, [`log.dirs=${directory}/a`])).toBe(0);
     expect(await run()).toBe(1);
-    expect(err).toContain(`Log directory ${join(directory, 'a')} is already formatted. Use --ignore-formatted`);
+    expect(err).toContain(`${join(directory, 'a')} is already formatted. Add --ignore-formatted`);
     expect(await run({ ignoreFormatted: true, clusterId: DIRECTORY })).toBe(1);
     expect(err).toContain(`belongs to cluster ${CLUSTER}`);
     expect(await run({ ignoreFormatted: true })).toBe(0);
     expect(await run({ ignoreFormatted: true })).toBe(0);
-    expect(out).toMatch(/All of the log directories are already formatted.\n$/);
+    // The start scripts of Kafka's images match "already formatted".
+    expect(out).toMatch(/every log directory is already formatted.\n$/);
   });
 
   it('creates directories that samsa info can describe', async () => {
@@ -301,9 +302,9 @@ describe('--add-scram', () => {
 
   it.each([
     ['SCRAM-SHA-1=[name=a,password=b]', 'is invalid'],
-    ['SCRAM-SHA-256=[password=b]', "You must supply 'name'"],
-    ['SCRAM-SHA-256=[name=a]', "You must supply one of 'password' or 'saltedpassword'"],
-    ['SCRAM-SHA-256=[name=a,password=b,iterations=10]', "The 'iterations' value must be >= 4096"],
+    ['SCRAM-SHA-256=[password=b]', 'Add name='],
+    ['SCRAM-SHA-256=[name=a]', 'either password=… or saltedpassword=…'],
+    ['SCRAM-SHA-256=[name=a,password=b,iterations=10]', 'at least 4096'],
     ['SCRAM-SHA-256=[name=a,password=b,c]', 'quote values that contain a comma'],
     ['SCRAM-SHA-256=[name=a,password="b"c]', 'quote values that contain a comma'],
   ])('rejects %s', (text, sentence) => {

@@ -158,7 +158,7 @@ describe('samsa start', () => {
     const { errors, exitCode } = harness({ set: ['num.partitions=none'], run });
     expect(await exitCode).toBe(ExitCode.USAGE);
     expect(errors).toEqual([
-      'samsa: num.partitions=none is not allowed: Not a number of type INT. Valid values: a 32-bit integer, at least 1.\n',
+      'samsa: num.partitions=none is not allowed: it is not an integer. Valid values: a 32-bit integer, at least 1.\n',
     ]);
   });
 

@@ -294,7 +294,7 @@ describe('embedded broker', () => {
     // @ts-expect-error: a misspelled key
     await expect(broker.createTopic('t', { configs: { 'retention.msec': 1 } })).rejects.toMatchObject({
       error: 'INVALID_CONFIG',
-      message: 'Unknown topic config name: retention.msec. Did you mean retention.ms?',
+      message: "Topics have no config 'retention.msec'. Did you mean retention.ms?",
     });
   });
 

@@ -1,6 +1,8 @@
 /** Builds the `BrokerConfig` from parsed settings, and validates the constraints that involve more than one key. */
+
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
+import { abridged } from '../../common/collections/wording.ts';
 import { IMPLEMENTED_KEYS } from '../../common/config/catalogue/implemented.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { directoriesOf } from '../../common/config/directory-list.ts';
@@ -83,7 +85,8 @@ function cordonedLogDirectories(settings: Settings, logDirs: readonly string[]):
   const unknown = entries.filter((_, i) => !logDirs.includes(cordoned[i]!));
   if (unknown.length === 0) return cordoned;
   throw new ConfigError(
-    `All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : ${unknown.join(', ')}`,
+    `cordoned.log.dirs lists ${abridged(unknown.join(', '))}, which this broker does not use. ` +
+      `Choose from its log directories: ${logDirs.join(', ')}.`,
   );
 }
 

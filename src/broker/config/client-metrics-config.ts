@@ -2,7 +2,9 @@
  * Client metrics subscriptions (KIP-714), which specify the clients that push metrics, the metrics that they push, and
  * the push interval.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { clientMetricsKeys } from '../../common/config/catalogue/client-metrics.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
@@ -58,19 +60,24 @@ export function clientMetricsSubscription(configs: ReadonlyMap<string, string>):
 export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string>): void {
   for (const [name, text] of configs) {
     const key = catalogue.get(name);
-    if (key === undefined) throw new KafkaError('INVALID_REQUEST', `Unknown client metrics configuration: ${name}`);
+    if (key === undefined) {
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `Client metrics subscriptions have no config '${abridged(name)}'. Use one of ${[...catalogue.keys()].join(', ')}.`,
+      );
+    }
     try {
       parseValue(name, key, text);
     } catch (cause) {
       if (!(cause instanceof InvalidValueError)) throw cause;
-      throw new KafkaError('INVALID_CONFIG', cause.kafkaMessage, { cause });
+      throw new KafkaError('INVALID_CONFIG', cause.message, { cause });
     }
   }
   const { intervalMs } = clientMetricsSubscription(configs);
   if (intervalMs < MIN_PUSH_INTERVAL_MS || intervalMs > MAX_PUSH_INTERVAL_MS) {
     throw new KafkaError(
       'INVALID_REQUEST',
-      `Invalid value ${intervalMs} for interval.ms, interval must be between ${MIN_PUSH_INTERVAL_MS} and ${MAX_PUSH_INTERVAL_MS} (1 hour)`,
+      `interval.ms=${intervalMs} is not allowed. Use ${MIN_PUSH_INTERVAL_MS} to ${MAX_PUSH_INTERVAL_MS}.`,
     );
   }
 }
@@ -106,5 +113,6 @@ function matchingPattern(text: string): [ClientSelector, string] {
 }
 
 function illegalPattern(text: string, cause?: unknown): KafkaError {
-  return new KafkaError('INVALID_CONFIG', `Illegal client matching pattern: ${text}`, { cause });
+  const expected = `SELECTOR=REGEX, with a valid regular expression and one of the selectors ${CLIENT_SELECTORS.join(', ')}`;
+  return new KafkaError('INVALID_CONFIG', `match cannot contain '${abridged(text)}'. Use ${expected}.`, { cause });
 }

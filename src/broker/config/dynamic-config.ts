@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
@@ -29,20 +30,17 @@ const CLUSTER_WIDE_LISTENER_KEYS: ReadonlySet<string> = new Set([
  */
 export function validateDynamicConfigs(brokerId: string, configs: ReadonlyMap<string, string>): void {
   const names = [...configs.keys()];
-  refuse('Cannot update these configs dynamically', names.filter(isFixed));
+  refuse(names.filter(isFixed), "while the broker runs. Edit the broker's configuration, and restart it");
   refuse(
-    'These security configs can be dynamically updated only per-listener using the listener prefix',
     names.filter((name) => name.startsWith('ssl.') && findBrokerKey(name) !== undefined),
+    'for all listeners at once. Use the prefix listener.name.<listener>.',
   );
   for (const [name, value] of configs) {
     const key = findThrottleKey(name) ?? findBrokerKey(listenerBaseName(name) ?? name);
     if (key !== undefined) check(name, key, value);
   }
   if (brokerId !== '') return;
-  refuse(
-    'Cannot update these configs at default cluster level, broker id must be specified',
-    names.filter(isPerBroker),
-  );
+  refuse(names.filter(isPerBroker), 'for all brokers at once. Name one broker');
 }
 
 function isFixed(name: string): boolean {
@@ -56,8 +54,10 @@ function isPerBroker(name: string): boolean {
   return !CLUSTER_WIDE_LISTENER_KEYS.has(listenerKey);
 }
 
-function refuse(reason: string, names: readonly string[]): void {
-  if (names.length > 0) throw new KafkaError('INVALID_REQUEST', `${reason}: [${names.join(', ')}]`);
+function refuse(names: readonly string[], reason: string): void {
+  if (names.length > 0) {
+    throw new KafkaError('INVALID_REQUEST', `Cannot change ${abridged(names.join(', '))} ${reason}.`);
+  }
 }
 
 /**
@@ -81,18 +81,16 @@ function checkDuplicates(name: string, value: string): void {
   if (key?.type !== 'LIST') return;
   const entries = splitList(value);
   if (new Set(entries).size === entries.length) return;
-  throw new KafkaError('INVALID_REQUEST', `Configuration '${name}' values must not be duplicated.`);
+  throw new KafkaError('INVALID_REQUEST', `${name} has a repeated entry. List each entry once.`);
 }
 
 function checkThreads(name: string, current: number, wanted: number): void {
-  let reason: string | undefined;
-  if (wanted < 1) reason = 'value should be at least 1';
-  else if (wanted < Math.floor(current / 2)) reason = `value should be at least half the current value ${current}`;
-  else if (wanted > current * 2) reason = `value should not be greater than double the current value ${current}`;
-  if (reason === undefined) return;
+  const min = Math.max(1, Math.floor(current / 2));
+  const max = current * 2;
+  if (wanted >= min && wanted <= max) return;
   throw new KafkaError(
     'INVALID_REQUEST',
-    `Dynamic thread count update validation failed for ${name}=${wanted}, ${reason}`,
+    `${name} cannot go from ${current} to ${wanted} in one step. Use ${min} to ${max}.`,
   );
 }
 
@@ -105,7 +103,7 @@ function checkClasses(name: string, value: string): void {
   if (missing === undefined) return;
   throw new KafkaError(
     'INVALID_REQUEST',
-    `Invalid value ${value} for configuration ${name}: Class ${missing} could not be found.`,
+    `${name} names the Java class ${abridged(missing)}, which Samsa cannot load. Remove it.`,
   );
 }
 
@@ -114,6 +112,6 @@ function check(name: string, key: ConfigKey, value: string): void {
     parseValue(name, key, value);
   } catch (cause) {
     if (!(cause instanceof InvalidValueError)) throw cause;
-    throw new KafkaError('INVALID_REQUEST', cause.kafkaMessage, { cause });
+    throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
   }
 }

@@ -5,6 +5,7 @@
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
@@ -92,11 +93,11 @@ export function rackAwareTags(settings: Settings, configs: ReadonlyMap<string, s
  */
 export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<string, string>): void {
   for (const name of configs.keys()) {
-    if (!catalogue.has(name)) throw invalid(`Unknown group config name: ${name}`);
+    if (!catalogue.has(name)) throw invalid(`Groups have no config '${abridged(name)}'. Check its spelling.`);
   }
 
   const tags = splitList(configs.get(RACK_TAGS) ?? '');
-  if (new Set(tags).size < tags.length) throw invalid(`${RACK_TAGS} must not contain duplicate tag keys.`);
+  if (new Set(tags).size < tags.length) throw invalid(`${RACK_TAGS} has a repeated tag. List each tag once.`);
 
   for (const [name, text] of configs) parse(name, text);
   for (const name of LIMITED) {
@@ -108,7 +109,8 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
   const registered = assignorNames(settings, 'group.streams.assignors');
   if (assignor !== undefined && !registered.includes(assignor.trim())) {
     throw invalid(
-      `${ASSIGNOR} '${assignor.trim()}' is not a registered task assignor. Registered assignors are: [${registered.join(', ')}].`,
+      `${ASSIGNOR}=${abridged(assignor.trim())} is not allowed. ` +
+        `Use one of the brokers' group.streams.assignors: ${registered.join(', ')}.`,
     );
   }
 
@@ -117,11 +119,18 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
     const heartbeat = `${kind}.heartbeat.interval.ms` as const;
     if (!configs.has(session) && !configs.has(heartbeat)) continue;
     const effective = (name: string): number => Number(configs.get(name) ?? groupDefault(settings, name));
-    if (effective(session) <= effective(heartbeat)) throw invalid(`${session} must be greater than ${heartbeat}`);
+    if (effective(session) <= effective(heartbeat)) {
+      throw invalid(
+        `Members would time out between heartbeats with ${session}=${effective(session)} and ` +
+          `${heartbeat}=${effective(heartbeat)}. Make the timeout longer than the interval.`,
+      );
+    }
   }
 
   if (configs.get(DEAD_LETTERS)?.trim().startsWith('__')) {
-    throw invalid(`${DEAD_LETTERS}: DLQ topic name must not start with '__'`);
+    throw invalid(
+      `${DEAD_LETTERS}: names that start with '__' are reserved for internal topics. Choose another dead-letter topic.`,
+    );
   }
   const problem = reservedNameProblem(configs.get(DEAD_LETTERS)?.trim() ?? '');
   if (problem !== undefined) throw invalid(`${DEAD_LETTERS}: ${problem}`);
@@ -132,7 +141,7 @@ function parse(name: string, text: string): void {
     parseValue(name, catalogue.get(name)!, text);
   } catch (cause) {
     if (!(cause instanceof InvalidValueError)) throw cause;
-    throw invalid(cause.kafkaMessage, { cause });
+    throw invalid(cause.message, { cause });
   }
 }
 
@@ -140,9 +149,11 @@ function checkLimits(settings: Settings, name: string, value: number): void {
   const minimum = limit(settings, name, 'min');
   const maximum = limit(settings, name, 'max');
   if (value >= (minimum ?? value) && value <= (maximum ?? value)) return;
-  if (minimum === undefined) throw invalid(`${name} must be less than or equal to ${maximum}`);
-  if (maximum === undefined) throw invalid(`${name} must be greater than or equal to ${minimum}`);
-  throw invalid(`${name} must be in the range ${minimum} to ${maximum} inclusive.`);
+  const bounds = [
+    minimum === undefined ? [] : `at least ${minimum}`,
+    maximum === undefined ? [] : `at most ${maximum}`,
+  ];
+  throw invalid(`${name}=${value} is outside the brokers' limits. Use ${bounds.flat().join(' and ')}.`);
 }
 
 function limit(settings: Settings, name: string, end: 'min' | 'max'): number | undefined {

@@ -92,7 +92,7 @@ export function givenProperties(
 function load(sources: ConfigSources, authenticates: boolean): LoadedConfig {
   const { given, warnings } = givenProperties(sources, authenticates);
   if (given.has('broker.id') && !given.has('node.id')) {
-    warnings.push('broker.id is deprecated and will be removed in Apache Kafka 5.0. Use node.id instead.');
+    warnings.push('broker.id is an old name for node.id. Rename it.');
   }
   // As in Kafka, `node.id` and `broker.id` are aliases, so setting either one sets both.
   const nodeId = given.get('node.id') ?? given.get('broker.id');

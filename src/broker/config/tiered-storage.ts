@@ -123,28 +123,29 @@ export function checkLocalRetention(settings: Settings, text: TopicText): void {
 function localTopicError(text: TopicText, wasTiered: boolean): string | undefined {
   if (!wasTiered || text('remote.log.delete.on.disable') === 'true') return undefined;
   return (
-    'It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data and turn to ' +
-    'read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote storage ' +
-    'and delete all remote data, please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.'
+    'remote.storage.enable=false would drop the records in remote storage. To confirm that, also set ' +
+    'remote.log.delete.on.disable=true. To keep them and only stop uploads, set remote.log.copy.disable=true instead.'
   );
 }
 
 function tieredTopicError(broker: BrokerConfig, topic: string, text: TopicText, limits: TopicText): string | undefined {
   if (!allowsTieredTopics(broker)) {
-    return 'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.';
+    return 'remote.storage.enable=true is not allowed: the brokers have no remote storage. Set samsa.remote.storage on them first.';
   }
   if (isCompacted(text)) {
-    return 'Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.';
+    return 'A topic cannot be both compacted and tiered. Remove compact from cleanup.policy, or leave remote.storage.enable off.';
   }
-  if (staysLocal(topic)) return `Remote log storage does not support the internal topic ${topic}.`;
+  if (staysLocal(topic)) {
+    return `The internal topic ${topic} must stay on local disks. Leave remote.storage.enable off.`;
+  }
   const differing = UNITS.find(
     (unit) => localRetention(text, unit) !== Math.max(Number(text(`retention.${unit}`)), NO_LIMIT),
   );
   const fault = retentionLimitsError(limits);
   if (fault !== undefined || differing === undefined || text('remote.log.copy.disable') !== 'true') return fault;
   return (
-    `When \`remote.log.copy.disable\` is set to true, the \`local.retention.${differing}\` and \`retention.${differing}\` must ` +
-    'be set to the identical value because there will be no more logs copied to the remote storage.'
+    `With remote.log.copy.disable=true, new records exist only on local disks, so local.retention.${differing} cannot ` +
+    `differ from retention.${differing}=${text(`retention.${differing}`)}. Set it to the same value, or to -2.`
   );
 }
 
@@ -154,18 +155,21 @@ function retentionLimitsError(text: TopicText): string | undefined {
     const local = `local.retention.${unit}` as const;
     const lag = `remote.copy.lag.${unit}` as const;
     const invalid = (name: typeof local | typeof lag, why: string): string =>
-      `Invalid value ${text(name)} for configuration ${name}: ${why}`;
+      `${name}=${text(name)} is not allowed: ${why}`;
     const localLimit = localRetention(text, unit);
     if (Number(text(total)) >= 0) {
-      if (localLimit === NO_LIMIT) {
-        return invalid(local, `Value must not be -1 as ${total} value is set as ${text(total)}.`);
-      }
-      if (localLimit > Number(text(total))) {
-        return invalid(local, `Value must not be more than ${total} property value: ${text(total)}`);
+      if (localLimit === NO_LIMIT || localLimit > Number(text(total))) {
+        return invalid(
+          local,
+          `it keeps more than ${total}=${text(total)}. Use at most that, or -2 for the same limit.`,
+        );
       }
     }
     if (localLimit >= 0 && Number(text(lag)) > localLimit) {
-      return invalid(lag, `Value must not exceed ${local} (effective value: ${localLimit})`);
+      return invalid(
+        lag,
+        `segments would be due for local deletion before their upload. Use at most ${localLimit}, the limit of ${local}.`,
+      );
     }
   }
   return undefined;

@@ -1,6 +1,7 @@
 /** Topic configuration: topic overrides layered over broker defaults, which use different names and units. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import type { ImplementedTopicKey } from '../../common/config/catalogue/implemented.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { topicKeys } from '../../common/config/catalogue/topic.ts';
@@ -118,14 +119,16 @@ export function validateTopicConfigs(
   { topic = '', before }: { readonly topic?: string; readonly before?: ReadonlyMap<string, string> } = {},
 ): void {
   for (const name of overrides.keys()) {
-    if (findTopicKey(name) === undefined) throw invalid(`Unknown topic config name: ${name}`);
+    // Karafka's `topics` command recognizes this error by the words before the colon.
+    if (findTopicKey(name) === undefined) throw invalid(`Unknown topic config name: ${abridged(name)}`);
   }
   for (const [name, value] of overrides) checkValue(name, findTopicKey(name)!, value);
   const minimum = topicValue(broker.settings, overrides, 'min.compaction.lag.ms');
   const maximum = topicValue(broker.settings, overrides, 'max.compaction.lag.ms');
   if (BigInt(minimum.text) > BigInt(maximum.text)) {
     throw invalid(
-      `conflict topic config setting min.compaction.lag.ms (${minimum.text}) > max.compaction.lag.ms (${maximum.text})`,
+      `min.compaction.lag.ms=${minimum.text} exceeds max.compaction.lag.ms=${maximum.text}. ` +
+        'Lower the first, or raise the second.',
     );
   }
   const wasTiered = topicTexts(broker.settings, before)(REMOTE_STORAGE_ENABLE) === 'true';
@@ -181,7 +184,7 @@ function checkValue(name: string, key: ConfigKey, value: string): void {
     parseValue(name, key, value);
   } catch (cause) {
     if (!(cause instanceof InvalidValueError)) throw cause;
-    throw new KafkaError('INVALID_CONFIG', cause.kafkaMessage, { cause });
+    throw new KafkaError('INVALID_CONFIG', cause.message, { cause });
   }
 }
 

@@ -1,6 +1,7 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
@@ -179,26 +180,31 @@ export class ConfigView {
         return this.#describeTopic(name);
       case ConfigResourceType.BROKER:
         if (name === '') return describeClusterConfigs(this.#dynamic());
-        this.#checkOwnId(name, `${this.#config.nodeId} or empty string,`);
+        this.#checkOwnId(name);
         return this.#withReplicasByDefault(
           this.#described(resourceType, NO_OVERRIDES, (_, dynamic) => describeBrokerConfigs(this.#config, dynamic)),
         );
       case ConfigResourceType.BROKER_LOGGER:
-        if (name === '') throw new KafkaError('INVALID_REQUEST', 'Broker id must not be empty');
-        this.#checkOwnId(name, String(this.#config.nodeId));
+        this.#checkOwnId(name);
         return describeLoggers(this.#loggers.levels());
       case ConfigResourceType.CLIENT_METRICS:
         if (name === '') {
-          throw new KafkaError('INVALID_REQUEST', 'Client metrics subscription name must not be empty');
+          throw new KafkaError(
+            'INVALID_REQUEST',
+            'The client metrics subscription has no name. Name the one to describe.',
+          );
         }
         return this.#described(resourceType, this.#configsOf(resourceType, name), describeClientMetricsConfigs);
       case ConfigResourceType.GROUP:
-        if (name === '') throw new KafkaError('INVALID_REQUEST', 'Group name must not be empty');
+        if (name === '') throw new KafkaError('INVALID_REQUEST', 'The group ID is empty. Name the group to describe.');
         return this.#described(resourceType, this.#configsOf(resourceType, name), (own, dynamic) =>
           describeGroupConfigs(this.#config, own, dynamic),
         );
       default:
-        throw new KafkaError('INVALID_REQUEST', `Unexpected resource type ${resourceType} for resource ${name}`);
+        throw new KafkaError(
+          'INVALID_REQUEST',
+          `Cannot describe '${abridged(name)}': resources of type ${resourceType} have no configs.`,
+        );
     }
   }
 
@@ -231,12 +237,18 @@ export class ConfigView {
     );
   }
 
-  #checkOwnId(name: string, expected: string): void {
+  #checkOwnId(name: string): void {
     if (!/^[+-]?\d+$/.test(name)) {
-      throw new KafkaError('INVALID_REQUEST', `Broker id must be an integer, but it is: ${name}`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `'${abridged(name)}' is not a broker ID. Use a node.id, such as ${this.#config.nodeId}.`,
+      );
     }
     if (Number(name) !== this.#config.nodeId) {
-      throw new KafkaError('INVALID_REQUEST', `Unexpected broker id, expected ${expected} but received ${name}`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `This is node ${this.#config.nodeId}. Send the request for the configs of node ${abridged(name)} to that node.`,
+      );
     }
   }
 

@@ -16,6 +16,7 @@ import {
   type DecisionPorts,
   NON_ATOMIC,
   RecordWriter,
+  tooManyRecords,
   USER_ATOMIC,
   type WriteMode,
 } from './control/decision.ts';
@@ -371,9 +372,7 @@ export class QuorumController implements Controller {
     }
     fenceMirrorCoordinator(this.#state, brokerClaimOf(clientId), this.#raft.nodeId);
     const { records, response, writing = USER_ATOMIC } = decide(this.#state, this.#ports);
-    if (records.length > writing.maxRecords) {
-      throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
-    }
+    if (records.length > writing.maxRecords) throw tooManyRecords(writing.maxRecords);
     this.#append(records, writing);
     // Wait for the commit even if this operation wrote no records, because the response may depend on changes that are
     // not committed yet.

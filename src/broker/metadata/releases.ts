@@ -55,6 +55,15 @@ export function metadataVersionName(level: number): string {
   return VERSIONS[level - FIRST_LEVEL] ?? String(level);
 }
 
+/** The error for an operation that needs a newer `metadata.version` than the cluster has. */
+export function needsMetadataVersion(operation: string, level: number): KafkaError {
+  const needed = `${METADATA_VERSION} ${metadataVersionName(level)}`;
+  return new KafkaError(
+    'UNSUPPORTED_VERSION',
+    `${operation} needs ${needed} or later. Upgrade the cluster's features first.`,
+  );
+}
+
 /**
  * Returns the metadata.version level for a version name such as "4.0-IV3", or the latest level of a release such as
  * "4.0". Returns undefined if the name is unknown.
@@ -88,12 +97,12 @@ export function newClusterFeatures(
     const supported = supportedFeatures.find((feature) => feature.name === name);
     if (supported === undefined) {
       const names = supportedFeatures.map((feature) => feature.name).join(', ');
-      throw new FeatureLevelError(`Unsupported feature: ${name}. Supported features are: ${names}`);
+      throw new FeatureLevelError(`There is no feature ${name}. Use one of ${names}.`);
     }
     const { minSupportedVersion, maxSupportedVersion } = supported;
     if (level < minSupportedVersion || level > maxSupportedVersion) {
       throw new FeatureLevelError(
-        `No feature:${name} with feature level ${level}: supported levels are ${minSupportedVersion} to ${maxSupportedVersion}`,
+        `${name} has no level ${level}. Use a level from ${minSupportedVersion} to ${maxSupportedVersion}.`,
       );
     }
     levels.set(name, level);

@@ -145,7 +145,10 @@ export class ClientMetrics {
   async push(push: Push, client: ClientDescription): Promise<void> {
     const { clientInstanceId: id, terminating } = push;
     if (Object.values<string>(DirectoryId).includes(id)) {
-      throw new KafkaError('INVALID_REQUEST', `Invalid request from the client [${id}], invalid client instance id`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `The client instance ID ${id} is reserved. Get an ID with GetTelemetrySubscriptions.`,
+      );
     }
     const instance = await this.#instance(id, client);
     this.#check(push, instance);
@@ -169,7 +172,7 @@ export class ClientMetrics {
     if (instance.isTerminating) {
       throw new KafkaError(
         'INVALID_REQUEST',
-        `Client [${id}] sent the previous request with state terminating to TRUE, can not accept any requests after that`,
+        `Client instance ${id} has already sent its final metrics. Get a new instance ID to send more.`,
       );
     }
 
@@ -182,21 +185,26 @@ export class ClientMetrics {
 
     if (subscriptionId !== instance.subscriptionId) {
       instance.lastError = 'UNKNOWN_SUBSCRIPTION_ID';
-      throw new KafkaError('UNKNOWN_SUBSCRIPTION_ID', `Unknown client subscription id for the client [${id}]`);
+      throw new KafkaError(
+        'UNKNOWN_SUBSCRIPTION_ID',
+        `Subscription ${subscriptionId} of client instance ${id} is out of date. ` +
+          'Get the current one with GetTelemetrySubscriptions.',
+      );
     }
 
     if (code < 0 || code > LAST_COMPRESSION_TYPE) {
       instance.lastError = 'UNSUPPORTED_COMPRESSION_TYPE';
       throw new KafkaError(
         'UNSUPPORTED_COMPRESSION_TYPE',
-        `Unknown compression type [${code}] is received in telemetry request from [${id}]`,
+        `Client instance ${id} compressed its metrics with codec ${code}. Use one from 0 to ${LAST_COMPRESSION_TYPE}.`,
       );
     }
 
     if (metrics.length > this.maxBytes) {
       throw new KafkaError(
         'TELEMETRY_TOO_LARGE',
-        `Telemetry request from [${id}] is larger than the maximum allowed size [${this.maxBytes}]`,
+        `Client instance ${id} sent ${metrics.length} bytes of metrics, above telemetry.max.bytes=${this.maxBytes}. ` +
+          'Subscribe to fewer metrics, or raise the limit.',
       );
     }
   }
@@ -338,6 +346,6 @@ async function isMatch({ match }: ClientMetricsSubscription, id: string, client:
 function throttled(id: string): KafkaError {
   return new KafkaError(
     'THROTTLING_QUOTA_EXCEEDED',
-    `Request from the client [${id}] arrived before the next push interval time`,
+    `Client instance ${id} sends telemetry requests too often. Wait for the push interval, and retry.`,
   );
 }

@@ -284,9 +284,11 @@ export class RaftCore {
         : (updates.get(voter.voterId) ?? voter),
     );
     if (voters.some(({ voterDirectoryId }) => voterDirectoryId === NO_DIRECTORY)) {
+      // `whenVotersAreKnown` in admin/nodes/features.ts retries on "not all of the voters support it". It also works with
+      // Apache Kafka, and the error code does not distinguish this case.
       throw new KafkaError(
         'INVALID_UPDATE_VERSION',
-        'Invalid upgrade of kraft.version to KRAFT_VERSION_1 because not all of the voters support it',
+        'Some voters have not reported their directory IDs, so kraft.version stays at 0: not all of the voters support it yet',
       );
     }
     this.appendControls([

@@ -1,5 +1,6 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { isUpToDate } from './catch-up.ts';
 import { type EpochState, grantsVote } from './epoch-state.ts';
@@ -329,7 +330,8 @@ export class RaftRequests {
     );
     throw new KafkaError(
       'INCONSISTENT_CLUSTER_ID',
-      `The given id "${clusterId}" doesn't match the cluster id "${own}"`,
+      `The request is for cluster ${abridged(clusterId)}, but this controller belongs to cluster ${own}. ` +
+        "Check the controller's address.",
     );
   }
 

@@ -10,7 +10,6 @@ export interface ReplicaKey {
   readonly directoryId: string;
 }
 
-/** Formats a replica key the way Kafka does in its error messages. */
 export function describeReplica({ id, directoryId }: ReplicaKey): string {
-  return `ReplicaKey(id=${id}, directoryId=${directoryId === NO_DIRECTORY ? '<undefined>' : directoryId})`;
+  return `node ${id} (${directoryId === NO_DIRECTORY ? 'no directory ID' : `directory ${directoryId}`})`;
 }

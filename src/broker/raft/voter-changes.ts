@@ -1,5 +1,6 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { KafkaError } from '../../../protocol/errors.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import type { Leader } from './epoch-state.ts';
 import type { Voters } from './logged-batch.ts';
 import type {
@@ -10,11 +11,10 @@ import type {
   RemoveVoterRequest,
   UpdateVoterRequest,
   VoterChangeResponse,
-  VoterEndpoint,
 } from './messages.ts';
 import type { AppendResult, RaftCore } from './raft-core.ts';
 import type { RaftPoller } from './raft-poller.ts';
-import { describeReplica, NO_DIRECTORY } from './replica-key.ts';
+import { describeReplica, NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
 import { describeVoters, isVoter, voterWithId, withoutVoter, withUpdatedVoter } from './voter-set.ts';
 
 /** Runs `work` while no other Raft task is running. */
@@ -52,23 +52,23 @@ export class VoterChanges {
       const refusal = this.#wrongCluster(request) ?? this.#notLeading();
       if (refusal !== undefined) return refusal;
 
-      if (voter.directoryId === NO_DIRECTORY || voter.id < 0) {
-        return response('INVALID_REQUEST', "Add voter request didn't include a valid voter");
-      }
+      if (voter.directoryId === NO_DIRECTORY || voter.id < 0) return incompleteVoter(voter);
       if (!endpoints.some(({ name }) => name === this.#listenerName)) {
         return response(
           'INVALID_REQUEST',
-          `Add voter request didn't include the endpoint (${describeEndpoints(endpoints)}) for the default listener ` +
-            `ListenerName(${this.#listenerName})`,
+          `Node ${voter.id} has no endpoint for the listener ${this.#listenerName}, ` +
+            'which the controllers use to reach each other. Add one to the request.',
         );
       }
 
-      const busy = this.#busy('adding');
+      const busy = this.#busy();
       if (busy !== undefined) return busy;
 
       const { voters } = this.#core;
       if (voterWithId(voters, voter.id) !== undefined) {
-        const message = `The voter id for ${describeReplica(voter)} is already part of the set of voters ${describeVoters(voters)}.`;
+        const message =
+          `Node ${voter.id} is a voter already: the voters are ${describeVoters(voters)}. ` +
+          'To replace its directory, remove the voter first.';
         return response('DUPLICATE_VOTER', message);
       }
 
@@ -95,7 +95,8 @@ export class VoterChanges {
     if (versions.error !== 'NONE') {
       return response(
         'REQUEST_TIMED_OUT',
-        `Aborted add voter operation for since API_VERSIONS returned an error ${versions.error}`,
+        `The leader cannot reach node ${voter.id} (${versions.error}). ` +
+          'Check that it is running, and that its endpoint is correct.',
       );
     }
 
@@ -108,13 +109,13 @@ export class VoterChanges {
         const { minVersion, maxVersion } = kraftVersions ?? { minVersion: 0, maxVersion: 0 };
         return response(
           'INVALID_REQUEST',
-          `Aborted add voter operation for ${describeReplica(voter)} since the ${KRAFT_VERSION} range ` +
-            `(min: ${minVersion}, max: ${maxVersion}) doesn't support the finalized version ${level}`,
+          `The quorum runs ${KRAFT_VERSION} at level ${level}, ` +
+            `but node ${voter.id} supports only levels ${minVersion} to ${maxVersion}. Upgrade the node.`,
         );
       }
 
       if (!term.progress.isCaughtUp(voter, core.nowMs)) {
-        const message = `Aborted add voter operation for ${describeReplica(voter)} since it is lagging behind`;
+        const message = `The metadata log of ${describeReplica(voter)} has not caught up with the leader. Retry when it has.`;
         return response('REQUEST_TIMED_OUT', message);
       }
 
@@ -142,16 +143,16 @@ export class VoterChanges {
     const appended = await this.#alone((): VoterChangeResponse | { appended: AppendResult; term: Leader } => {
       const refusal = this.#wrongCluster(request) ?? this.#notLeading();
       if (refusal !== undefined) return refusal;
-      if (voter.directoryId === NO_DIRECTORY || voter.id < 0) {
-        return response('INVALID_REQUEST', "Remove voter request didn't include a valid voter");
-      }
+      if (voter.directoryId === NO_DIRECTORY || voter.id < 0) return incompleteVoter(voter);
 
-      const busy = this.#busy('removing');
+      const busy = this.#busy();
       if (busy !== undefined) return busy;
 
       const rest = withoutVoter(core.voters, voter);
       if (rest === undefined) {
-        const message = `Cannot remove voter ${describeReplica(voter)} from the set of voters ${describeVoters(core.voters)}`;
+        const message =
+          `The voters are ${describeVoters(core.voters)}, so ${describeReplica(voter)} cannot be removed. ` +
+          'Check both IDs; the last voter must stay.';
         return response('VOTER_NOT_FOUND', message);
       }
 
@@ -192,7 +193,7 @@ export class VoterChanges {
       }
 
       const level = core.history.kraftVersion;
-      const busy = this.#busy('updating');
+      const busy = this.#busy();
       if (busy !== undefined && busy.error !== 'UNSUPPORTED_VERSION') return core.leaderView(busy.error);
       if (minVersion > level || maxVersion < level) return core.leaderView('INVALID_REQUEST');
 
@@ -239,7 +240,11 @@ export class VoterChanges {
   #wrongCluster({ clusterId }: ClusterRequest): VoterChangeResponse | undefined {
     const own = this.#core.options.clusterId;
     if (clusterId === null || sameClusterId(clusterId, own)) return undefined;
-    return response('INCONSISTENT_CLUSTER_ID', `The given id "${clusterId}" doesn't match the cluster id "${own}"`);
+    return response(
+      'INCONSISTENT_CLUSTER_ID',
+      `The request is for cluster ${abridged(clusterId)}, but this controller belongs to cluster ${own}. ` +
+        "Check the controller's address.",
+    );
   }
 
   #notLeading(): VoterChangeResponse | undefined {
@@ -247,27 +252,29 @@ export class VoterChanges {
   }
 
   /** Returns an error if a voter change cannot start now or is unsupported at this kraft.version. */
-  #busy(doing: string): VoterChangeResponse | undefined {
+  #busy(): VoterChangeResponse | undefined {
     const core = this.#core;
     const leader = this.#leader();
     if (this.#under !== undefined && this.#under === leader) {
-      const message = 'Request timed out waiting for leader to handle previous voter change request';
+      const message = 'Another voter is being added or removed. Retry when that has finished.';
       return response('REQUEST_TIMED_OUT', message);
     }
     const highWatermark = leader?.progress.highWatermark;
     if (highWatermark === undefined || highWatermark <= leader!.progress.epochStartOffset) {
-      const message = 'Request timed out waiting for leader to establish HWM and fence previous voter changes';
+      const message = 'The leader was just elected, and has not committed a record yet. Retry in a moment.';
       return response('REQUEST_TIMED_OUT', message);
     }
     const { kraftVersion, votersOffset } = core.history;
     if (kraftVersion === 0) {
-      const message = `Cluster doesn't support ${doing} voter because the ${KRAFT_VERSION} feature is ${kraftVersion}`;
+      const message =
+        'The voters are fixed by controller.quorum.voters. ' +
+        `Upgrade ${KRAFT_VERSION} to 1 before you add or remove one.`;
       return response('UNSUPPORTED_VERSION', message);
     }
     if ((votersOffset ?? -1) >= highWatermark) {
       const message =
-        'Request timed out waiting for voters to commit the latest voter change at ' +
-        `Optional[${votersOffset}] with HWM ${highWatermark}`;
+        `The previous change of voters, at offset ${votersOffset}, is not committed yet. ` +
+        'Check that a majority of the voters is running, and retry.';
       return response('REQUEST_TIMED_OUT', message);
     }
     return undefined;
@@ -278,7 +285,9 @@ function response(error: VoterChangeResponse['error'], message: string | null): 
   return { error, message };
 }
 
-function describeEndpoints(endpoints: readonly VoterEndpoint[]): string {
-  const each = endpoints.map(({ name, host, port }) => `ListenerName(${name})=${host}/<unresolved>:${port}`);
-  return `Endpoints(endpoints={${each.join(', ')}})`;
+function incompleteVoter(voter: ReplicaKey): VoterChangeResponse {
+  return response(
+    'INVALID_REQUEST',
+    `A voter needs a node ID of 0 or more and a directory ID, but the request names ${describeReplica(voter)}.`,
+  );
 }

@@ -69,5 +69,5 @@ export function withEndpoints(voters: Voters, id: number, endpoints: readonly En
 
 /** Formats the voters as in Kafka's error messages. */
 export function describeVoters(voters: Voters): string {
-  return `[${voters.map((voter) => describeReplica(voterKey(voter))).join(', ')}]`;
+  return voters.map((voter) => describeReplica(voterKey(voter))).join(', ');
 }

@@ -91,7 +91,7 @@ export class ListenersTls {
         await changed({ ...listener, config: { ...listener.config, settings } }, settings, this.#clock.now());
       } catch (cause) {
         if (!(cause instanceof ConfigError)) throw cause;
-        const message = `Validation of dynamic config update of SSLFactory failed: ${cause.message}`;
+        const message = `Listener ${listener.name} cannot use the new TLS configs: ${cause.message}`;
         throw new KafkaError('INVALID_REQUEST', message, { cause });
       }
     }
@@ -142,7 +142,7 @@ async function changed(listener: Listener, settings: Settings, nowMs: number): P
   const ssl = sslConfig(settings, name, isSasl);
   const tls = await listenerTls(name, ssl);
   if (current.ca === undefined && tls.ca !== undefined) {
-    throw new ConfigError('Cannot add SSL truststore to an existing listener for which no truststore was configured.');
+    throw new ConfigError('The listener was started without a truststore. Restart the broker to add one.');
   }
   checkSameNames(current.cert, tls.cert, ssl);
   checkValidity(current.cert, tls.cert, nowMs);

@@ -34,7 +34,10 @@ export class KafkaReport {
     put(this.#gaps, path, offset, next);
   }
 
-  /** Yields the report's lines, with sections in the same order as Kafka's tool and files in command-line order. */
+  /**
+   * Yields the report's lines, with sections in the same order as Kafka's tool and files in command-line order. The
+   * lines are the output format of `kafka-dump-log`, kept so that the two tools' reports can be compared with `diff`.
+   */
   *lines(): Generator<string> {
     for (const [path, pairs] of this.#indexMismatches) {
       yield `Mismatches in :${path}`;

@@ -151,7 +151,7 @@ export async function formatNodes(
   bootstrap = DEFAULT_BOOTSTRAP,
 ): Promise<string[]> {
   const known = nodes.flatMap(({ metadataLogDir }) => readMetaProperties(ports.fs, metadataLogDir) ?? []);
-  if (known.length === nodes.length) return ['All of the log directories are already formatted.'];
+  if (known.length === nodes.length) return ['Nothing to do: every log directory is already formatted.'];
 
   for (const { logDirs, metadataLogDir } of nodes) refuseForeignContent(ports.fs, [...logDirs, metadataLogDir]);
   const isBootstrapping = known.length === 0 && (machine?.controllers ?? []).length === 0;

@@ -185,6 +185,7 @@ export async function prepareQueue(
     needsPermission ||= outdated.length > 0;
     if (operations.length + outdated.length > 0) await alterConfigs(cluster, resource, [...operations, ...outdated]);
   } catch (cause) {
+    // These two messages are Apache Kafka's. Samsa knows both configs.
     if (cause instanceof KafkaError && cause.message.startsWith('Unknown group config name: samsa.retry')) {
       const fix = 'use 2 to 10 attempts, and omit maxRetryDelayMs and retryDelayMs';
       throw new KafkaError(cause.error, `retry settings beyond Apache Kafka's limits require Samsa: ${fix}`, { cause });
@@ -240,8 +241,9 @@ function withOptionNames(cause: KafkaError): KafkaError {
   }
   // Brokers check the config's absolute minimum first, but the range that they allow usually starts higher.
   message = message.replace(
-    /^Invalid value (\S+) for lockMs: Value must be at least \d+/,
-    'lockMs must be in the range that the brokers allow (15000 to 60000 by default), not $1',
+    // The first form is Samsa's, and the second is Apache Kafka's.
+    /^lockMs=(\S+) is not allowed: it is too small.*|^Invalid value (\S+) for lockMs: Value must be at least \d+/,
+    'lockMs must be in the range that the brokers allow (15000 to 60000 by default), not $1$2',
   );
   return new KafkaError(cause.error, message, { cause });
 }

@@ -1,8 +1,16 @@
-/** Formats counts and lists for messages. */
+/** Formats counts, lists and values for messages. */
 
 /** Formats a number with its noun: `1 record`, `2 records`. */
 export function count(number: number, one: string, many = `${one}s`): string {
   return `${number} ${number === 1 ? one : many}`;
+}
+
+/** Longer than any valid topic name. */
+const MAX_SHOWN_CHARACTERS = 300;
+
+/** Truncates a value that a client has sent, so that it cannot crowd out the rest of an error message. */
+export function abridged(value: string): string {
+  return value.length > MAX_SHOWN_CHARACTERS ? `${value.slice(0, MAX_SHOWN_CHARACTERS)}…` : value;
 }
 
 /** Lists the first `max` names, such as `a, b, c and 2 more`. */

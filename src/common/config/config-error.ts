@@ -1,3 +1,5 @@
+import { abridged } from '../collections/wording.ts';
+
 /**
  * Thrown when an invalid configuration prevents the broker from starting. The message names the key, the value and what
  * is allowed.
@@ -21,14 +23,10 @@ export class InvalidValueError extends ConfigError {
   readonly key: string;
   /** The value as the user wrote it. */
   readonly value: string;
-  /** Kafka's message for the same error. This is the message that is sent to clients. */
-  readonly kafkaMessage: string;
 
-  constructor(key: string, value: string, kafkaMessage: string, allowed: string) {
-    const reason = kafkaMessage.replace(/^Invalid value .* for configuration [^:\s]*: /, '').replace(/\.$/, '');
-    super(`${key}=${value} is not allowed: ${reason}. Valid values: ${allowed}.`);
+  constructor(key: string, value: string, reason: string, allowed: string) {
+    super(`${key}=${abridged(value)} is not allowed: ${reason}. Valid values: ${allowed}.`);
     this.key = key;
     this.value = value;
-    this.kafkaMessage = kafkaMessage;
   }
 }

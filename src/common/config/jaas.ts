@@ -51,7 +51,7 @@ export function parseJaas(text: string): JaasEntry[] {
   const tokens = tokensOf(text, TOKEN);
   const entries: JaasEntry[] = [];
   while (tokens.length > 0) entries.push(takeEntry(tokens));
-  if (entries.length === 0) throw new JaasError('Login module not specified in JAAS config');
+  if (entries.length === 0) throw new JaasError('it names no login module');
   return entries;
 }
 
@@ -85,19 +85,20 @@ function takeMark(tokens: Token[], mark: string, section: string): void {
 
 function takeEntry(tokens: Token[]): JaasEntry {
   const loginModule = tokens.shift()!.text ?? '';
-  if (tokens.length === 0) throw new JaasError('Login module control flag not specified in JAAS config');
-  const flag = tokens.shift()!.text;
-  if (flag === undefined) throw new JaasError('Login module control flag is not available in the JAAS config');
-  if (!FLAGS.has(flag.toUpperCase())) throw new JaasError('Invalid login module control flag in JAAS config');
+  const flag = tokens.shift()?.text ?? '';
+  if (!FLAGS.has(flag.toUpperCase())) {
+    throw new JaasError('the login module must be followed by required, requisite, sufficient or optional');
+  }
   const options = new Map<string, string>();
   while (tokens.length > 0 && tokens[0]!.mark !== ';') {
     const [key, equals, value] = tokens.splice(0, 3);
     if (equals?.mark !== '=' || value?.text === undefined) {
-      throw new JaasError(`Value not specified for key '${key!.text ?? ''}' in JAAS config`);
+      // The option is not named, because it may be the second half of a password that lacks its quotes.
+      throw new JaasError(`option ${options.size + 1} is not of the form name="value"`);
     }
     options.set(key!.text ?? '', value.text);
   }
-  if (tokens.shift() === undefined) throw new JaasError('JAAS config entry not terminated by semi-colon');
+  if (tokens.shift() === undefined) throw new JaasError('the final ";" is missing');
   return { loginModule, options };
 }
 

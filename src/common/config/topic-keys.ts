@@ -59,7 +59,7 @@ export function rejectUnknownTopicConfigs(configs: object = {}): void {
   if (unknown === undefined) return;
   throw new KafkaError(
     'INVALID_CONFIG',
-    `Unknown topic config name: ${unknown}.${didYouMean(unknown, [...catalogue.keys()])}`,
+    `Topics have no config '${unknown}'.${didYouMean(unknown, [...catalogue.keys()])}`,
   );
 }
 

@@ -7,14 +7,14 @@ import type { ConfigKey } from './catalogue/key.ts';
 export interface Rule {
   /** A description of the valid values, for use in error messages and documentation. */
   readonly allowed: string;
-  /** Validates a number. Returns an error message, or null if the number is valid. */
+  /** Returns what is wrong with a number, or null if it is valid. */
   checkNumber?(value: number): string | null;
-  /** Validates a string, or one entry of a list. Returns an error message, or null if the string is valid. */
+  /** Returns what is wrong with a string, or null if it is valid. */
   checkString?(value: string): string | null;
   /** Whether repeated entries of a list are dropped before it is validated. */
   readonly dropsDuplicates?: true;
-  /** Validates a whole list. Returns a complete error message, or null if the list is valid. */
-  checkList?(key: string, values: readonly string[]): string | null;
+  /** Returns what is wrong with a list, or null if it is valid. */
+  checkList?(values: readonly string[]): string | null;
 }
 
 const MINIMUM = /^\[(-?[\d.]+),\.\.\.\]$/;
@@ -53,9 +53,9 @@ export function ruleOf(name: string, key: ConfigKey): Rule {
   }
   if (valid === undefined || valid === 'non-null string') return { allowed: words };
   if (valid === 'non-empty string') {
-    return { allowed: 'a non-empty string', checkString: (v) => (v === '' ? 'String must be non-empty' : null) };
+    return { allowed: 'a non-empty string', checkString: (v) => (v === '' ? 'it is empty' : null) };
   }
-  if (valid === OFFSET_RESET) return offsetResetRule(name);
+  if (valid === OFFSET_RESET) return offsetResetRule;
   const minimum = MINIMUM.exec(valid);
   if (minimum !== null) return rangeRule(words, minimum[1]!);
   const range = RANGE.exec(valid);
@@ -70,12 +70,9 @@ function rangeRule(words: string, min: string, max?: string, or?: string): Rule 
   return {
     allowed: `${words}, ${bounds}`,
     checkNumber(value) {
-      if (or !== undefined) {
-        const inRange = (value >= Number(min) && value <= Number(max)) || value === Number(or);
-        return inRange ? null : `Value must be between ${min} and ${max} or equal to ${or}`;
-      }
-      if (value < Number(min)) return `Value must be at least ${min}`;
-      if (max !== undefined && value > Number(max)) return `Value must be no more than ${max}`;
+      if (or !== undefined && value === Number(or)) return null;
+      if (value < Number(min)) return 'it is too small';
+      if (max !== undefined && value > Number(max)) return 'it is too large';
       return null;
     },
   };
@@ -87,71 +84,55 @@ function namesRule(names: readonly string[], ignoreCase: boolean): Rule {
     allowed: `one of ${list}`,
     checkString(value) {
       if (names.includes(ignoreCase ? value.toUpperCase() : value)) return null;
-      return `String must be one of${ignoreCase ? ' (case insensitive)' : ''}: ${list}`;
+      return 'it is unknown';
     },
   };
 }
 
 function validListRule(key: ConfigKey, names: readonly string[] | undefined): Rule {
   const anyOf = names === undefined ? TYPE_WORDS.LIST : `any of ${names.join(', ')}, separated by commas`;
-  const rule: Rule = {
+  return {
     allowed: key.nonEmpty ? `${anyOf}, not empty` : anyOf,
     dropsDuplicates: true,
-    checkList(name, values) {
-      if (key.nonEmpty && values.length === 0) {
-        const valid = names === undefined ? 'any non-empty value' : `[${names.join(', ')}]`;
-        return `Configuration '${name}' must not be empty. Valid values include: ${valid}`;
-      }
-      // Kafka reports the first invalid entry. One that is not empty is left to `checkString`.
-      const firstInvalid = values.find((value) => value === '' || names?.includes(value) === false);
-      return firstInvalid === '' ? `Configuration '${name}' values must not be empty.` : null;
+    checkList(values) {
+      if (key.nonEmpty && values.length === 0) return 'it is empty';
+      if (values.includes('')) return 'an entry is empty';
+      return values.some((value) => names?.includes(value) === false) ? 'an entry is unknown' : null;
     },
   };
-  return names === undefined ? rule : { ...namesRule(names, false), ...rule };
 }
 
-function offsetResetRule(name: string): Rule {
-  return {
-    allowed: 'latest, earliest, or by_duration: followed by a non-negative ISO 8601 duration, as in by_duration:PT1H',
-    checkString(value) {
-      if (value === 'latest' || value === 'earliest') return null;
-      if (value.startsWith('by_duration:') && DURATION.test(value.slice('by_duration:'.length))) return null;
-      return (
-        `Invalid value \`${value}\` for configuration ${name}. The value must be either 'earliest', 'latest' or of ` +
-        `the format 'by_duration:<PnDTnHnMn.nS>'.`
-      );
-    },
-  };
-}
+const offsetResetRule: Rule = {
+  allowed: 'latest, earliest, or by_duration: followed by a non-negative ISO 8601 duration, as in by_duration:PT1H',
+  checkString(value) {
+    if (value === 'latest' || value === 'earliest') return null;
+    if (value.startsWith('by_duration:') && DURATION.test(value.slice('by_duration:'.length))) return null;
+    return 'it is not a reset strategy';
+  },
+};
 
 const throttledReplicasRule: Rule = {
   allowed: `* or ${REPLICAS}`,
-  checkList(name, values) {
+  checkList(values) {
     if (values.length === 1 && values[0] === '*') return null;
-    if (values.every((value) => value === '' || /^\d+:\d+$/.test(value))) return null;
-    return (
-      `Invalid value [${values.join(', ')}] for configuration ${name}: ${name} must be the literal '*' or a list of ` +
-      `replicas in the following format: ${REPLICAS}`
+    return checkEntries(
+      values.filter((value) => value !== ''),
+      /^\d+:\d+$/,
     );
   },
 };
 
 const votersRule: Rule = {
   allowed: '{id}@{host}:{port}, separated by commas',
-  checkList(name, values) {
-    if (values.every((value) => VOTER.test(value))) return null;
-    return `Invalid configuration value for ${name}. Each entry should be in the form \`{id}@{host}:{port}\`.`;
-  },
+  checkList: (values) => checkEntries(values, VOTER),
 };
 
 const bootstrapServersRule: Rule = {
   allowed: '{host}:{port}, separated by commas',
-  checkList(name, values) {
-    const bad = values.find((value) => !HOST_AND_PORT.test(value));
-    if (bad === undefined) return null;
-    return (
-      `Failed to parse host name from ${bad} for the configuration ${name}. ` +
-      'Each entry should be in the form "{host}:{port}"'
-    );
-  },
+  checkList: (values) => checkEntries(values, HOST_AND_PORT),
 };
+
+function checkEntries(values: readonly string[], format: RegExp): string | null {
+  const index = values.findIndex((value) => !format.test(value));
+  return index < 0 ? null : `entry ${index + 1} is malformed`;
+}

@@ -1,4 +1,4 @@
-/** Parses configuration values, with the rules and messages of Kafka's `ConfigDef`. */
+/** Parses configuration values, with the rules of Kafka's `ConfigDef`. */
 
 import type { ConfigKey, ConfigType } from './catalogue/key.ts';
 import { InvalidValueError } from './config-error.ts';
@@ -43,9 +43,7 @@ export function parseValue(name: string, key: ConfigKey, text: string): ParsedVa
       return parseList(name, key, text, trimmed);
     default: {
       const reason = ruleOf(name, key).checkString?.(trimmed) ?? null;
-      if (reason !== null) {
-        throw invalid(name, key, text, `Invalid value ${trimmed} for configuration ${name}: ${reason}`);
-      }
+      if (reason !== null) throw invalid(name, key, text, reason);
       return { value: trimmed, text: trimmed };
     }
   }
@@ -59,29 +57,20 @@ export function splitList(text: string): string[] {
 
 function parseBoolean(name: string, key: ConfigKey, given: string, lower: string): ParsedValue {
   if (lower === 'true' || lower === 'false') return { value: lower === 'true', text: lower };
-  const reason = 'Expected value to be either true or false';
-  throw invalid(name, key, given, `Invalid value ${given} for configuration ${name}: ${reason}`);
+  throw invalid(name, key, given, 'it is not a boolean');
 }
 
 function parseInteger(name: string, key: ConfigKey, given: string, trimmed: string): ParsedValue {
   const exact = /^[+-]?\d+$/.test(trimmed) ? BigInt(trimmed.replace(/^\+/, '')) : undefined;
   const bound = 1n << INTEGER_BITS[key.type]!;
-  if (exact === undefined || exact >= bound || exact < -bound) {
-    throw invalid(
-      name,
-      key,
-      given,
-      `Invalid value ${given} for configuration ${name}: Not a number of type ${key.type}`,
-    );
-  }
+  if (exact === undefined) throw invalid(name, key, given, 'it is not an integer');
+  if (exact >= bound || exact < -bound) throw invalid(name, key, given, 'it is out of range');
   const value = Number(exact);
   return inLimits(name, key, given, { value, text: exact.toString() }, value);
 }
 
 function parseDouble(name: string, key: ConfigKey, given: string, trimmed: string): ParsedValue {
-  if (!JAVA_DOUBLE.test(trimmed)) {
-    throw invalid(name, key, given, `Invalid value ${given} for configuration ${name}: Not a number of type DOUBLE`);
-  }
+  if (!JAVA_DOUBLE.test(trimmed)) throw invalid(name, key, given, 'it is not a number');
   const value = Number(trimmed.replace(/[dDfF]$/, ''));
   return inLimits(name, key, given, { value, text: javaDouble(value) }, value);
 }
@@ -90,24 +79,20 @@ function parseList(name: string, key: ConfigKey, given: string, trimmed: string)
   const rule = ruleOf(name, key);
   const entries = splitList(trimmed);
   const values = rule.dropsDuplicates ? [...new Set(entries)] : entries;
-  const message = rule.checkList?.(name, values) ?? null;
-  if (message !== null) throw invalid(name, key, given, message);
-  for (const entry of values) {
-    const reason = rule.checkString?.(entry) ?? null;
-    if (reason !== null) throw invalid(name, key, given, `Invalid value ${entry} for configuration ${name}: ${reason}`);
-  }
+  const reason = rule.checkList?.(values) ?? null;
+  if (reason !== null) throw invalid(name, key, given, reason);
   return { value: values, text: values.join(',') };
 }
 
 function inLimits(name: string, key: ConfigKey, given: string, parsed: ParsedValue, value: number): ParsedValue {
   const reason = ruleOf(name, key).checkNumber?.(value) ?? null;
   if (reason === null) return parsed;
-  throw invalid(name, key, given, `Invalid value ${parsed.text} for configuration ${name}: ${reason}`);
+  throw invalid(name, key, given, reason);
 }
 
-function invalid(name: string, key: ConfigKey, given: string, kafkaMessage: string): InvalidValueError {
+function invalid(name: string, key: ConfigKey, given: string, reason: string): InvalidValueError {
   const shown = key.type === 'PASSWORD' ? '[hidden]' : given;
-  return new InvalidValueError(name, shown, kafkaMessage, ruleOf(name, key).allowed);
+  return new InvalidValueError(name, shown, reason, ruleOf(name, key).allowed);
 }
 
 /**

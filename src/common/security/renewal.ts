@@ -20,12 +20,15 @@ export function checkSameNames(current: string, next: string, ssl: SslConfig): v
   const oldName = subjectName(before.raw);
   const newName = subjectName(after.raw);
   if (!ssl.allowDnChanges && oldName.toLowerCase() !== newName.toLowerCase()) {
-    throw new ConfigError(`Keystore DistinguishedName does not match: existing={DN=${oldName}}, new={DN=${newName}}`);
+    throw new ConfigError(
+      `The new certificate is for ${newName}, not ${oldName}. Keep the subject, or set ssl.allow.dn.changes=true.`,
+    );
   }
   const kept = alternativeNames(after);
   if (!ssl.allowSanChanges && alternativeNames(before).some((each) => !kept.includes(each))) {
     throw new ConfigError(
-      `Keystore SubjectAltNames do not match: existing={SAN=${before.subjectAltName ?? ''}}, new={SAN=${after.subjectAltName ?? ''}}`,
+      `The new certificate covers only [${after.subjectAltName ?? ''}], ` +
+        `and the current one [${before.subjectAltName ?? ''}]. Keep all names, or set ssl.allow.san.changes=true.`,
     );
   }
 }

@@ -107,19 +107,19 @@ describe('ACLs', () => {
     expect(await described(again)).toEqual([all[1]]);
   });
 
-  it.each<[Partial<Entry>, string]>([
-    [{ resourceType: CLUSTER }, 'The only valid name for the CLUSTER resource is kafka-cluster'],
-    [{ resourceName: '' }, 'Invalid empty resource name'],
-    [{ resourcePatternType: PatternType.MATCH }, 'Invalid patternType MATCH'],
-    [{ operation: AclOperation.ANY }, 'Invalid operation ANY'],
-    [{ permissionType: AclPermission.ANY }, 'Invalid permissionType ANY'],
-    [{ operation: 16 }, 'Invalid operation UNKNOWN'],
-    [{ resourceType: 8 }, 'Invalid resourceType UNKNOWN'],
-    [{ permissionType: 9 }, 'Invalid permissionType UNKNOWN'],
+  it.each<[Partial<Entry>, RegExp]>([
+    [{ resourceType: CLUSTER }, /cluster.*'kafka-cluster'/],
+    [{ resourceName: '' }, /no resource name/],
+    [{ resourcePatternType: PatternType.MATCH }, /pattern type MATCH.*LITERAL or PREFIXED/],
+    [{ operation: AclOperation.ANY }, /operation ANY/],
+    [{ permissionType: AclPermission.ANY }, /permission type ANY.*ALLOW or DENY/],
+    [{ operation: 16 }, /operation UNKNOWN/],
+    [{ resourceType: 8 }, /resource type UNKNOWN/],
+    [{ permissionType: 9 }, /permission type UNKNOWN/],
   ])('are rejected if a field is invalid: %j', async (change, message) => {
     const client = await (await startTestBroker({ ...STANDARD, 'super.users': 'User:ANONYMOUS' })).connect();
     expect(await create(client, change, { resourceName: 'fine' })).toEqual([
-      [ErrorCode.INVALID_REQUEST, message],
+      [ErrorCode.INVALID_REQUEST, expect.stringMatching(message)],
       NONE,
     ]);
     expect(await described(client)).toEqual(['3:fine User:ANONYMOUS 3']);
@@ -336,7 +336,7 @@ describe('with an authorizer that denies access by default', () => {
     const settings = { ...STANDARD, 'super.users': 'User:ANONYMOUS' };
     const samsa = await startTestBroker(settings, await directoryOf('4.3'));
     expect(await create(await samsa.connect(), { host: '127.0.0.0/8' })).toEqual([
-      [ErrorCode.UNSUPPORTED_VERSION, 'CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.'],
+      [ErrorCode.UNSUPPORTED_VERSION, expect.stringMatching(/127\.0\.0\.0\/8 .*4\.4-IV1/)],
     ]);
   });
 
@@ -346,8 +346,8 @@ describe('with an authorizer that denies access by default', () => {
     const local = { host: '127.0.0.0/8', operation: DESCRIBE };
     expect(await create(client, local, { host: '10.0.0/8' }, { host: '' })).toEqual([
       NONE,
-      [ErrorCode.INVALID_REQUEST, "Invalid CIDR notation '10.0.0/8': Could not parse [10.0.0/8]"],
-      [ErrorCode.INVALID_REQUEST, 'Host pattern cannot be null or empty'],
+      [ErrorCode.INVALID_REQUEST, expect.stringMatching(/'10\.0\.0\/8' is not an address range/)],
+      [ErrorCode.INVALID_REQUEST, expect.stringMatching(/no host/)],
     ]);
     expect(await names()).toEqual(['orders']);
   });

@@ -27,7 +27,7 @@ describe('on a case-insensitive disk, a topic whose name differs only in case', 
   it('is refused with the reason', async () => {
     const { create } = await start();
     await create('orders');
-    const errorMessage = expect.stringMatching(/'Orders' collides with existing topic: orders.*case-insensitive disk/);
+    const errorMessage = expect.stringMatching(/'Orders'.*'orders'.*case-insensitive disk/);
     expect(await create('Orders')).toMatchObject([{ ...REFUSED, errorMessage }]);
     expect(await create('orders')).toMatchObject([{ errorCode: ErrorCode.TOPIC_ALREADY_EXISTS }]);
   });

@@ -70,47 +70,45 @@ describe('client quotas', () => {
     expect(strict.entries?.map(({ entity }) => entity)).toEqual([parts({ user: 'u' }), parts({ user: null })]);
   });
 
-  // Error messages match Kafka's ClientQuotaControlManager.
-  it.each<[Entity, Record<string, number>, string]>([
-    [{}, { producer_byte_rate: 1 }, 'Invalid empty client quota entity'],
-    [{ group: 'g' }, { producer_byte_rate: 1 }, 'Unhandled client quota entity type: group'],
-    [{ user: '' }, { producer_byte_rate: 1 }, 'Empty user not supported'],
-    [{ user: 'u' }, { connection_creation_rate: 1 }, 'Invalid configuration key connection_creation_rate'],
-    [{ ip: '::1' }, { producer_byte_rate: 1 }, 'Invalid configuration key producer_byte_rate'],
-    [{ user: 'u' }, { request_percentage: Number.NaN }, 'Quota request_percentage must be a finite number'],
-    [{ user: 'u' }, { request_percentage: Infinity }, 'Quota request_percentage must be a finite number'],
-    [{ user: 'u' }, { producer_byte_rate: 0 }, 'Quota producer_byte_rate must be greater than 0'],
-    [{ user: 'u' }, { producer_byte_rate: 1.5 }, 'producer_byte_rate cannot be a fractional value.'],
-    [{ user: 'u' }, { consumer_byte_rate: 2 ** 64 }, 'Proposed value for consumer_byte_rate is too large for a LONG.'],
-    [
-      { ip: null },
-      { connection_creation_rate: 2 ** 31 },
-      'Proposed value for connection_creation_rate is too large for an INT.',
-    ],
-    [
-      { ip: '::1', user: 'u' },
-      { connection_creation_rate: 1 },
-      'Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId',
-    ],
-    [{ ip: 'a host.invalid' }, { connection_creation_rate: 1 }, 'a host.invalid is not a valid IP or resolvable host.'],
+  // Kafka's ClientQuotaControlManager rejects the same cases.
+  it.each<[Entity, Record<string, number>, RegExp]>([
+    [{}, { producer_byte_rate: 1 }, /entity is empty/],
+    [{ group: 'g' }, { producer_byte_rate: 1 }, /'group'.*user, client-id or ip/],
+    [{ user: '' }, { producer_byte_rate: 1 }, /user .* empty/],
+    [{ user: 'u' }, { connection_creation_rate: 1 }, /'connection_creation_rate'.*producer_byte_rate/],
+    [{ ip: '::1' }, { producer_byte_rate: 1 }, /'producer_byte_rate'.*connection_creation_rate/],
+    [{ user: 'u' }, { request_percentage: Number.NaN }, /request_percentage=NaN .*finite/],
+    [{ user: 'u' }, { request_percentage: Infinity }, /request_percentage=Infinity .*finite/],
+    [{ user: 'u' }, { producer_byte_rate: 0 }, /producer_byte_rate=0 .*positive/],
+    [{ user: 'u' }, { producer_byte_rate: 1.5 }, /producer_byte_rate=1\.5 .*whole/],
+    [{ user: 'u' }, { consumer_byte_rate: 2 ** 64 }, /consumer_byte_rate=\d{20} .*2\^63/],
+    [{ ip: null }, { connection_creation_rate: 2 ** 31 }, /connection_creation_rate=2147483648 .*2147483647/],
+    [{ ip: '::1', user: 'u' }, { connection_creation_rate: 1 }, /ip=::1, user=u.*separately/],
+    [{ ip: 'a host.invalid' }, { connection_creation_rate: 1 }, /'a host\.invalid'.*not found/],
   ])('are rejected for the entity %j with the values %j', async (entity, values, message) => {
     const client = await (await startTestBroker()).connect();
-    expect(await alter(client, entity, values)).toEqual([INVALID_REQUEST, message]);
+    expect(await alter(client, entity, values)).toEqual([INVALID_REQUEST, expect.stringMatching(message)]);
     expect(await described(client)).toEqual([]);
   });
 
   it('cannot be described with an invalid filter', async () => {
     const client = await (await startTestBroker()).connect();
-    expect(await described(client, ['group', DEFAULT])).toEqual([UNSUPPORTED_VERSION, 'Unsupported entity type group']);
-    expect(await described(client, ['user', 7])).toEqual([INVALID_REQUEST, 'Unknown match type 7']);
-    expect(await described(client, ['user', EXACT])).toMatchObject([INVALID_REQUEST, expect.stringContaining('null')]);
+    expect(await described(client, ['group', DEFAULT])).toEqual([
+      UNSUPPORTED_VERSION,
+      expect.stringMatching(/'group'/),
+    ]);
+    expect(await described(client, ['user', 7])).toEqual([INVALID_REQUEST, expect.stringMatching(/^7 .*match type/)]);
+    expect(await described(client, ['user', EXACT])).toMatchObject([
+      INVALID_REQUEST,
+      expect.stringContaining('without a name'),
+    ]);
     expect(await described(client, ['user', DEFAULT], ['user', DEFAULT])).toMatchObject([
       INVALID_REQUEST,
-      expect.stringContaining('more than once'),
+      expect.stringContaining('two components for user'),
     ]);
     expect(await described(client, ['user', DEFAULT], ['ip', DEFAULT])).toMatchObject([
       INVALID_REQUEST,
-      expect.stringContaining('combination'),
+      expect.stringContaining('mixes ip'),
     ]);
   });
 });

@@ -50,7 +50,7 @@ it('the broker validates configs before the controller checks them against the c
   const minimum: Change = ['min.insync.replicas', SET, '2'];
   expect(await alter(client, BROKER, '1', minimum, ['node.id', SET, '3'])).toEqual([
     INVALID_REQUEST,
-    'Cannot update these configs dynamically: [node.id]',
+    expect.stringMatching(/node\.id .*restart/),
   ]);
   expect((await alter(client, BROKER, '1', minimum))[0]).toBe(INVALID_CONFIG);
 });
@@ -118,7 +118,7 @@ describe('loggers', () => {
     ['x', ['root', SET, 'INFO'], INVALID_REQUEST, 'Node id must be an integer, but it is: x'],
   ])('reject an invalid change for node %s: %j', async (node, change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
-    expect(await alter(client, LOGGER, node, change)).toEqual([errorCode, message]);
+    expect(await alter(client, LOGGER, node, change)).toEqual([errorCode, expect.stringMatching(message)]);
   });
 });
 
@@ -142,19 +142,15 @@ describe('a client metrics subscription', () => {
     expect(await listed()).toEqual([]);
   });
 
-  it.each<[Change, number, string]>([
-    [
-      ['interval.ms', SET, '99'],
-      INVALID_REQUEST,
-      'Invalid value 99 for interval.ms, interval must be between 100 and 3600000 (1 hour)',
-    ],
-    [['match', SET, 'nope=x'], INVALID_CONFIG, 'Illegal client matching pattern: nope=x'],
-    [['match', SET, 'client_id=['], INVALID_CONFIG, 'Illegal client matching pattern: client_id=['],
-    [['nope', SET, '1'], INVALID_REQUEST, 'Unknown client metrics configuration: nope'],
-    [['metrics', 2, 'a.'], INVALID_CONFIG, "Can't APPEND to key metrics because its type is not LIST."],
+  it.each<[Change, number, RegExp]>([
+    [['interval.ms', SET, '99'], INVALID_REQUEST, /interval\.ms=99 .*100 to 3600000/],
+    [['match', SET, 'nope=x'], INVALID_CONFIG, /'nope=x'.*client_id/],
+    [['match', SET, 'client_id=['], INVALID_CONFIG, /'client_id=\['/],
+    [['nope', SET, '1'], INVALID_REQUEST, /'nope'.*interval\.ms/],
+    [['metrics', 2, 'a.'], INVALID_CONFIG, /metrics is not a list.*APPEND/],
   ])('rejects the invalid change %j', async (change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
-    expect(await alter(client, CLIENT_METRICS, 'sub', change)).toEqual([errorCode, message]);
+    expect(await alter(client, CLIENT_METRICS, 'sub', change)).toEqual([errorCode, expect.stringMatching(message)]);
   });
 });
 
@@ -178,13 +174,13 @@ describe('group configs', () => {
     );
     expect(await alter(client, GROUP, 'g', [key, SET, '60001'])).toEqual([
       INVALID_CONFIG,
-      `${key} must be in the range 45000 to 60000 inclusive.`,
+      expect.stringMatching(`^${key}=60001 .*45000.*60000`),
     ]);
     // Apache Kafka 4.4.0 returns this error even though the config is a list.
     const tags = 'streams.rack.aware.assignment.tags';
     expect(await alter(client, GROUP, 'g', [tags, 2, 'zone'])).toEqual([
       INVALID_CONFIG,
-      `Can't APPEND to key ${tags} because its type is not LIST.`,
+      expect.stringMatching(/assignment\.tags is not a list.*APPEND/),
     ]);
   });
 });
@@ -193,10 +189,7 @@ describe('broker configs', () => {
   it('are rejected if they are invalid or cannot be updated dynamically', async () => {
     const client = await (await startTestBroker()).connect();
     const threads = await alter(client, BROKER, '', ['num.io.threads', SET, '20']);
-    expect(threads).toEqual([
-      INVALID_REQUEST,
-      'Dynamic thread count update validation failed for num.io.threads=20, value should not be greater than double the current value 8',
-    ]);
+    expect(threads).toEqual([INVALID_REQUEST, expect.stringMatching(/num\.io\.threads .*8 to 20.*4 to 16/)]);
     expect(await alter(client, BROKER, '1', ['listeners', SET, 'PLAINTEXT://:1'])).toEqual([
       INVALID_REQUEST,
       'Samsa cannot update listeners dynamically; set it in the broker configuration and restart',
@@ -220,7 +213,7 @@ describe('broker configs', () => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '1', [name, SET, 'com.example.Shop'])).toEqual([
       INVALID_REQUEST,
-      `Invalid value com.example.Shop for configuration ${key}: Class com.example.Shop could not be found.`,
+      expect.stringMatching(`^${key} .*com.example.Shop`),
     ]);
   });
 

@@ -23,7 +23,6 @@ const UNREGISTER = [unregisterControllerRequest, unregisterControllerResponse] a
 const UPGRADE = 1;
 const SAFE_DOWNGRADE = 2;
 const UNSAFE_DOWNGRADE = 3;
-const FAILED = 'The update failed for all features since the following feature had an error: ';
 
 async function levels(client: RawClient) {
   const response = await client.request(api.apiVersions, 4, { clientSoftwareName: 't', clientSoftwareVersion: '1' });
@@ -104,63 +103,23 @@ describe('features', () => {
     expect((await update(restarted, [['kraft.version', 0, SAFE_DOWNGRADE]]))[0]).toBe(ErrorCode.INVALID_UPDATE_VERSION);
   });
 
-  // Error codes and messages match Apache Kafka's for the same requests.
-  it.each<[string, number, number, string]>([
+  // Error codes match Apache Kafka's for the same requests.
+  it.each<[string, number, number, RegExp]>([
     [
       'metadata.version',
       NEW_CLUSTER_VERSION + 1,
       UPGRADE,
-      `Invalid update version ${NEW_CLUSTER_VERSION + 1} for feature metadata.version. Local controller 1 only supports versions 7-${NEW_CLUSTER_VERSION}`,
+      new RegExp(`metadata.version to level ${NEW_CLUSTER_VERSION + 1}: controller 1 .* 7 to ${NEW_CLUSTER_VERSION}`),
     ],
-    [
-      'metadata.version',
-      29,
-      SAFE_DOWNGRADE,
-      `Unsupported metadata.version downgrade from ${NEW_CLUSTER_VERSION} to 29. Refusing to perform the requested downgrade because it might delete metadata information.`,
-    ],
-    [
-      'metadata.version',
-      29,
-      UNSAFE_DOWNGRADE,
-      `Unsupported metadata.version downgrade from ${NEW_CLUSTER_VERSION} to 29. Unsafe metadata downgrade is not supported in this version.`,
-    ],
-    [
-      'nope',
-      1,
-      UPGRADE,
-      'Invalid update version 1 for feature nope. Local controller 1 does not support this feature.',
-    ],
-    ['nope', 0, UPGRADE, 'Invalid update version 0 for feature nope. Feature nope not found.'],
-    [
-      'group.version',
-      0,
-      UPGRADE,
-      "Invalid update version 0 for feature group.version. Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
-    ],
-    [
-      'kraft.version',
-      0,
-      UPGRADE,
-      "Invalid update version 0 for feature kraft.version. Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
-    ],
-    [
-      'kraft.version',
-      0,
-      SAFE_DOWNGRADE,
-      "Invalid update version 0 for feature kraft.version. Can't downgrade the version of this feature.",
-    ],
-    [
-      'group.version',
-      1,
-      0,
-      'Invalid update version 1 for feature group.version. The controller does not support the given upgrade type.',
-    ],
-    [
-      'group.version',
-      -1,
-      SAFE_DOWNGRADE,
-      'Invalid update version -1 for feature group.version. A feature version cannot be less than 0.',
-    ],
+    ['metadata.version', 29, SAFE_DOWNGRADE, /metadata\.version to level 29: .*cannot store/],
+    ['metadata.version', 29, UNSAFE_DOWNGRADE, /metadata\.version to level 29: .*cannot store/],
+    ['nope', 1, UPGRADE, /nope to level 1: controller 1 does not know/],
+    ['nope', 0, UPGRADE, /nope to level 0: .*no such feature/],
+    ['group.version', 0, UPGRADE, /group\.version to level 0: .*level 1.*request a downgrade/],
+    ['kraft.version', 0, UPGRADE, /kraft\.version to level 0: .*request a downgrade/],
+    ['kraft.version', 0, SAFE_DOWNGRADE, /kraft\.version to level 0: .*static/],
+    ['group.version', 1, 0, /group\.version to level 1: 0 is not an upgrade type/],
+    ['group.version', -1, SAFE_DOWNGRADE, /group\.version to level -1: .*start at 0/],
   ])(
     'are all left unchanged if one update in the request is invalid (%s, level %i, upgrade type %i)',
     async (feature, level, type, reason) => {
@@ -170,7 +129,7 @@ describe('features', () => {
         [feature, level, type],
       ];
       const before = await levels(client);
-      expect(await update(client, both)).toEqual([ErrorCode.INVALID_UPDATE_VERSION, `${FAILED}${reason}`]);
+      expect(await update(client, both)).toEqual([ErrorCode.INVALID_UPDATE_VERSION, expect.stringMatching(reason)]);
       expect(await levels(client)).toEqual(before);
     },
   );
@@ -202,7 +161,7 @@ describe('a broker that has been unregistered', () => {
     const unknown = await client.request(api.unregisterBroker, 0, { brokerId: 77 });
     expect([unknown.errorCode, unknown.errorMessage]).toEqual([
       ErrorCode.BROKER_ID_NOT_REGISTERED,
-      'Broker ID 77 is not currently registered',
+      expect.stringMatching(/no broker 77/),
     ]);
     expect((await client.request(api.unregisterBroker, 0, { brokerId: 1 })).errorCode).toBe(0);
     const leader = async (of: RawClient) => {
@@ -215,7 +174,7 @@ describe('a broker that has been unregistered', () => {
 });
 
 describe('unregistering a controller', () => {
-  // Error codes and messages match Apache Kafka 4.4.0.
+  // Error codes match Apache Kafka 4.4.0.
   it('removes it from the metadata if metadata.version is 4.4-IV2 or later', async () => {
     const samsa = await startTestBroker(WITH_CONTROLLER, await directoryOf('4.3'));
     const client = await samsa.connect();
@@ -227,12 +186,12 @@ describe('unregistering a controller', () => {
     const registered = () => [...samsa.broker.credentials.image().controllers.keys()];
     expect(await unregister(9)).toEqual([
       ErrorCode.UNSUPPORTED_VERSION,
-      'The current MetadataVersion is too old to support controller unregistration.',
+      expect.stringMatching(/metadata\.version 4\.4-IV\d/),
     ]);
     expect(await update(client, [['metadata.version', NEW_CLUSTER_VERSION, UPGRADE]])).toEqual([0, null]);
     expect(await unregister(9)).toEqual([
       ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
-      'Controller ID 9 is not currently registered.',
+      expect.stringMatching(/no controller 9/),
     ]);
     const registration = { controllerId: 9, incarnationId: 'AAAAAAAAAAAAAAAAAAAAyA', zkMigrationReady: false };
     await controller.request(REGISTER, 0, { ...registration, listeners: [], features: [] });
@@ -241,7 +200,7 @@ describe('unregistering a controller', () => {
     expect(registered()).toEqual([1]);
     expect(await unregister(1)).toEqual([
       ErrorCode.INVALID_REQUEST,
-      'Controller cannot unregister itself while it is active.',
+      expect.stringMatching(/1 is the active controller/),
     ]);
   });
 });

@@ -109,13 +109,16 @@ describe('responses that would be far larger than their requests', () => {
     async (length) => {
       const client = await (await startTestBroker()).connect();
       const partitionIndexes = Array.from({ length }, (_, index) => index);
+      // The longest name that an error message quotes in full.
+      const name = '€'.repeat(249);
       const { topics } = await client.request(api.describeProducers, 0, {
-        topics: [{ name: 'a'.repeat(1024), partitionIndexes }],
+        topics: [{ name, partitionIndexes }],
       });
       const { partitions } = topics[0]!;
       expect(partitions.filter(({ errorCode }) => errorCode === 17)).toHaveLength(length);
-      expect(partitions[0]!.errorMessage).toContain('Topic name is invalid');
-      expect(partitions.map(({ errorMessage }) => errorMessage).join('').length).toBeLessThan(1024 * 1024 + 2000);
+      expect(partitions[0]!.errorMessage).toContain(name);
+      const messages = partitions.map(({ errorMessage }) => errorMessage).join('');
+      expect(Buffer.byteLength(messages)).toBeLessThan(1024 * 1024 + 2000);
     },
   );
 

@@ -215,9 +215,7 @@ describe('the controller quorum', () => {
     const added = async (change: object) => client.request(add, 1, { ...newVoter, ...change });
     expect(await added({ voterId: 1 })).toMatchObject({
       errorCode: ErrorCode.DUPLICATE_VOTER,
-      errorMessage:
-        `The voter id for ReplicaKey(id=1, directoryId=${OTHER_DIRECTORY}) is already part of the set of voters ` +
-        `[ReplicaKey(id=1, directoryId=${voter.replicaDirectoryId})].`,
+      errorMessage: expect.stringMatching(`^Node 1 is a voter already.*${voter.replicaDirectoryId}`),
     });
     expect(await added({ clusterId: 'another' })).toMatchObject({ errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID });
     expect(await added({ listeners: [] })).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });

@@ -106,7 +106,7 @@ test.each([
   await addScramUser(admin, carol.username, carol.password);
   await (await login(carol)).send(api.metadata, { topics: [] });
   await expect(login({ ...carol, password: 'other' })).rejects.toThrow(
-    `Authentication failed during authentication due to invalid credentials with SASL mechanism ${mechanism}`,
+    new RegExp(`^Authentication failed: invalid credentials.* ${mechanism} `),
   );
   const deletions = [{ name: carol.username, mechanism: scramMechanism(mechanism).type }];
   await admin.request(api.alterUserScramCredentials, 0, { deletions, upsertions: [] });
@@ -299,7 +299,8 @@ test('a session expires after connections.max.reauth.ms unless the same user re-
   await asOther.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   expect(await asOther.request(api.saslAuthenticate, 2, plain('bob', "bob's"))).toMatchObject({
     errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED,
-    errorMessage: 'Cannot change principals during re-authentication from User.alice: User.bob',
+    // KafkaJS applications match the words before the colon.
+    errorMessage: expect.stringMatching(/^Cannot change principals during re-authentication: .*User:alice.*User:bob/),
   });
   await asOther.closed;
 

@@ -59,31 +59,38 @@ describe('SCRAM credentials', () => {
     expect(await described(await (await samsa.restart()).connect())).toEqual([['alice', NONE, alice]]);
   });
 
-  // Error codes and messages match Kafka's ScramControlManager.
-  it.each<[Partial<typeof upsertion>, number, string]>([
-    [{ name: '' }, UNACCEPTABLE_CREDENTIAL, 'Username must not be empty'],
-    [{ mechanism: 3 }, UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism'],
-    [{ iterations: 4095 }, UNACCEPTABLE_CREDENTIAL, 'Too few iterations'],
-    [{ iterations: 16385 }, UNACCEPTABLE_CREDENTIAL, 'Too many iterations'],
+  // Error codes match Kafka's ScramControlManager.
+  it.each<[Partial<typeof upsertion>, number, RegExp]>([
+    [{ name: '' }, UNACCEPTABLE_CREDENTIAL, /no user name/],
+    [{ mechanism: 3 }, UNSUPPORTED_SASL_MECHANISM, /^3 .*SCRAM-SHA-256/],
+    [{ iterations: 4095 }, UNACCEPTABLE_CREDENTIAL, /4095 .*4096 to 16384/],
+    [{ iterations: 16385 }, UNACCEPTABLE_CREDENTIAL, /16385 .*4096 to 16384/],
   ])('are rejected if a field is invalid: %j', async (change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
-    expect(await alter(client, [change])).toEqual([[change.name ?? 'alice', errorCode, message]]);
+    expect(await alter(client, [change])).toEqual([
+      [change.name ?? 'alice', errorCode, expect.stringMatching(message)],
+    ]);
     expect(await described(client)).toEqual([]);
   });
 
   it('can be altered only once per user in a request; other users in the request are unaffected', async () => {
     const client = await (await startTestBroker()).connect();
-    const twice = 'A user credential cannot be altered twice in the same request';
+    const twice = (user: string) => expect.stringContaining(`more than one change for user '${user}'`);
     expect(await alter(client, [{}, { name: 'bob' }, { mechanism: SHA_512 }])).toEqual([
-      ['alice', DUPLICATE_RESOURCE, twice],
+      ['alice', DUPLICATE_RESOURCE, twice('alice')],
       ['bob', NONE, null],
     ]);
     const deletion = { name: 'bob', mechanism: SHA_256 };
     expect(await alter(client, [{ name: 'bob', iterations: 5000 }], [deletion])).toEqual([
-      ['bob', DUPLICATE_RESOURCE, twice],
+      ['bob', DUPLICATE_RESOURCE, twice('bob')],
     ]);
     expect(await alter(client, [], [{ name: 'nobody', mechanism: SHA_256 }])).toEqual([
-      ['nobody', RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist'],
+      // Canonical's Kafka operator matches the words before the colon.
+      [
+        'nobody',
+        RESOURCE_NOT_FOUND,
+        expect.stringMatching(/delete a user credential that does not exist: 'nobody'.*SCRAM-SHA-256/),
+      ],
     ]);
     expect(await described(client)).toEqual([['bob', NONE, [{ mechanism: SHA_256, iterations: 4096 }]]]);
   });

@@ -220,7 +220,7 @@ test('repeated list entries are dropped, except in a request for a broker config
   expect(await run(samsa, 'config', 'get', 'client-metrics', 'odd')).toContain('metrics=a ');
 
   const { stderr } = await cli(samsa.port, ['config', 'set', 'broker', '1', `log.cleanup.policy=${repeated}`]);
-  expect(stderr).toContain("INVALID_REQUEST: Configuration 'log.cleanup.policy' values must not be duplicated.");
+  expect(stderr).toContain('INVALID_REQUEST: log.cleanup.policy has a repeated entry');
 
   // Kafka 3 accepted that request.
   await store(samsa, [['broker', '1', 'log.cleanup.policy', repeated]]);

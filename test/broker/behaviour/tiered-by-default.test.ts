@@ -92,6 +92,6 @@ describe('a topic that sets remote.storage.enable=true', () => {
 
   it('cannot have that config removed unless the broker tiers topics by default, as in Kafka', async () => {
     const topic = await topicWith({ [ENABLE]: 'true' }, { 'samsa.remote.storage.for.new.topics': 'false' });
-    expect((await topic.replace({}))?.errorMessage).toContain('without deleting remote data');
+    expect((await topic.replace({}))?.errorMessage).toContain('remote.log.delete.on.disable=true');
   });
 });

@@ -222,7 +222,7 @@ test('a dynamic config update reloads the keystore file for new connections, and
   await writeFile(location, another.key + another.cert);
   const refused = await alter();
   expect(refused.errorCode).toBe(ErrorCode.INVALID_REQUEST);
-  expect(refused.errorMessage).toContain('Keystore DistinguishedName does not match');
+  expect(refused.errorMessage).toContain('ssl.allow.dn.changes');
   expect(await shown()).toBe(after);
   // Existing connections are unaffected.
   await old.send(api.metadata, { topics: [] });
@@ -235,9 +235,9 @@ describe('a dynamically updated certificate', () => {
 
   test.each([
     ['may add SANs', {}, more, null],
-    ['must not remove SANs', {}, fewer, 'Keystore SubjectAltNames do not match'],
+    ['must not remove SANs', {}, fewer, 'ssl.allow.san.changes'],
     ['may remove SANs with ssl.allow.san.changes', { 'ssl.allow.san.changes': 'true' }, fewer, null],
-    ['must not change the subject', {}, another, 'Keystore DistinguishedName does not match'],
+    ['must not change the subject', {}, another, 'ssl.allow.dn.changes'],
     ['may change the subject with ssl.allow.dn.changes', { 'ssl.allow.dn.changes': 'true' }, another, null],
     [
       'may change the subject with a listener-prefixed ssl.allow.dn.changes',

@@ -135,8 +135,8 @@ describe('topics', () => {
     // Error messages match Kafka's ControllerApis.
     expect(responses.map(({ name, errorCode, errorMessage }) => [name, errorCode, errorMessage])).toEqual([
       ['c', ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.'],
-      ['b', ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'],
-      [null, ErrorCode.INVALID_REQUEST, 'Neither topic name nor id were specified.'],
+      ['b', ErrorCode.INVALID_REQUEST, expect.stringMatching(/'b' more than once/)],
+      [null, ErrorCode.INVALID_REQUEST, expect.stringMatching(/its name or its ID/)],
       ['a', ErrorCode.NONE, null],
     ]);
     const { topics } = await client.request(api.metadata, 12, { topics: null });

@@ -30,9 +30,9 @@ test.each([
   // Java matches these patterns by backtracking, so a crafted client ID could make them run forever.
   'client_id=(?!a)(b+)+',
   'client_id=(a)\\1',
-])('the match pattern %s is rejected with the same error as in Kafka', async (pattern) => {
+])('the match pattern %s is rejected with the same error code as in Kafka', async (pattern) => {
   await expect(validateMatchPatterns(pattern, matchJava)).rejects.toThrow(
-    expect.objectContaining({ error: 'INVALID_CONFIG', message: `Illegal client matching pattern: ${pattern}` }),
+    expect.objectContaining({ error: 'INVALID_CONFIG', message: expect.stringContaining(`'${pattern}'`) }),
   );
 });
 

@@ -113,7 +113,7 @@ describe('DescribeConfigs responses match Apache Kafka', () => {
   });
 });
 
-describe("invalid config changes are rejected with Apache Kafka's messages", () => {
+describe("invalid config changes are rejected with Apache Kafka's error code, and a message that names the key", () => {
   const refused = Object.entries<string>(golden.errors).filter(([, outcome]) => outcome !== 'OK');
   // These cases are skipped, because Kafka either crashes on them ("/ by zero") or checks state that only a running
   // broker has.
@@ -123,9 +123,9 @@ describe("invalid config changes are rejected with Apache Kafka's messages", () 
     "broker '' log.cleaner.threads=0",
   ];
 
-  test.each(refused.filter(([what]) => !others.includes(what)))('%s', (what, outcome) => {
+  test.each(refused.filter(([what]) => !others.includes(what)))('%s', (what) => {
     const [, kind, id, key, value] = /^(topic|broker) (?:'(.*)' )?(.*)=(.*)$/.exec(what)!;
-    const message = outcome.slice(outcome.indexOf(': ') + 2);
+    const message = expect.stringContaining(key!);
     const alter = () =>
       kind === 'topic'
         ? validateTopicConfigs(config, new Map([[key!, value!]]))
@@ -144,7 +144,7 @@ test('configs that are read-only in Apache Kafka cannot be updated dynamically',
     expect(() => validateDynamicConfigs('1', new Map([[name, '1']]))).toThrow(
       expect.objectContaining({
         error: 'INVALID_REQUEST',
-        message: `Cannot update these configs dynamically: [${name}]`,
+        message: expect.stringContaining(`${name} while the broker runs`),
       }),
     );
   }
@@ -196,9 +196,7 @@ test('a config key with a listener and SASL mechanism prefix is described with t
     configType: CONFIG_TYPE_CODE.PASSWORD,
   });
   for (const name of [...broker.keys(), 'listener.name.sasl.nonsense']) {
-    expect(() => validateDynamicConfigs('', new Map([[name, '1']]))).toThrow(
-      `Cannot update these configs at default cluster level, broker id must be specified: [${name}]`,
-    );
+    expect(() => validateDynamicConfigs('', new Map([[name, '1']]))).toThrow(`${name} for all brokers at once`);
   }
 });
 
@@ -209,11 +207,10 @@ describe('validation reports the same first error as Apache Kafka', () => {
       ['remote.storage.enable', 'true'],
       ['max.message.bytes', '-1'],
     ]);
-    expect(() => validateTopicConfigs(config, wrong)).toThrow(
-      'Invalid value -1 for configuration max.message.bytes: Value must be at least 0',
-    );
+    expect(() => validateTopicConfigs(config, wrong)).toThrow('max.message.bytes=-1 ');
+    // Karafka matches the start of this message.
     expect(() => validateTopicConfigs(config, new Map([...wrong, ['nope', '1']]))).toThrow(
-      'Unknown topic config name: nope',
+      /^Unknown topic config name: nope/,
     );
   });
 
@@ -222,9 +219,9 @@ describe('validation reports the same first error as Apache Kafka', () => {
       ['log.cleaner.backoff.ms', '-1'],
       ['listener.name.ssl.ssl.keystore.type', 'PEM'],
     ];
-    expect(() => validateDynamicConfigs('', new Map(wrong))).toThrow('Invalid value -1 for');
+    expect(() => validateDynamicConfigs('', new Map(wrong))).toThrow('log.cleaner.backoff.ms=-1 ');
     expect(() => validateDynamicConfigs('', new Map([...wrong, ['node.id', '3']]))).toThrow(
-      'Cannot update these configs dynamically: [node.id]',
+      'node.id while the broker runs',
     );
   });
 });
@@ -247,11 +244,11 @@ describe('replication throttle configs, which can only be set dynamically,', () 
   });
 
   test.each([
-    ['-1', 'Value must be at least 0'],
-    ['fast', 'Not a number of type LONG'],
+    ['-1', 'it is too small'],
+    ['fast', 'it is not an integer'],
   ])('reject the value %s', (value, reason) => {
     expect(() => validateDynamicConfigs('1', new Map([[rate, value]]))).toThrow(
-      `Invalid value ${value} for configuration ${rate}: ${reason}`,
+      `${rate}=${value} is not allowed: ${reason}`,
     );
   });
 });

@@ -16,52 +16,35 @@ const refusal = (configs: Record<string, string>, ...set: string[]): string | nu
 };
 
 describe('validateGroupConfigs', () => {
-  test.each<[Record<string, string>, string | null]>([
+  test.each<[Record<string, string>, RegExp | null]>([
     [{ 'consumer.session.timeout.ms': '60000' }, null],
-    [
-      { 'consumer.session.timeout.ms': '60001' },
-      'consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.',
-    ],
-    [{ 'share.delivery.count.limit': '11' }, 'share.delivery.count.limit must be in the range 2 to 10 inclusive.'],
-    [{ 'streams.num.standby.replicas': '3' }, 'streams.num.standby.replicas must be less than or equal to 2'],
-    [{ 'streams.num.warmup.replicas': '21' }, 'streams.num.warmup.replicas must be less than or equal to 20'],
-    [
-      { 'streams.task.offset.interval.ms': '14999' },
-      'streams.task.offset.interval.ms must be greater than or equal to 15000',
-    ],
+    [{ 'consumer.session.timeout.ms': '60001' }, /^consumer\.session\.timeout\.ms=60001 .*45000.*60000/],
+    [{ 'share.delivery.count.limit': '11' }, /^share\.delivery\.count\.limit=11 .*least 2 .*most 10/],
+    [{ 'streams.num.standby.replicas': '3' }, /^streams\.num\.standby\.replicas=3 .*Use at most 2\./],
+    [{ 'streams.num.warmup.replicas': '21' }, /^streams\.num\.warmup\.replicas=21 .*Use at most 20\./],
+    [{ 'streams.task.offset.interval.ms': '14999' }, /^streams\.task\.offset\.interval\.ms=14999 .*at least 15000\./],
     [{ 'streams.assignor.name': 'sticky' }, null],
-    [
-      { 'streams.assignor.name': 'fair' },
-      "streams.assignor.name 'fair' is not a registered task assignor. Registered assignors are: [sticky].",
-    ],
-    [
-      { 'streams.rack.aware.assignment.tags': 'zone, zone' },
-      'streams.rack.aware.assignment.tags must not contain duplicate tag keys.',
-    ],
+    [{ 'streams.assignor.name': 'fair' }, /^streams\.assignor\.name=fair .*sticky/],
+    [{ 'streams.rack.aware.assignment.tags': 'zone, zone' }, /assignment\.tags has a repeated tag/],
     [{ 'errors.deadletterqueue.topic.name': 'dlq.orders' }, null],
-    [
-      { 'errors.deadletterqueue.topic.name': '__dlq' },
-      "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'",
-    ],
+    [{ 'errors.deadletterqueue.topic.name': '__dlq' }, /topic\.name: .*'__' are reserved/],
     [
       { 'errors.deadletterqueue.topic.name': 'dlq.payments.resolved ' },
-      "errors.deadletterqueue.topic.name: DLQ topic name must not end with '.resolved' or start with 'samsa.retry.'",
+      /topic\.name: .*'\.resolved'.*'samsa\.retry\.' are reserved/,
     ],
     [
       { 'errors.deadletterqueue.topic.name': 'samsa.retry.payments' },
-      "errors.deadletterqueue.topic.name: DLQ topic name must not end with '.resolved' or start with 'samsa.retry.'",
+      /topic\.name: .*'\.resolved'.*'samsa\.retry\.' are reserved/,
     ],
-  ])('validates the configs %j with the result %j (null means valid)', (configs, message) => {
-    expect(refusal(configs)).toBe(message);
+  ])('validates the configs %j with the result %s (null means valid)', (configs, message) => {
+    expect(refusal(configs)).toEqual(message && expect.stringMatching(message));
   });
 
   test("uses the broker's current values for configs that the group does not override", () => {
     const heartbeat = { 'consumer.heartbeat.interval.ms': '6000' };
     const broker = ['group.consumer.min.session.timeout.ms=1', 'group.consumer.session.timeout.ms=5500'];
     expect(refusal(heartbeat)).toBeNull();
-    expect(refusal(heartbeat, ...broker)).toBe(
-      'consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms',
-    );
+    expect(refusal(heartbeat, ...broker)).toMatch(/session\.timeout\.ms=5500 .*heartbeat\.interval\.ms=6000/);
     // Only the group's configs are validated, not the values that it inherits from the broker.
     expect(refusal({ 'share.isolation.level': 'read_committed' }, ...broker)).toBeNull();
   });

@@ -133,7 +133,7 @@ describe('loadBrokerConfig', () => {
     const env = { CLUSTER_ID: '5L6g3nShT-eMCtK--X86sw' };
     const { config, warnings } = loadBrokerConfig({ set: ['broker.id=7'], env });
     expect([config.nodeId, config.clusterId]).toEqual([7, '5L6g3nShT-eMCtK--X86sw']);
-    expect(warnings).toEqual([expect.stringMatching(/^broker\.id is deprecated/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^broker\.id .* node\.id/)]);
   });
 });
 
@@ -167,7 +167,7 @@ describe('startup fails with a descriptive error', () => {
   test.each([
     [
       ['num.partitions=x'],
-      /^num\.partitions=x is not allowed: Not a number of type INT\. Valid values: a 32-bit integer, at least 1\.$/,
+      /^num\.partitions=x is not allowed: it is not an integer\. Valid values: a 32-bit integer, at least 1\.$/,
     ],
     [['log.cleanup.policy=shred'], /^log\.cleanup\.policy=shred .* Valid values: any of compact, delete/],
     [['auto.create.topics.enable=yes'], /Valid values: true or false\.$/],
@@ -192,7 +192,7 @@ describe('startup fails with a descriptive error', () => {
     // The invalid value contains passwords, so the error message must not include it.
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN', `${JAAS_OF_PLAIN}=a.PlainLoginModule required user_a="secret"`],
-      /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config cannot be parsed: JAAS config entry not terminated by semi-colon\. Use (?!.*secret)/,
+      /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config cannot be parsed: the final ";" is missing\. Use (?!.*secret)/,
     ],
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN', `${JAAS_OF_PLAIN}=a.B required;`],

@@ -10,17 +10,14 @@ const mapOf = (configs: Record<string, string>) => new Map(Object.entries(config
 
 describe('a tiered topic', () => {
   it.each([
-    [{ 'cleanup.policy': 'compact,delete' }, 'Remote log storage only supports topics with cleanup.policy=delete'],
+    [{ 'cleanup.policy': 'compact,delete' }, /Remove compact from cleanup\.policy/],
+    [{ 'retention.bytes': '10', 'local.retention.bytes': '11' }, /^local\.retention\.bytes=11 .* retention\.bytes=10/],
+    [{ 'local.retention.ms': '-1' }, /^local\.retention\.ms=-1 .* retention\.ms=604800000/],
+    [{ 'local.retention.ms': '5', 'remote.copy.lag.ms': '6' }, /^remote\.copy\.lag\.ms=6 .*at most 5/],
     [
-      { 'retention.bytes': '10', 'local.retention.bytes': '11' },
-      'Invalid value 11 for configuration local.retention.bytes: Value must not be more than retention.bytes property value: 10',
+      { 'local.retention.ms': '5', 'remote.log.copy.disable': 'true' },
+      /local\.retention\.ms cannot differ from retention\.ms=604800000/,
     ],
-    [
-      { 'local.retention.ms': '-1' },
-      'Invalid value -1 for configuration local.retention.ms: Value must not be -1 as retention.ms value is set as 604800000.',
-    ],
-    [{ 'local.retention.ms': '5', 'remote.copy.lag.ms': '6' }, 'Invalid value 6 for configuration remote.copy.lag.ms'],
-    [{ 'local.retention.ms': '5', 'remote.log.copy.disable': 'true' }, 'must be set to the identical value'],
   ])('rejects the configs %o', (configs, message) => {
     expect(() => validateTopicConfigs(broker, mapOf({ ...TIERED, ...configs }))).toThrow(message);
   });
@@ -30,7 +27,7 @@ describe('a tiered topic', () => {
       'internal topic',
     );
     const off = brokerWith('remote.log.storage.system.enable=false');
-    expect(() => validateTopicConfigs(off, mapOf(TIERED))).toThrow('Tiered Storage functionality is disabled');
+    expect(() => validateTopicConfigs(off, mapOf(TIERED))).toThrow(/Set samsa\.remote\.storage/);
   });
 
   it('derives its local retention and copy lag from its other retention configs if they are not set', () => {

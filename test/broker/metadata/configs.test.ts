@@ -94,42 +94,30 @@ describe('incrementalAlterConfigs', () => {
 
   // The error codes and messages come from Kafka's `ConfigurationControlManager`, `ControllerConfigurationValidator`
   // and `ConfigAdminManager`.
-  it.each<[number, string, [string, number, string | null], string, string]>([
-    [TOPIC, 'none', ['a', SET, '1'], 'UNKNOWN_TOPIC_OR_PARTITION', "The topic 'none' does not exist."],
-    [TOPIC, '', ['a', SET, '1'], 'INVALID_REQUEST', 'Default topic resources are not allowed.'],
-    [TOPIC, 't', ['no.such', SET, '1'], 'INVALID_CONFIG', 'Unknown topic config name: no.such'],
-    [TOPIC, 't', ['a', APPEND, '1'], 'INVALID_CONFIG', "Can't APPEND to key a because its type is not LIST."],
-    [TOPIC, 't', ['a', SUBTRACT, '1'], 'INVALID_CONFIG', "Can't SUBTRACT to key a because its type is not LIST."],
-    [TOPIC, 't', ['a', SET, null], 'INVALID_REQUEST', 'Null value not supported for : a'],
-    [BROKER, '9', ['a', SET, '1'], 'BROKER_ID_NOT_REGISTERED', 'No node with id 9 found.'],
-    [BROKER, 'x', ['a', SET, '1'], 'INVALID_REQUEST', 'Unable to parse broker name as a base 10 number.'],
-    [GROUP, '', ['a', SET, '1'], 'INVALID_REQUEST', 'Default group resources are not allowed.'],
-    [BROKER_LOGGER, '1', ['a', SET, '1'], 'INVALID_REQUEST', 'Unknown resource type 8'],
-    [
-      BROKER,
-      '1',
-      ['min.insync.replicas', SET, '2'],
-      'INVALID_CONFIG',
-      'Broker-level min.insync.replicas cannot be altered while ELR is enabled.',
-    ],
+  it.each<[number, string, [string, number, string | null], string, RegExp]>([
+    [TOPIC, 'none', ['a', SET, '1'], 'UNKNOWN_TOPIC_OR_PARTITION', /'none' does not exist/],
+    [TOPIC, '', ['a', SET, '1'], 'INVALID_REQUEST', /topic name is empty/],
+    [TOPIC, 't', ['no.such', SET, '1'], 'INVALID_CONFIG', /no\.such/],
+    [TOPIC, 't', ['a', APPEND, '1'], 'INVALID_CONFIG', /^a is not a list.*APPEND/],
+    [TOPIC, 't', ['a', SUBTRACT, '1'], 'INVALID_CONFIG', /^a is not a list.*SUBTRACT/],
+    [TOPIC, 't', ['a', SET, null], 'INVALID_REQUEST', /no value for a\./],
+    [BROKER, '9', ['a', SET, '1'], 'BROKER_ID_NOT_REGISTERED', /no broker or controller 9/],
+    [BROKER, 'x', ['a', SET, '1'], 'INVALID_REQUEST', /'x' is not a broker ID/],
+    [GROUP, '', ['a', SET, '1'], 'INVALID_REQUEST', /group ID is empty/],
+    [BROKER_LOGGER, '1', ['a', SET, '1'], 'INVALID_REQUEST', /type 8 /],
+    [BROKER, '1', ['min.insync.replicas', SET, '2'], 'INVALID_CONFIG', /own min\.insync\.replicas.*eligible leader/],
     [
       BROKER,
       '',
       ['min.insync.replicas', DELETE, null],
       'INVALID_CONFIG',
-      'Cluster-level min.insync.replicas cannot be removed while ELR is enabled.',
+      /eligible leader.*cluster-wide min\.insync\.replicas/,
     ],
-    [
-      TOPIC,
-      't',
-      ['a', SET, 'x'.repeat(32768)],
-      'INVALID_CONFIG',
-      'The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.',
-    ],
+    [TOPIC, 't', ['a', SET, 'x'.repeat(32768)], 'INVALID_CONFIG', / a has 32768 bytes.*32767/],
   ])(
     'rejects an invalid change (resource type %i, name %j, change %j)',
     async (type, name, operation, error, message) => {
-      expect(await alter(type, name, operation)).toEqual([error, message]);
+      expect(await alter(type, name, operation)).toEqual([error, expect.stringMatching(message)]);
     },
   );
 
@@ -138,7 +126,7 @@ describe('incrementalAlterConfigs', () => {
     expect(test.node.image().configs(TOPIC, 't').get('retention.ms')).toBe('2');
     const resource = { resourceType: TOPIC, resourceName: 't', configs: [] };
     const results = await requestsTo(test.node.controller).incrementalAlterConfigs([resource, resource], false);
-    expect(results.map(({ error }) => error?.message)).toEqual(['Duplicate resource.']);
+    expect(results.map(({ error }) => error?.message)).toEqual([expect.stringMatching(/'t' more than once/)]);
   });
 
   it('alters the valid resources even if others fail', async () => {
@@ -197,7 +185,7 @@ it('alterConfigs rejects null values and changes nothing', async () => {
   const [result] = await requestsTo(test.node.controller).alterConfigs([resource], false);
   expect(result?.error).toMatchObject({
     error: 'INVALID_REQUEST',
-    message: 'Null value not supported for : segment.ms',
+    message: expect.stringMatching(/no value for segment\.ms/),
   });
   expect(configsOf(TOPIC, 't')).toEqual({ 'retention.ms': '5' });
 });
@@ -209,7 +197,7 @@ it('alterClientQuotas reports a duplicate entity, and applies only its first cha
     unknownHosts: new Set(),
     validateOnly: false,
   });
-  const message = 'Ignoring duplicate entity ClientQuotaEntity(entries={user=alice})';
+  const message = expect.stringMatching(/user=alice.*more than once/);
   expect(results).toMatchObject([{ error: { error: 'INVALID_REQUEST', message } }]);
   const [quotas] = test.node.image().clientQuotas.values();
   expect(quotas?.values.get('producer_byte_rate')).toBe(1);

@@ -437,7 +437,7 @@ describe('a broker registration', () => {
     await heartbeat(second);
     await expect(register()).rejects.toMatchObject({
       error: 'DUPLICATE_BROKER_REGISTRATION',
-      message: expect.stringContaining('once the heartbeat manager expires'),
+      message: expect.stringContaining('Node ID 2 is in use'),
     });
   });
 
@@ -446,7 +446,7 @@ describe('a broker registration', () => {
     const unknown = { name: 'nope.version', minSupportedVersion: 1, maxSupportedVersion: 2 };
     await expect(register(undefined, { features: [...rest, unknown] })).rejects.toMatchObject({
       error: 'UNSUPPORTED_VERSION',
-      message: expect.stringContaining('finalized version 0 of nope.version'),
+      message: expect.stringContaining('nope.version at level 0'),
     });
     await expect(register(undefined, { features: rest })).rejects.toMatchObject({ error: 'INVALID_REGISTRATION' });
     await expect(register(undefined, { features: [metadataVersion!] })).rejects.toMatchObject({

@@ -65,27 +65,20 @@ describe('createTopics', () => {
     expect(result).toMatchObject({ error: null, numPartitions: 1, replicationFactor: 1 });
   });
 
-  // Messages from Apache Kafka's ReplicationControlManager, ControllerApis and Topic.
+  // Error codes from Apache Kafka's ReplicationControlManager, ControllerApis and Topic.
   it.each([
-    ['', 'INVALID_TOPIC_EXCEPTION', 'Topic name is invalid: the empty string is not allowed'],
-    ['.', 'INVALID_TOPIC_EXCEPTION', "Topic name is invalid: '.' is not allowed"],
-    ['..', 'INVALID_TOPIC_EXCEPTION', "Topic name is invalid: '..' is not allowed"],
-    [
-      'a b',
-      'INVALID_TOPIC_EXCEPTION',
-      "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
-    ],
-    [
-      'x'.repeat(250),
-      'INVALID_TOPIC_EXCEPTION',
-      `Topic name is invalid: the length of '${'x'.repeat(250)}' is longer than the max allowed length 249`,
-    ],
-    ['__cluster_metadata', 'INVALID_REQUEST', 'Creation of internal topic __cluster_metadata is prohibited.'],
-    ['a.b', 'INVALID_TOPIC_EXCEPTION', "Topic 'a.b' collides with existing topic: a_b"],
-    ['a_b', 'TOPIC_ALREADY_EXISTS', "Topic 'a_b' already exists."],
+    ['', 'INVALID_TOPIC_EXCEPTION', /name is empty/],
+    ['.', 'INVALID_TOPIC_EXCEPTION', /named '\.'/],
+    ['..', 'INVALID_TOPIC_EXCEPTION', /named '\.\.'/],
+    ['a b', 'INVALID_TOPIC_EXCEPTION', /'a b' contains " "/],
+    ['x'.repeat(250), 'INVALID_TOPIC_EXCEPTION', /250 characters.*249/],
+    ['__cluster_metadata', 'INVALID_REQUEST', /__cluster_metadata is reserved/],
+    ['a.b', 'INVALID_TOPIC_EXCEPTION', /'a\.b'.*'a_b'/],
+    // Applications and scripts match "already exists".
+    ['a_b', 'TOPIC_ALREADY_EXISTS', /'a_b' already exists/],
   ])('rejects the name %j', async (name, error, message) => {
     await create(topic('a_b'));
-    expect(await refusal(topic(name))).toEqual([error, message]);
+    expect(await refusal(topic(name))).toEqual([error, expect.stringMatching(message)]);
   });
 
   it('accepts a name of 249 characters', async () => {
@@ -93,63 +86,53 @@ describe('createTopics', () => {
     expect(result?.error).toBeNull();
   });
 
-  it.each<[string, Partial<CreatableTopic>, string, string]>([
-    [
-      'a partition count of 0',
-      { numPartitions: 0 },
-      'INVALID_PARTITIONS',
-      'Number of partitions was set to an invalid non-positive value.',
-    ],
+  it.each<[string, Partial<CreatableTopic>, string, RegExp]>([
+    ['a partition count of 0', { numPartitions: 0 }, 'INVALID_PARTITIONS', /'refused'.* 0 partitions/],
     [
       'a replication factor of 0',
       { replicationFactor: 0 },
       'INVALID_REPLICATION_FACTOR',
-      'Replication factor must be larger than 0, or -1 to use the default value.',
+      /'refused'.*replication factor 0/,
     ],
     [
       'more replicas than brokers',
       { replicationFactor: 2 },
       'INVALID_REPLICATION_FACTOR',
-      'Unable to replicate the partition 2 time(s): The target replication factor of 2 cannot be reached because only 1 broker(s) are registered or some brokers have all their log directories cordoned.',
+      /'refused'.*factor 2 .*only 1 /,
     ],
     [
       'an assignment with an unknown broker',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [7] }] },
       'INVALID_REPLICA_ASSIGNMENT',
-      'The manual partition assignment includes broker 7, but no such broker is registered.',
+      /partition 0 .*no broker 7/,
     ],
     [
       'an assignment with a duplicate broker',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [1, 1] }] },
       'INVALID_REPLICA_ASSIGNMENT',
-      'The manual partition assignment includes the broker 1 more than once.',
+      /partition 0 .*broker 1 is repeated/,
     ],
     [
       'an assignment with a gap in the partition indexes',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 1, brokerIds: [1] }] },
       'INVALID_REPLICA_ASSIGNMENT',
-      'partitions should be a consecutive 0-based integer sequence',
+      /'refused' skips partition 0/,
     ],
     [
       'assignments together with a partition count',
       { replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [1] }] },
       'INVALID_REQUEST',
-      'A manual partition assignment was specified, but numPartitions was not set to -1.',
+      /'refused'.*assignment.*partition count/,
     ],
     [
       'a config without a value',
       { configs: [{ name: 'retention.ms', value: null }] },
       'INVALID_CONFIG',
-      'Null value not supported for topic configs: retention.ms',
+      /'refused'.*no value for retention\.ms/,
     ],
-    [
-      'an unknown config',
-      { configs: [{ name: 'no.such', value: '1' }] },
-      'INVALID_CONFIG',
-      'Unknown topic config name: no.such',
-    ],
+    ['an unknown config', { configs: [{ name: 'no.such', value: '1' }] }, 'INVALID_CONFIG', /no\.such/],
   ])('rejects %s', async (_what, rest, error, message) => {
-    expect(await refusal(topic('refused', rest))).toEqual([error, message]);
+    expect(await refusal(topic('refused', rest))).toEqual([error, expect.stringMatching(message)]);
     expect(test.node.image().topicsByName.has('refused')).toBe(false);
   });
 
@@ -230,10 +213,16 @@ describe('deleteTopics', () => {
       { name: 'b' },
     ]);
     expect(results.map(({ name, topicId, error }) => [name, topicId, error?.error, error?.message])).toEqual([
-      ['a', ZERO_UUID, 'INVALID_REQUEST', 'Duplicate topic name.'],
-      ['gone', ZERO_UUID, 'UNKNOWN_TOPIC_OR_PARTITION', 'This server does not host this topic-partition.'],
-      [null, 'abcdefghijklmnopqrstuA', 'UNKNOWN_TOPIC_ID', 'This server does not host this topic ID.'],
-      ['b', id, 'INVALID_REQUEST', 'The provided topic name maps to an ID that was already supplied.'],
+      ['a', ZERO_UUID, 'INVALID_REQUEST', expect.stringMatching(/'a' more than once/)],
+      // Klaw matches the words before the colon.
+      [
+        'gone',
+        ZERO_UUID,
+        'UNKNOWN_TOPIC_OR_PARTITION',
+        expect.stringMatching(/^This server does not host this topic: 'gone'/),
+      ],
+      [null, 'abcdefghijklmnopqrstuA', 'UNKNOWN_TOPIC_ID', expect.stringMatching(/ID abcdefghijklmnopqrstuA/)],
+      ['b', id, 'INVALID_REQUEST', expect.stringMatching(/'b' both by name and by ID/)],
     ]);
     expect(test.node.image().topicsByName.size).toBe(2);
   });
@@ -272,18 +261,13 @@ describe('createPartitions', () => {
     expect([...test.node.image().topicsByName.get('grows')!.partitions.keys()]).toEqual([0, 1, 2]);
   });
 
-  it.each<[number, number[][] | null, string, string]>([
-    [2, null, 'INVALID_PARTITIONS', 'Topic already has 2 partition(s).'],
-    [1, null, 'INVALID_PARTITIONS', 'The topic grows currently has 2 partition(s); 1 would not be an increase.'],
-    [
-      4,
-      [[1]],
-      'INVALID_REPLICA_ASSIGNMENT',
-      'Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified.',
-    ],
+  it.each<[number, number[][] | null, string, RegExp]>([
+    [2, null, 'INVALID_PARTITIONS', /'grows' from 2 to 2 /],
+    [1, null, 'INVALID_PARTITIONS', /'grows' from 2 to 1 /],
+    [4, [[1]], 'INVALID_REPLICA_ASSIGNMENT', /'grows' from 2 to 4 .*2, not 1/],
   ])('rejects a partition count of %i with assignments %j', async (count, assignments, error, message) => {
     await create(topic('grows', { numPartitions: 2 }));
-    expect(await more('grows', count, assignments)).toEqual([error, message]);
+    expect(await more('grows', count, assignments)).toEqual([error, expect.stringMatching(message)]);
   });
 
   it('rejects an unknown topic', async () => {

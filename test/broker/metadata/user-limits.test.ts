@@ -34,7 +34,7 @@ it('a request can create at most 10,000 ACLs', { tags: 'long' }, async () => {
   const { controller } = test.node;
   await expect(requestsTo(controller).createAcls(acls(0, 10_001))).rejects.toMatchObject({
     error: 'POLICY_VIOLATION',
-    message: 'Unable to perform excessively large batch operation.',
+    message: expect.stringMatching(/more than 10000 metadata changes/),
   });
   await requestsTo(controller).createAcls(acls(0, 10_000));
   expect(securityRecords(test.node.image()).acls.size).toBe(10_000);
@@ -65,7 +65,7 @@ it('a request can delete at most 10,000 ACLs', { tags: 'long' }, async () => {
   };
   await expect(requestsTo(controller).deleteAcls([any])).rejects.toMatchObject({
     error: 'INVALID_REQUEST',
-    message: 'Cannot remove more than 10000 acls in a single delete operation.',
+    message: expect.stringMatching(/more than 10000 ACLs/),
   });
   await requestsTo(controller).deleteAcls([{ ...any, resourceName: 't0' }]);
   await requestsTo(controller).deleteAcls([any]);
@@ -102,7 +102,7 @@ describe('a request that would exhaust memory is rejected before it is executed'
     }));
     await expect(requestsTo(test.node.controller).createTopics({ topics, validateOnly: false })).rejects.toMatchObject({
       error: 'POLICY_VIOLATION',
-      message: 'Excessively large number of partitions per request.',
+      message: expect.stringMatching(/creates more than 10000 /),
     });
   });
 
@@ -118,7 +118,7 @@ describe('a request that would exhaust memory is rejected before it is executed'
     await requestsTo(controller).createTopics({ topics, validateOnly: false });
     const refused = {
       error: 'POLICY_VIOLATION',
-      message: 'Excessively large number of additional partitions per request.',
+      message: expect.stringMatching(/adds \d+ partitions.*at most 10000 /),
     };
     for (const counts of [topics.map(() => 10_000), [10_002], [10_000, 3]]) {
       const more = counts.map((count, at) => ({ name: `t${at}`, count, assignments: null }));
@@ -153,6 +153,8 @@ it('name collisions are detected among thousands of topics in one request', { ta
   await requestsTo(controller).createTopics({ topics: topics('.'), validateOnly: false });
   const again = await requestsTo(controller).createTopics({ topics: topics('_'), validateOnly: false });
   expect(again.map(({ error }) => error?.message)).toEqual(
-    topics('_').map(({ name }) => `Topic '${name}' collides with existing topic: ${name.replace('_', '.')}`),
+    topics('_').map(({ name }) =>
+      expect.stringContaining(`'${name}' and the existing topic '${name.replace('_', '.')}'`),
+    ),
   );
 });

@@ -230,7 +230,7 @@ describe('a leader', () => {
     });
     expect(await node.responseTo(adding)).toEqual({
       error: 'INVALID_REQUEST',
-      message: expect.stringContaining('Endpoints(endpoints={ListenerName(OTHER)=four/<unresolved>:9093})'),
+      message: expect.stringContaining('Node 4 has no endpoint for the listener CONTROLLER'),
     });
   });
 
@@ -248,7 +248,7 @@ describe('a leader', () => {
     await node.next('apiVersions');
     const busy = {
       error: 'REQUEST_TIMED_OUT',
-      message: 'Request timed out waiting for leader to handle previous voter change request',
+      message: expect.stringMatching(/Another voter is being added or removed/),
     };
     expect(await node.responseTo(add(5))).toEqual(busy);
     expect(await node.responseTo(node.raft.removeVoter({ clusterId: null, voter: keyOf(3) }))).toEqual(busy);

@@ -458,7 +458,7 @@ describe('the redelivery delay', () => {
   it('is capped by the broker config', () =>
     Scene.of({}, async (scene) => {
       const tooLong = scene.configure({ 'share.release.backoff.max.ms': '60001' });
-      await expect(tooLong).rejects.toThrow('share.release.backoff.max.ms must be less than or equal to 60000');
+      await expect(tooLong).rejects.toThrow(/share\.release\.backoff\.max\.ms=\d+ .*at most 60000/);
     }));
 });
 

@@ -187,7 +187,7 @@ test('features, voters and throttles can be changed, and a dry run changes nothi
   await until(async () =>
     expect((await samsa('cluster features downgrade streams.version=0 --dry-run')).stdout).toContain('from 1 to 0'),
   );
-  await fails('cluster features upgrade group.version=0 --dry-run', 1, "Can't downgrade");
+  await fails('cluster features upgrade group.version=0 --dry-run', 1, 'request a downgrade');
   expect(await levelOf('streams.version')).toBe(1);
   await json('cluster features downgrade streams.version=0');
   await until(async () => expect(await levelOf('streams.version')).toBe(0));

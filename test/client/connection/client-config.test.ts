@@ -56,7 +56,7 @@ describe('client configuration', () => {
     [{ 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'OAUTHBEARER' }, 'needs a token'],
     [
       { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': 'a.B required username="x"' },
-      'invalid sasl.jaas.config: JAAS config entry not terminated by semi-colon',
+      'invalid sasl.jaas.config: the final ";" is missing',
     ],
     [{ 'request.timeout.ms': 'soon' }, 'request.timeout.ms=soon is not a number'],
   ])('reports a descriptive error for %j', (properties, sentence) => {

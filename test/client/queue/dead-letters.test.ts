@@ -34,16 +34,16 @@ test("a dead letter contains the handler's last error, and the headers and times
 });
 
 test.each([
-  [{ attempts: 0 }, /^attempts must|for attempts:/],
+  [{ attempts: 0 }, /^attempts must|^attempts=0 /],
   [{ lockMs: -1 }, /^lockMs must be in the range .*15000 to 60000/],
   [{ lockMs: 5 }, /^lockMs must be in the range .*15000 to 60000/],
-  [{ lockMs: 1000 }, /^lockMs must be in the range .*15000 to 60000/],
-  [{ lockMs: 16_000.5 }, /for lockMs:/],
+  [{ lockMs: 1000 }, /^lockMs=1000 .*15000.*60000/],
+  [{ lockMs: 16_000.5 }, /^lockMs=16000.5 /],
   [{ retryDelayMs: -1 }, /retryDelayMs/],
   [{ retryDelayMs: 1e15 }, /^retryDelayMs must be an integer from 0 to 999999999999999,/],
   [{ maxRetryDelayMs: -1 }, /maxRetryDelayMs/],
-  [{ startAt: 'first' }, /for startAt/],
-  [{ isolation: 'serializable' }, /for isolation/],
+  [{ startAt: 'first' }, /^startAt=first /],
+  [{ isolation: 'serializable' }, /^isolation=serializable /],
   [{ deadLetterTopic: 'dead' }, /^deadLetterTopic must start with dlq\./],
   [{ deadLetterTopic: 'dlq.no spaces' }, /^deadLetterTopic /],
 ])('the error for %o names the queue option instead of the underlying config key', async (settings, expected) => {

@@ -62,10 +62,10 @@ describe('the config catalogue', () => {
 });
 
 describe('parseValue', () => {
-  test('accepts and rejects the same values as Kafka, with the same normalized form and error message', () => {
+  test('accepts and rejects the same values as Kafka, with the same normalized form', () => {
     const differing = golden.flatMap(({ area, key, value, parsed, error }) => {
       const ours = outcome(key, catalogues.get(area)![key]!, value);
-      const kafkas = error === undefined ? { parsed } : { error };
+      const kafkas = error === undefined ? { parsed } : { rejected: `${key}=${value}` };
       return JSON.stringify(ours) === JSON.stringify(kafkas) ? [] : [{ key, value, ours, kafkas }];
     });
     expect(golden.length).toBeGreaterThan(13_000);
@@ -82,15 +82,20 @@ describe('parseValue', () => {
   test.each([
     ['cleanup.policy', 'a', ' ', 'b'],
     ['min.cleanable.dirty.ratio', '', '1', 'x'],
-    ['retention.ms', 'x', ' for configuration ', '\n:x'],
   ] as const)('refuses a long value of %s without quadratic backtracking', (name, start, repeated, end) => {
     const text = start + repeated.repeat(1_000_000) + end;
     expect(() => parseValue(name, topicKeys[name], text)).toThrow(InvalidValueError);
   });
 
+  test('truncates a long value in the error, and keeps the advice', () => {
+    expect(() => parseValue('retention.ms', topicKeys['retention.ms'], 'x'.repeat(30_000))).toThrow(
+      /^retention\.ms=x{1,1000}… is not allowed: .* Valid values: a 64-bit integer/,
+    );
+  });
+
   test('throws errors that include the key, the given value and the valid values, but never a password', () => {
     expect(() => parseValue('num.partitions', brokerKeys['num.partitions'], '0')).toThrow(
-      'num.partitions=0 is not allowed: Value must be at least 1. Valid values: a 32-bit integer, at least 1.',
+      'num.partitions=0 is not allowed: it is too small. Valid values: a 32-bit integer, at least 1.',
     );
   });
 });
@@ -106,11 +111,11 @@ test.each([
   expect(javaDouble(value)).toBe(text);
 });
 
-function outcome(name: string, key: ConfigKey, text: string): { parsed?: string; error?: string } {
+function outcome(name: string, key: ConfigKey, text: string): { parsed?: string; rejected?: string } {
   try {
     return { parsed: parseValue(name, key, text).text };
   } catch (thrown) {
-    if (thrown instanceof InvalidValueError) return { error: thrown.kafkaMessage };
+    if (thrown instanceof InvalidValueError) return { rejected: thrown.message.split(' is not allowed: ')[0]! };
     throw thrown;
   }
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { isInRange, parseAddressRange } from '../../../src/common/platform/network/address-range.ts';
 
-/** Expected results come from `CidrUtils` in Apache Kafka 4.4.0. */
+/** `CidrUtils` in Apache Kafka 4.4.0 accepts, rejects and matches the same ranges. */
 describe('CIDR address ranges', () => {
   test.each([
     ['10.0.0.0/8', ['10.0.0.0', '10.1.2.3', '10.255.255.255'], ['9.255.255.255', '11.0.0.0', '0:0:0:0:0:0:0:1']],
@@ -24,22 +24,24 @@ describe('CIDR address ranges', () => {
   });
 
   test.each([
-    ['10.0.0/8', 'Could not parse [10.0.0/8]'],
-    ['10.0.0.256/8', 'Value [256] not in range [0,255]'],
-    ['10.0.0.0/33', 'Value [33] not in range [0,32]'],
-    ['10.0.0.0/', 'Could not parse [10.0.0.0/]'],
-    ['10.0.0.0/8/8', 'Could not parse [10.0.0.0/8/8]'],
-    ['0010.0.0.0/8', 'Could not parse [0010.0.0.0/8]'],
-    ['10.0.0.0/008', 'Could not parse [10.0.0.0/008]'],
-    ['::/129', 'Could not parse [::/129] - prefix length must be between 0 and 128'],
-    ['::/-1', 'Could not parse [::/-1] - prefix length must be between 0 and 128'],
-    ['::/1/2', 'Could not parse [::/1/2] - invalid prefix length'],
-    ['::/99999999999', 'Could not parse [::/99999999999] - invalid prefix length'],
-    ['::ffff:10.0.0.0/104', 'Could not parse [::ffff:10.0.0.0] - not an IPv6 address'],
-    ['::ffff:a00:0/104', 'Could not parse [::ffff:a00:0] - not an IPv6 address'],
-    ['::1::/8', 'Could not parse [::1::]'],
-    ['[::/8', 'Could not parse [[::]'],
-    ['::99999/8', 'Could not parse [::99999]'],
-    ['host:/8', 'Could not parse [host:]'],
-  ])('%s is rejected with "%s"', (text, reason) => expect(parseAddressRange(text)).toBe(reason));
+    ['10.0.0/8', 'like 10.0.0.0/8'],
+    ['10.0.0.256/8', '256 is above 255'],
+    ['10.0.0.0/33', '33 is above 32'],
+    ['10.0.0.0/', 'like 10.0.0.0/8'],
+    ['10.0.0.0/8/8', 'like 10.0.0.0/8'],
+    ['0010.0.0.0/8', 'like 10.0.0.0/8'],
+    ['10.0.0.0/008', 'like 10.0.0.0/8'],
+    ['::/129', '0 to 128'],
+    ['::/-1', '0 to 128'],
+    ['::/1/2', '0 to 128'],
+    ['::/99999999999', '0 to 128'],
+    ['::ffff:10.0.0.0/104', 'IPv4 range'],
+    ['::ffff:a00:0/104', 'IPv4 range'],
+    ['::1::/8', 'like 2001:db8::/32'],
+    ['[::/8', 'like 2001:db8::/32'],
+    ['::99999/8', 'like 2001:db8::/32'],
+    ['host:/8', 'like 2001:db8::/32'],
+  ])('%s is rejected with "%s"', (text, reason) =>
+    expect(parseAddressRange(text)).toEqual(expect.stringContaining(reason)),
+  );
 });

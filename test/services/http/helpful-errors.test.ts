@@ -60,7 +60,7 @@ test.each([
 test('the error for a misspelled topic config suggests the correct name', async () => {
   const { call } = await startHttp();
   const { body } = await call('POST', '/topics', { name: 't', configs: { 'retention.mss': 1 } });
-  const detail = 'Unknown topic config name: retention.mss. Did you mean retention.ms?';
+  const detail = "Topics have no config 'retention.mss'. Did you mean retention.ms?";
   expect(body).toMatchObject({ status: 400, error: 'INVALID_CONFIG', detail });
 });
 

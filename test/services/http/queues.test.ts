@@ -390,7 +390,7 @@ test('a request that waits for messages releases its http.max.in.flight.requests
 });
 
 test.for([
-  { name: 'is reserved', topic: 'dlq.tickets.resolved', detail: "must not end with '.resolved'" },
+  { name: 'is reserved', topic: 'dlq.tickets.resolved', detail: "end with '.resolved'" },
   { name: 'leaves no room for .resolved', topic: 'dlq.'.padEnd(241, 'x'), detail: 'at most 240' },
 ])('a dead-letter topic whose name $name is refused before it is created', async ({ topic, detail }) => {
   const http = await startHttp();

@@ -284,7 +284,7 @@ describe('errors report their location in the declared state', () => {
     ['topics: []\ntopics: []', ':2:1: Map keys must be unique'],
     [
       'topics:\n  - name: a\n    configs:\n      retention.m: 1',
-      ':4:7: topics[0].configs.retention.m: Unknown topic config',
+      ':4:7: topics[0].configs.retention.m: Topics have no config',
     ],
     [
       'topics:\n  - name: a\n    records:\n      - key: 1',

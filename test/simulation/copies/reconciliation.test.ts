@@ -454,7 +454,7 @@ it('a revoked grant leaves the ledger even if the rest of the sync fails', async
   const { ledger, syncTo, invalid } = await startHostileAclSync();
   await syncTo([mayRead('alice')]);
   expect(ledger.has(aclKey(mayRead('alice')))).toBe(true);
-  await expect(syncTo([invalid])).rejects.toThrow('no colon');
+  await expect(syncTo([invalid])).rejects.toThrow('has no type');
   expect(ledger.has(aclKey(mayRead('alice')))).toBe(false);
 });
 

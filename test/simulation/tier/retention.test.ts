@@ -94,7 +94,7 @@ it('remote.log.copy.disable keeps remote segments readable, whereas disabling ti
   ]);
   expect(await world.readAll()).toEqual(world.written[0]);
 
-  await expect(world.alter({ 'remote.storage.enable': 'false' })).rejects.toThrow('without deleting remote data');
+  await expect(world.alter({ 'remote.storage.enable': 'false' })).rejects.toThrow('remote.log.delete.on.disable=true');
   await world.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
   await world.run(MINUTE_MS);
   expect([starts(world), world.store.objects.size]).toEqual([[8, 8], 0]);

@@ -11,6 +11,7 @@ import {
 } from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import { parseAddressRange } from '../../../common/platform/network/address-range.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { MetadataVersion } from '../features.ts';
@@ -18,7 +19,7 @@ import { type AclFilter, aclKey, matchesAcl } from '../image/acls.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { securityRecords } from '../image/security-records.ts';
-import { metadataVersionName } from '../releases.ts';
+import { needsMetadataVersion } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_REMOVED_PER_REQUEST = 10_000;
@@ -94,7 +95,8 @@ export function deleteAcls(
     if (removed.size > MAX_REMOVED_PER_REQUEST) {
       throw new KafkaError(
         'INVALID_REQUEST',
-        `Cannot remove more than ${MAX_REMOVED_PER_REQUEST} acls in a single delete operation.`,
+        `The filters match more than ${MAX_REMOVED_PER_REQUEST} ACLs, the limit for one request. ` +
+          'Use narrower filters in several requests.',
       );
     }
 
@@ -142,7 +144,7 @@ function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly Acl
 export function describeAcls(state: MetadataImage, filter: AclFilter): Acl[] {
   const { resourceType, patternType, operation, permissionType } = filter;
   if ([resourceType, patternType, operation, permissionType].includes(UNKNOWN)) {
-    throw new KafkaError('INVALID_REQUEST', 'DescribeAclsRequest contains UNKNOWN elements');
+    throw new KafkaError('INVALID_REQUEST', invalidFilter(filter)!);
   }
   return [...securityRecords(state).acls.values()].filter((acl) => matchesAcl(filter, acl));
 }
@@ -158,41 +160,50 @@ const PERMISSIONS: readonly number[] = Object.values(AclPermission);
 function invalidAcl(acl: Acl): string | undefined {
   const { resourceType, resourceName, patternType, operation, permissionType, principal, host } = acl;
   if (resourceType === ResourceType.CLUSTER && resourceName !== CLUSTER_NAME) {
-    return `The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`;
+    return `An ACL for the cluster cannot have the resource name '${abridged(resourceName)}'. Use '${CLUSTER_NAME}'.`;
   }
-  if (resourceName === '') return 'Invalid empty resource name';
-  if (!isOne(ResourceType, resourceType)) return `Invalid resourceType ${nameOf(ResourceType, resourceType)}`;
+  if (resourceName === '') return "The ACL has no resource name. Name a resource, or use '*' for all.";
+  if (!isOne(ResourceType, resourceType)) {
+    return `An ACL cannot have the resource type ${nameOf(ResourceType, resourceType)}. Use a specific one, such as TOPIC.`;
+  }
   if (patternType !== PatternType.LITERAL && patternType !== PatternType.PREFIXED) {
-    return `Invalid patternType ${nameOf(PatternType, patternType)}`;
+    return `An ACL cannot have the pattern type ${nameOf(PatternType, patternType)}. Use LITERAL or PREFIXED.`;
   }
-  if (!isOne(AclOperation, operation)) return `Invalid operation ${nameOf(AclOperation, operation)}`;
+  if (!isOne(AclOperation, operation)) {
+    return `An ACL cannot have the operation ${nameOf(AclOperation, operation)}. Use a specific one, such as READ, or ALL.`;
+  }
   if (!isOne(AclPermission, permissionType)) {
-    return `Invalid permissionType ${nameOf(AclPermission, permissionType)}`;
+    return `An ACL cannot have the permission type ${nameOf(AclPermission, permissionType)}. Use ALLOW or DENY.`;
   }
   if (!principal.includes(':')) {
-    return `Could not parse principal from \`${principal}\` (no colon is present separating the principal type from the principal name)`;
+    return `The principal '${abridged(principal)}' has no type. Use the form User:alice.`;
   }
-  return host === '' ? 'Host pattern cannot be null or empty' : undefined;
+  return host === '' ? "The ACL has no host. Use an IP address, or '*' for all hosts." : undefined;
 }
 
 function invalidRange(host: string, metadataVersion: number): KafkaError | undefined {
   if (!host.includes('/')) return undefined;
   if (metadataVersion < MetadataVersion.ACL_ADDRESS_RANGES) {
-    const needed = metadataVersionName(MetadataVersion.ACL_ADDRESS_RANGES);
-    return new KafkaError(
-      'UNSUPPORTED_VERSION',
-      `CIDR-based ACL host patterns require metadata version ${needed} or higher.`,
-    );
+    return needsMetadataVersion(`An ACL for the address range ${abridged(host)}`, MetadataVersion.ACL_ADDRESS_RANGES);
   }
   const range = parseAddressRange(host);
   if (typeof range !== 'string') return undefined;
-  return new KafkaError('INVALID_REQUEST', `Invalid CIDR notation '${host}': ${range}`);
+  return new KafkaError('INVALID_REQUEST', `The ACL host '${abridged(host)}' is not an address range: ${range}.`);
 }
 
 function invalidFilter({ resourceType, patternType, operation, permissionType }: AclFilter): string | undefined {
-  const isKnown = (values: readonly number[], value: number): boolean => value !== 0 && values.includes(value);
-  if (!isKnown(RESOURCE_TYPES, resourceType) || !isKnown(PATTERN_TYPES, patternType)) return 'Unknown patternFilter.';
-  return isKnown(OPERATIONS, operation) && isKnown(PERMISSIONS, permissionType) ? undefined : 'Unknown entryFilter.';
+  const fields = [
+    ['resource type', resourceType, RESOURCE_TYPES],
+    ['pattern type', patternType, PATTERN_TYPES],
+    ['operation', operation, OPERATIONS],
+    ['permission type', permissionType, PERMISSIONS],
+  ] as const;
+  for (const [field, code, known] of fields) {
+    if (code === UNKNOWN || !known.includes(code)) {
+      return `The ACL filter has the unknown ${field} ${code}. Use a specific one, or ANY.`;
+    }
+  }
+  return undefined;
 }
 
 type Codes = Readonly<Record<string, number>>;

@@ -66,6 +66,7 @@ function split(records: readonly MetadataRecord[]): MetadataRecord[][] {
 function recordTooLarge(sizeBytes: number): KafkaError {
   return new KafkaError(
     'RECORD_LIST_TOO_LARGE',
-    `The total record(s) size of ${sizeBytes} exceeds the maximum allowed batch size of ${MAX_BATCH_BYTES}`,
+    `The change needs ${sizeBytes} bytes in the metadata log, where a batch holds at most ${MAX_BATCH_BYTES}. ` +
+      'Split it into smaller requests.',
   );
 }

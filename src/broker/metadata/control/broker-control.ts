@@ -5,6 +5,7 @@
 
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import { MAX_NODES } from '../../../common/config/cluster-size.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type {
@@ -22,6 +23,7 @@ import {
 } from '../image/image.ts';
 import { Fencing } from '../image/image-builder.ts';
 import type { MetadataRecord } from '../image/records.ts';
+import { needsMetadataVersion } from '../releases.ts';
 import { type Decision, NON_ATOMIC, RecordWriter, USER_NON_ATOMIC } from './decision.ts';
 import {
   leaderAndIsrChanges,
@@ -84,7 +86,8 @@ export function checkRegistration(state: MetadataImage, request: BrokerRegistrat
   if (!sameClusterId(request.clusterId, state.clusterId)) {
     throw new KafkaError(
       'INCONSISTENT_CLUSTER_ID',
-      `Expected cluster ID ${state.clusterId}, but got cluster ID ${request.clusterId}`,
+      `Broker ${request.brokerId} belongs to cluster ${abridged(request.clusterId)}, ` +
+        `and this controller to cluster ${state.clusterId}. Check the broker's controller addresses and log directories.`,
     );
   }
   const { directories, brokerId, incarnationId } = request;
@@ -92,18 +95,35 @@ export function checkRegistration(state: MetadataImage, request: BrokerRegistrat
   if (existing !== undefined && existing.incarnationId !== incarnationId && hasSession) {
     throw new KafkaError(
       'DUPLICATE_BROKER_REGISTRATION',
-      "Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.",
+      `Node ID ${brokerId} is in use by a broker whose session is still active. ` +
+        'After a restart, wait for broker.session.timeout.ms; otherwise give each broker its own node.id.',
     );
   }
   const invalid = (message: string): KafkaError => new KafkaError('INVALID_REGISTRATION', message);
   if ((state.features.get(METADATA_VERSION) ?? 0) >= MetadataVersion.DIRECTORY_ASSIGNMENT) {
     const reserved: readonly string[] = Object.values(DirectoryId);
-    if (directories.length === 0) throw invalid('No directories specified in request');
-    if (directories.some((id) => reserved.includes(id))) throw invalid('Reserved directory ID in request');
-    if (new Set(directories).size < directories.length) throw invalid('Duplicate directory ID in request');
+    if (directories.length === 0) {
+      throw invalid(`Broker ${brokerId} has no log directory to register. Check its log.dirs.`);
+    }
+    const reservedId = directories.find((id) => reserved.includes(id));
+    if (reservedId !== undefined) {
+      throw invalid(
+        `A log directory of broker ${brokerId} has the reserved ID ${reservedId}. Check directory.id in its meta.properties.`,
+      );
+    }
+    if (new Set(directories).size < directories.length) {
+      throw invalid(
+        `Two log directories of broker ${brokerId} have the same directory.id. Do not copy meta.properties between directories.`,
+      );
+    }
     for (const broker of state.brokers.values()) {
       const taken = broker.id === brokerId ? undefined : directories.find((id) => broker.directories.includes(id));
-      if (taken !== undefined) throw invalid(`Broker ${broker.id} is already registered with directory ${taken}`);
+      if (taken !== undefined) {
+        throw invalid(
+          `Log directory ${taken} belongs to broker ${broker.id}, so broker ${brokerId} cannot use it. ` +
+            'Do not copy meta.properties between brokers.',
+        );
+      }
     }
   }
   checkFeatures(state, request.features);
@@ -116,7 +136,10 @@ export function checkRegistration(state: MetadataImage, request: BrokerRegistrat
 function checkFeatures(state: MetadataImage, features: readonly SupportedFeature[]): void {
   for (const feature of features) checkFeature(state, feature);
   if (!features.some(({ name }) => name === METADATA_VERSION)) {
-    throw new KafkaError('INVALID_REGISTRATION', `Request features do not contain '${METADATA_VERSION}'`);
+    throw new KafkaError(
+      'INVALID_REGISTRATION',
+      `The broker did not report which levels of ${METADATA_VERSION} it supports. Upgrade the broker.`,
+    );
   }
   const named = new Set(features.map(({ name }) => name));
   for (const name of state.features.keys()) {
@@ -130,7 +153,8 @@ function checkFeature(state: MetadataImage, feature: SupportedFeature): void {
   if (level >= min && level <= max) return;
   throw new KafkaError(
     'UNSUPPORTED_VERSION',
-    `Unable to register because the broker does not support finalized version ${level} of ${name}. The broker wants a version between ${min} and ${max}, inclusive.`,
+    `The cluster runs ${abridged(name)} at level ${level}, but this broker supports only levels ${min} to ${max}. ` +
+      `Run a release that supports level ${level}.`,
   );
 }
 
@@ -147,7 +171,7 @@ export function fenceBroker(state: MetadataImage, config: ControllerConfig, brok
 export function unregisterBroker(state: MetadataImage, config: ControllerConfig, brokerId: number): Decision<null> {
   const broker = state.brokers.get(brokerId);
   if (broker === undefined) {
-    throw new KafkaError('BROKER_ID_NOT_REGISTERED', `Broker ID ${brokerId} is not currently registered`);
+    throw new KafkaError('BROKER_ID_NOT_REGISTERED', `There is no broker ${brokerId} to unregister. Check the ID.`);
   }
   const gone = { brokerId, brokerEpoch: broker.epoch };
   const records = [
@@ -162,12 +186,16 @@ export function unregisterBroker(state: MetadataImage, config: ControllerConfig,
 export function checkBrokerEpoch(state: MetadataImage, brokerId: number, brokerEpoch: number): BrokerRegistration {
   const broker = state.brokers.get(brokerId);
   if (broker === undefined) {
-    throw new KafkaError('STALE_BROKER_EPOCH', `No broker registration found for broker id ${brokerId}`);
+    throw new KafkaError(
+      'STALE_BROKER_EPOCH',
+      `The controller does not know broker ${brokerId}. The broker must register again.`,
+    );
   }
   if (broker.epoch !== brokerEpoch) {
     throw new KafkaError(
       'STALE_BROKER_EPOCH',
-      `Expected broker epoch ${broker.epoch}, but got broker epoch ${brokerEpoch}`,
+      `Broker ${brokerId} sent epoch ${brokerEpoch}, but its latest registration has epoch ${broker.epoch}. ` +
+        'Check whether another process has the same node.id.',
     );
   }
   return broker;
@@ -176,7 +204,10 @@ export function checkBrokerEpoch(state: MetadataImage, brokerId: number, brokerE
 function registration(state: MetadataImage, brokerId: number): BrokerRegistration {
   const broker = state.brokers.get(brokerId);
   if (broker === undefined) {
-    throw new KafkaError('BROKER_ID_NOT_REGISTERED', `Can't find broker registration for broker ${brokerId}`);
+    throw new KafkaError(
+      'BROKER_ID_NOT_REGISTERED',
+      `The controller does not know broker ${brokerId}. The broker must register again.`,
+    );
   }
   return broker;
 }
@@ -228,10 +259,7 @@ export const NEW_NODE = { name: 'samsa.new.node', minSupportedVersion: 0, maxSup
 export function registerController(state: MetadataImage, registration: ControllerRegistrationRequest): Decision<null> {
   const writer = new RecordWriter(state);
   if (writer.metadataVersion < MetadataVersion.CONTROLLER_REGISTRATION) {
-    throw new KafkaError(
-      'UNSUPPORTED_VERSION',
-      'The current MetadataVersion is too old to support controller registrations.',
-    );
+    throw needsMetadataVersion('Registering a controller', MetadataVersion.CONTROLLER_REGISTRATION);
   }
   const { controllerId, incarnationId } = registration;
   const features = registration.features.filter(({ name }) => name !== NEW_NODE.name);
@@ -251,17 +279,20 @@ export function unregisterController(
   controllerId: number,
 ): Decision<null> {
   if (controllerId === nodeId) {
-    throw new KafkaError('INVALID_REQUEST', 'Controller cannot unregister itself while it is active.');
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `Controller ${controllerId} is the active controller. Stop it or remove it from the voters before you unregister it.`,
+    );
   }
   const writer = new RecordWriter(state);
   if (writer.metadataVersion < MetadataVersion.CONTROLLER_UNREGISTRATION) {
-    throw new KafkaError(
-      'UNSUPPORTED_VERSION',
-      'The current MetadataVersion is too old to support controller unregistration.',
-    );
+    throw needsMetadataVersion('Unregistering a controller', MetadataVersion.CONTROLLER_UNREGISTRATION);
   }
   if (!state.controllers.has(controllerId)) {
-    throw new KafkaError('CONTROLLER_ID_NOT_REGISTERED', `Controller ID ${controllerId} is not currently registered.`);
+    throw new KafkaError(
+      'CONTROLLER_ID_NOT_REGISTERED',
+      `There is no controller ${controllerId} to unregister. Check the ID.`,
+    );
   }
   return { records: [writer.write('UnregisterControllerRecord', { controllerId })], response: null };
 }

@@ -1,5 +1,7 @@
 /** Implements AlterClientQuotas, with the same validation as Kafka's `ClientQuotaControlManager`. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import type { AlteredQuotas, QuotaAlteration } from '../controller-requests.ts';
 import { type QuotaEntity, QuotaEntityType, quotaEntityParts, quotaKey } from '../image/client-quotas.ts';
 import type { MetadataImage } from '../image/image.ts';
@@ -41,7 +43,10 @@ export function alterClientQuotas(
     const hasKeyTwice = new Set(ops.map((op) => op.key)).size < ops.length;
     // As in Kafka, if an entity occurs twice, its first change is applied, but the response reports a duplicate error.
     if (responses.has(key) || hasKeyTwice) {
-      const error = new KafkaError('INVALID_REQUEST', `Ignoring duplicate entity ${described(entity)}`);
+      const error = new KafkaError(
+        'INVALID_REQUEST',
+        `The request names the quota entity (${described(entity)}), or one of its quotas, more than once. List each once.`,
+      );
       responses.set(key, { entity, error });
       continue;
     }
@@ -80,16 +85,23 @@ function invalidAlteration(
   ops: QuotaAlteration['ops'],
   unknownHosts: ReadonlySet<string>,
 ): string | undefined {
-  if (entity.size === 0) return 'Invalid empty client quota entity';
+  if (entity.size === 0) return 'The quota entity is empty. Name a user, a client-id or an ip.';
   for (const [type, name] of entity) {
-    if (!Object.values<string>(QuotaEntityType).includes(type)) return `Unhandled client quota entity type: ${type}`;
-    if (name === '') return `Empty ${type} not supported`;
+    if (!Object.values<string>(QuotaEntityType).includes(type)) {
+      return `'${abridged(type)}' is not a quota entity type. Use user, client-id or ip.`;
+    }
+    if (name === '') return `The ${type} of the quota entity is an empty string. Give a name, or null for the default.`;
   }
   const ip = entity.get(QuotaEntityType.IP);
   if (ip !== undefined && entity.size > 1) {
-    return 'Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId';
+    return `The quota entity (${described(entity)}) mixes ip with another type. Set ip quotas separately.`;
   }
-  if (typeof ip === 'string' && unknownHosts.has(ip)) return `${ip} is not a valid IP or resolvable host.`;
+  if (typeof ip === 'string' && unknownHosts.has(ip)) {
+    return (
+      `The host '${abridged(ip)}' of the quota entity was not found. ` +
+      'Use an IP address, or a name that the controller can resolve.'
+    );
+  }
   const types = ip === undefined ? USER_AND_CLIENT_QUOTAS : IP_QUOTAS;
   for (const { key, value } of ops) {
     const error = value === null ? undefined : invalidValue(types, key, value);
@@ -99,23 +111,24 @@ function invalidAlteration(
 }
 
 function invalidValue(types: Readonly<Record<string, QuotaType>>, key: string, value: number): string | undefined {
-  if (!Object.hasOwn(types, key)) return `Invalid configuration key ${key}`;
-  if (!Number.isFinite(value)) return `Quota ${key} must be a finite number`;
-  if (value <= 0) return `Quota ${key} must be greater than 0`;
+  if (!Object.hasOwn(types, key)) {
+    return `This entity has no quota '${abridged(key)}'. Use one of ${Object.keys(types).join(', ')}.`;
+  }
+  if (!Number.isFinite(value) || value <= 0) {
+    return `${key}=${value} is not allowed. Use a positive, finite number, or remove the quota.`;
+  }
   switch (types[key]!) {
     case 'DOUBLE':
       return undefined;
     case 'INT':
-      if (value > INT_MAX) return `Proposed value for ${key} is too large for an INT.`;
+      if (value > INT_MAX) return `${key}=${value} is not allowed. Use at most ${INT_MAX}.`;
       break;
     case 'LONG':
-      if (value > LONG_MAX) return `Proposed value for ${key} is too large for a LONG.`;
+      if (value > LONG_MAX) return `${key}=${value} is not allowed. Use a number below 2^63.`;
   }
-  return value % 1 > TOLERANCE ? `${key} cannot be a fractional value.` : undefined;
+  return value % 1 > TOLERANCE ? `${key}=${value} is not allowed. Use a whole number.` : undefined;
 }
 
-/** Formats a quota entity for an error message, in the same way as Kafka. */
 function described(entity: QuotaEntity): string {
-  const entries = Array.from(entity, ([type, name]) => `${type}=${name}`);
-  return `ClientQuotaEntity(entries={${entries.join(', ')}})`;
+  return abridged(Array.from(entity, ([type, name]) => `${type}=${name ?? '<default>'}`).join(', '));
 }

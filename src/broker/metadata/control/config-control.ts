@@ -6,6 +6,7 @@
 import { AlterConfigOp, ConfigResourceType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { PENDING_MIN_ISR } from '../../../common/config/topic-keys.ts';
 import type { ControllerConfig } from '../controller-config.ts';
@@ -80,7 +81,10 @@ function alterAll<R extends Resource>(
     if (count > 1) {
       // Report only one error per duplicated resource.
       times.set(key, 0);
-      error = new KafkaError('INVALID_REQUEST', 'Duplicate resource.');
+      error = new KafkaError(
+        'INVALID_REQUEST',
+        `The request lists '${abridged(resource.resourceName)}' more than once. Put all of its changes in one entry.`,
+      );
     } else {
       try {
         records.push(...alter(resource));
@@ -121,7 +125,10 @@ function newValues(
         const isAppend = configOperation === AlterConfigOp.APPEND;
         if (!config.isListConfig(resourceType, name)) {
           const operation = isAppend ? 'APPEND' : 'SUBTRACT';
-          throw new KafkaError('INVALID_CONFIG', `Can't ${operation} to key ${name} because its type is not LIST.`);
+          throw new KafkaError(
+            'INVALID_CONFIG',
+            `${abridged(name)} is not a list, so ${operation} does not apply to it. Use SET.`,
+          );
         }
 
         const before = parts(current.get(name) ?? config.defaultConfig(resourceType, name) ?? '');
@@ -159,7 +166,10 @@ function lastOfEach<C extends { readonly name: string }>(configs: readonly C[]):
 }
 
 function nullValues(names: readonly string[]): KafkaError {
-  return new KafkaError('INVALID_REQUEST', `Null value not supported for : ${names.join(',')}`);
+  return new KafkaError(
+    'INVALID_REQUEST',
+    `The request has no value for ${abridged(names.join(', '))}. Give a value, or delete the config.`,
+  );
 }
 
 export interface ResourceChange extends Resource {
@@ -187,11 +197,11 @@ export function alterResource(
     changes.set(PENDING_MIN_ISR, null);
   }
   checkResourceName(resourceType, resourceName);
-  for (const value of changes.values()) {
+  for (const [name, value] of changes) {
     if (value !== null && Buffer.byteLength(value) > MAX_VALUE_BYTES) {
       throw new KafkaError(
         'INVALID_CONFIG',
-        `The configuration value cannot be added because it exceeds the maximum value size of ${MAX_VALUE_BYTES} bytes.`,
+        `The value of ${abridged(name)} has ${Buffer.byteLength(value)} bytes. Shorten it to at most ${MAX_VALUE_BYTES}.`,
       );
     }
   }
@@ -253,35 +263,49 @@ function checkResourceName(type: number, name: string): void {
   const invalid = (message: string): KafkaError => new KafkaError('INVALID_REQUEST', message);
   switch (type) {
     case ConfigResourceType.TOPIC: {
-      if (name === '') throw invalid('Default topic resources are not allowed.');
+      if (name === '') {
+        throw invalid(
+          "The topic name is empty. Name a topic, or set the default for all topics in the brokers' configs.",
+        );
+      }
       const reason = invalidTopicName(name);
       if (reason !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', reason);
       break;
     }
     case ConfigResourceType.BROKER:
       if (name === '') break;
-      if (!/^[+-]?\d+$/.test(name)) throw invalid('Unable to parse broker name as a base 10 number.');
-      if (Number(name) < 0) throw invalid('Invalid negative broker ID.');
+      if (!/^[+-]?\d+$/.test(name) || Number(name) < 0) {
+        throw invalid(`'${abridged(name)}' is not a broker ID. Use a node.id, or an empty name for all brokers.`);
+      }
       break;
     case ConfigResourceType.GROUP:
-      if (name === '') throw invalid('Default group resources are not allowed.');
+      if (name === '') {
+        throw invalid(
+          "The group ID is empty. Name a group, or set the default for all groups in the brokers' configs.",
+        );
+      }
       break;
     case ConfigResourceType.CLIENT_METRICS:
-      if (name === '') throw invalid("Subscription name can't be empty");
+      if (name === '') throw invalid('The client metrics subscription has no name. Give it one.');
       break;
     default:
-      throw invalid(`Unknown resource type ${type}`);
+      throw invalid(
+        `Resources of type ${type} have no configs to change. Use a topic, a broker, a group or a client metrics subscription.`,
+      );
   }
 }
 
 function checkExists(state: MetadataImage, type: number, name: string): void {
   if (type === ConfigResourceType.TOPIC && !state.topicsByName.has(name)) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `The topic '${name}' does not exist.`);
+    throw new KafkaError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `Topic '${abridged(name)}' does not exist. Create it before you change its configs.`,
+    );
   }
   if (type !== ConfigResourceType.BROKER || name === '') return;
   const id = Number(name);
   if (!state.brokers.has(id) && !state.controllers.has(id)) {
-    throw new KafkaError('BROKER_ID_NOT_REGISTERED', `No node with id ${id} found.`);
+    throw new KafkaError('BROKER_ID_NOT_REGISTERED', `The cluster has no broker or controller ${id}. Check the ID.`);
   }
 }
 
@@ -293,9 +317,16 @@ function checkMinIsr(state: MetadataImage, type: number, name: string, key: stri
   if (type !== ConfigResourceType.BROKER || key !== MIN_ISR || !isElrEnabled(state)) return;
   if (name !== '') {
     if (value === null && storedConfigs(state, type, name).has(key)) return;
-    throw new KafkaError('INVALID_CONFIG', 'Broker-level min.insync.replicas cannot be altered while ELR is enabled.');
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `Broker ${abridged(name)} cannot have its own ${MIN_ISR}, because the cluster uses eligible leader replicas. ` +
+        'Set it for all brokers, or per topic.',
+    );
   }
   if (value === null) {
-    throw new KafkaError('INVALID_CONFIG', 'Cluster-level min.insync.replicas cannot be removed while ELR is enabled.');
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `The cluster uses eligible leader replicas, which need a cluster-wide ${MIN_ISR}. Change its value instead of deleting it.`,
+    );
   }
 }

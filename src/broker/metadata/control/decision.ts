@@ -52,8 +52,14 @@ export const NON_ATOMIC: WriteMode = { isAtomic: false, maxRecords: Number.POSIT
  * collected, so that an oversized request fails before it exhausts memory.
  */
 export function checkUserRecords(records: readonly MetadataRecord[]): void {
-  if (records.length <= MAX_USER_RECORDS) return;
-  throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
+  if (records.length > MAX_USER_RECORDS) throw tooManyRecords(MAX_USER_RECORDS);
+}
+
+export function tooManyRecords(maxRecords: number): KafkaError {
+  return new KafkaError(
+    'POLICY_VIOLATION',
+    `The request makes more than ${maxRecords} metadata changes. Split it into smaller requests.`,
+  );
 }
 
 /** Creates records in the versions required by the current metadata.version. */

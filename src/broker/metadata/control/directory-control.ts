@@ -10,6 +10,7 @@ import type { AssignedReplica, AssignReplicasRequest, ReplicaAssignment } from '
 import { MetadataVersion } from '../features.ts';
 import { isOnlineDirectory, type MetadataImage, type PartitionRegistration, type TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
+import { needsMetadataVersion } from '../releases.ts';
 import { checkBrokerEpoch } from './broker-control.ts';
 import { type Decision, NON_ATOMIC, RecordWriter } from './decision.ts';
 import { leaderAndIsrChanges } from './leader-and-isr.ts';
@@ -25,7 +26,7 @@ export function assignReplicasToDirs(
 ): Decision<AssignedReplica[]> {
   const writer = new RecordWriter(state);
   if (writer.metadataVersion < MetadataVersion.DIRECTORY_ASSIGNMENT) {
-    throw new KafkaError('UNSUPPORTED_VERSION', 'Directory assignment is not supported yet.');
+    throw needsMetadataVersion('Assigning replicas to log directories', MetadataVersion.DIRECTORY_ASSIGNMENT);
   }
   const broker = checkBrokerEpoch(state, brokerId, brokerEpoch);
 

@@ -1,6 +1,8 @@
 /** Implements UpdateFeatures (KIP-584, KIP-778), with the same validation as Kafka's `FeatureControlManager`. */
+
 import { ConfigResourceType, UpgradeType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import {
   ELR_VERSION,
   featureDependencies,
@@ -72,32 +74,36 @@ function checkUpdate(
   proposed: ReadonlyMap<string, number>,
 ): void {
   const invalid = (reason: string): KafkaError =>
-    new KafkaError('INVALID_UPDATE_VERSION', `Invalid update version ${level} for feature ${feature}. ${reason}`);
+    new KafkaError('INVALID_UPDATE_VERSION', `Cannot set ${abridged(feature)} to level ${level}: ${reason}`);
 
   if (!Object.values<number>(UpgradeType).includes(upgradeType)) {
-    throw invalid('The controller does not support the given upgrade type.');
+    throw invalid(
+      `${upgradeType} is not an upgrade type. Use 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade).`,
+    );
   }
-  if (level < 0) throw invalid('A feature version cannot be less than 0.');
+  if (level < 0) throw invalid('levels start at 0, which disables a feature.');
   const reason = whyUnsupported(state, context, feature, level);
   if (reason !== undefined) throw invalid(reason);
 
   const current = feature === KRAFT_VERSION ? context.kraftVersion : (state.features.get(feature) ?? 0);
   if (level < current && upgradeType === UpgradeType.UPGRADE) {
-    throw invalid(
-      "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
-    );
+    throw invalid(`it is at level ${current}. To lower it, request a downgrade.`);
   }
-  if (level > current && upgradeType !== UpgradeType.UPGRADE) throw invalid("Can't downgrade to a newer version.");
+  if (level > current && upgradeType !== UpgradeType.UPGRADE) {
+    throw invalid(`it is at level ${current}. To raise it, request an upgrade.`);
+  }
 
   if (feature === KRAFT_VERSION) {
-    if (level < current) throw invalid("Can't downgrade the version of this feature.");
+    if (level < current) throw invalid(`it is at level ${current}, and a dynamic quorum cannot become static again.`);
     return;
   }
-  if (feature === METADATA_VERSION) checkMetadataVersion(current, level, upgradeType);
+  if (feature === METADATA_VERSION) checkMetadataVersion(current, level);
 
   for (const [other, minimum] of featureDependencies(feature, level)) {
     if ((proposed.get(other) ?? 0) < minimum) {
-      throw invalid(`${feature} could not be set to ${level} because it depends on ${other} level ${minimum}`);
+      throw invalid(
+        `that needs ${other} at level ${minimum} or higher. Upgrade ${other} first, or in the same request.`,
+      );
     }
   }
 }
@@ -109,12 +115,12 @@ function whyUnsupported(
   level: number,
 ): string | undefined {
   const local = supportedFeatures.find(({ name }) => name === feature);
-  if (local === undefined && level === 0) return `Feature ${feature} not found.`;
+  if (local === undefined && level === 0) return 'there is no such feature. Check the name.';
   const otherControllers = [...state.controllers.values()].filter(({ id }) => id !== nodeId);
   return (
-    outOfRange(`Local controller ${nodeId}`, local, level) ??
-    firstOutOfRange('Broker', state.brokers.values(), feature, level) ??
-    firstOutOfRange('Controller', otherControllers, feature, level) ??
+    outOfRange(`controller ${nodeId}`, local, level) ??
+    firstOutOfRange('broker', state.brokers.values(), feature, level) ??
+    firstOutOfRange('controller', otherControllers, feature, level) ??
     firstUnregistered(
       state,
       staticVoterIds.filter((id) => id !== nodeId),
@@ -126,7 +132,7 @@ function firstUnregistered(state: MetadataImage, voterIds: readonly number[]): s
   if ((state.features.get(METADATA_VERSION) ?? 0) < MetadataVersion.CONTROLLER_REGISTRATION) return undefined;
   const missing = voterIds.find((id) => !state.controllers.has(id));
   if (missing === undefined) return undefined;
-  return `controller ${missing} has not registered, and may not support this feature`;
+  return `the levels that controller ${missing} supports are unknown until it registers. Start that controller.`;
 }
 
 function firstOutOfRange(
@@ -149,18 +155,17 @@ function outOfRange(who: string, range: SupportedFeature | undefined, level: num
     maxSupportedVersion: 0,
   };
   if (level >= min && level <= max) return undefined;
-  return max === 0 ? `${who} does not support this feature.` : `${who} only supports versions ${min}-${max}`;
+  return max === 0
+    ? `${who} does not know the feature. Check the name, or upgrade that node.`
+    : `${who} supports levels ${min} to ${max}. Choose one of them, or run another release on that node.`;
 }
 
-function checkMetadataVersion(current: number, level: number, upgradeType: number): void {
+function checkMetadataVersion(current: number, level: number): void {
   if (level >= current || isLosslessDowngrade(current, level)) return;
-  const reason =
-    upgradeType === UpgradeType.UNSAFE_DOWNGRADE
-      ? 'Unsafe metadata downgrade is not supported in this version.'
-      : 'Refusing to perform the requested downgrade because it might delete metadata information.';
   throw new KafkaError(
     'INVALID_UPDATE_VERSION',
-    `Unsupported metadata.version downgrade from ${current} to ${level}. ${reason}`,
+    `Cannot set ${METADATA_VERSION} to level ${level}: it cannot store all the metadata of level ${current}. ` +
+      'Even an unsafe downgrade cannot cross a change of the metadata format.',
   );
 }
 

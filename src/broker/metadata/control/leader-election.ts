@@ -6,6 +6,7 @@
 import { ElectionType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
@@ -48,7 +49,10 @@ export function electLeaders(
   choose?: UncleanLeaderChoice,
 ): Decision<TopicElection[]> {
   if (electionType !== ElectionType.PREFERRED && electionType !== ElectionType.UNCLEAN) {
-    throw new KafkaError('INVALID_REQUEST', `Unknown election type ${electionType}`);
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `${electionType} is not an election type. Use 0 (preferred) or 1 (unclean).`,
+    );
   }
 
   const records: MetadataRecord[] = [];
@@ -129,22 +133,34 @@ function elect(
   choose: UncleanLeaderChoice | undefined,
 ): MetadataRecord | KafkaError {
   const topic = state.topicsByName.get(topicName);
-  if (topic === undefined) return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such topic as ${topicName}`);
+  if (topic === undefined) {
+    return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${abridged(topicName)}' does not exist.`);
+  }
+  const where = partitionName({ topic: topicName, partition: partitionIndex });
   const partition = topic.partitions.get(partitionIndex);
   if (partition === undefined) {
-    const where = partitionName({ topic: topicName, partition: partitionIndex });
-    return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such partition as ${where}`);
+    return new KafkaError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `Partition ${where} does not exist: the topic has partitions 0 to ${topic.partitions.size - 1}.`,
+    );
   }
   const isPreferred = electionType === ElectionType.PREFERRED;
   if (isPreferred ? partition.leader === partition.replicas[0] : partition.leader !== NO_LEADER) {
-    return new KafkaError('ELECTION_NOT_NEEDED', 'Leader election not needed for topic partition.');
+    return new KafkaError('ELECTION_NOT_NEEDED', `Broker ${partition.leader} already leads ${where}.`);
   }
   const uncleanLeader = isPreferred ? undefined : choose?.(state, topic.id, partition);
   const elected = changeOfLeader(state, config, electionType, topic, partition, uncleanLeader);
   if (elected !== undefined) return elected;
   return isPreferred
-    ? new KafkaError('PREFERRED_LEADER_NOT_AVAILABLE', 'The preferred leader was not available.')
-    : new KafkaError('ELIGIBLE_LEADERS_NOT_AVAILABLE', 'Eligible topic partition leaders are not available.');
+    ? new KafkaError(
+        'PREFERRED_LEADER_NOT_AVAILABLE',
+        `Broker ${partition.replicas[0]}, the preferred replica of ${where}, is offline or out of sync. ` +
+          'Retry when it is in the ISR.',
+      )
+    : new KafkaError(
+        'ELIGIBLE_LEADERS_NOT_AVAILABLE',
+        `No replica of ${where} can become its leader. Start one of the brokers ${partition.replicas.join(', ')}.`,
+      );
 }
 
 function changeOfLeader(

@@ -1,39 +1,41 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { someOf } from '../../../common/collections/wording.ts';
 import { hasOpenDirectory, type MetadataImage } from '../image/image.ts';
 
 /** Validates a replica list that a client has supplied. Throws INVALID_REPLICA_ASSIGNMENT if it is invalid. */
 export function checkAssignment(
   state: MetadataImage,
+  partition: number,
   brokerIds: readonly number[],
   replicationFactor: number | undefined,
 ): void {
+  const invalid = (problem: string): KafkaError =>
+    invalidAssignment(
+      `Cannot assign partition ${partition} to brokers [${someOf(brokerIds.map(String), 10)}]: ${problem}`,
+    );
+
   if (brokerIds.length === 0) {
-    throw invalidAssignment('The manual partition assignment includes an empty replica list.');
+    throw invalid('a partition needs at least one replica.');
   }
 
   const sorted = [...brokerIds].sort((a, b) => a - b);
   sorted.forEach((id, i) => {
     const broker = state.brokers.get(id);
     if (broker === undefined) {
-      throw invalidAssignment(
-        `The manual partition assignment includes broker ${id}, but no such broker is registered.`,
-      );
+      throw invalid(`the cluster has no broker ${id}.`);
     }
     if (!hasOpenDirectory(broker)) {
-      throw invalidAssignment(
-        `The manual partition assignment includes broker ${id}, but all its log directories are cordoned.`,
+      throw invalid(
+        `broker ${id} takes no new replicas. Choose another, or remove a directory from its cordoned.log.dirs.`,
       );
     }
     if (id === sorted[i - 1]) {
-      throw invalidAssignment(`The manual partition assignment includes the broker ${id} more than once.`);
+      throw invalid(`broker ${id} is repeated. Put each replica on a different broker.`);
     }
   });
 
   if (replicationFactor !== undefined && replicationFactor !== brokerIds.length) {
-    throw invalidAssignment(
-      `The manual partition assignment includes a partition with ${brokerIds.length} replica(s), but this is not ` +
-        `consistent with previous partitions, which have ${replicationFactor} replica(s).`,
-    );
+    throw invalid(`the topic's replication factor is ${replicationFactor}. List that many brokers.`);
   }
 }
 

@@ -1,5 +1,7 @@
 /** AlterPartitionReassignments (KIP-455, KIP-860): starts or cancels partition reassignments. */
+
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
@@ -94,11 +96,14 @@ export function ongoingReassignments(
 function find(state: MetadataImage, name: string, index: number) {
   const topic = state.topicsByName.get(name);
   if (topic === undefined) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Unable to find a topic named ${name}.`);
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${abridged(name)}' does not exist.`);
   }
   const partition = topic.partitions.get(index);
   if (partition === undefined) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Unable to find partition ${name}:${index}.`);
+    throw new KafkaError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `Partition ${name}-${index} does not exist: the topic has partitions 0 to ${topic.partitions.size - 1}.`,
+    );
   }
   return { topic, partition };
 }
@@ -110,12 +115,16 @@ function cancelled(
   partition: PartitionRegistration,
 ): PartitionSituation {
   if (!isReassigning(partition)) {
-    throw new KafkaError('NO_REASSIGNMENT_IN_PROGRESS', 'No partition reassignment is in progress.');
+    throw new KafkaError(
+      'NO_REASSIGNMENT_IN_PROGRESS',
+      `${topic.name}-${partition.partition} is not being reassigned, so there is nothing to cancel.`,
+    );
   }
   const { assignment, isr, isUnclean } = revertedReassignment(partition);
   if (isUnclean && !uncleanElectionEnabled(state, config, topic.name)) {
     throw invalidAssignment(
-      `Unable to revert partition assignment for ${topic.name}:${partition.partition} because it would require an unclean leader election.`,
+      `Cancelling the reassignment of ${topic.name}-${partition.partition} could lose records, because none of its original replicas is in sync. ` +
+        'Wait for one to catch up, or set unclean.leader.election.enable=true.',
     );
   }
   return { ...partitionSituation(state, config, topic, partition), assignment, targetIsr: isr };
@@ -127,14 +136,15 @@ function moved(
   target: readonly number[],
   allowReplicationFactorChange: boolean,
 ): PartitionSituation {
-  checkAssignment(state, target, undefined);
   const { partition } = situation;
+  checkAssignment(state, partition.partition, target, undefined);
   // During a reassignment, the replication factor is the number of target replicas.
   const before = partition.replicas.length - partition.removingReplicas.length;
   if (!allowReplicationFactorChange && target.length !== before) {
     throw new KafkaError(
       'INVALID_REPLICATION_FACTOR',
-      `The replication factor is changed from ${before} to ${target.length}`,
+      `Partition ${partition.partition} has replication factor ${before}, and the request does not allow changing it to ${target.length}. ` +
+        'List as many brokers as before, or allow the change.',
     );
   }
   const assignment = reassignment(partition.replicas, target);

@@ -3,6 +3,7 @@
  * racks. Fenced brokers are chosen last, and never as leaders.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { count } from '../../../common/collections/wording.ts';
 import { replicationFactor } from '../../../common/config/cluster-size.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { type BrokerRegistration, hasOpenDirectory } from '../image/image.ts';
@@ -17,12 +18,15 @@ export function placeReplicas(
   const usable = [...brokers].filter(isUsable);
   const unfenced = usable.filter((broker) => !broker.fenced);
   if (unfenced.length === 0) {
-    throw refusal('All brokers are currently fenced, or have all their log directories cordoned.');
+    throw refusal(
+      'No running broker can take new replicas. Start a broker, or remove a directory from cordoned.log.dirs.',
+    );
   }
   if (replicationFactor > usable.length) {
     throw refusal(
-      `The target replication factor of ${replicationFactor} cannot be reached because only ${usable.length} ` +
-        'broker(s) are registered or some brokers have all their log directories cordoned.',
+      `Replication factor ${replicationFactor} needs ${count(replicationFactor, 'broker')}, ` +
+        `but only ${usable.length} can take new replicas. ` +
+        'Lower the replication factor, or add brokers. Brokers that are shutting down or fully cordoned do not count.',
     );
   }
   const racks = new Racks(usable, unfenced.length, random);

@@ -1,11 +1,14 @@
 /** Implements AlterUserScramCredentials, with the same validation as Kafka's `ScramControlManager`. */
+
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { type ScramMechanism, scramMechanisms, serverKeysOf } from '../../../../protocol/sasl/scram.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import type { AlteredScramUser, ScramAlterations, ScramDeletion, ScramUpsertion } from '../controller-requests.ts';
 import { MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { scramKey } from '../image/scram-credentials.ts';
+import { needsMetadataVersion } from '../releases.ts';
 import { ATOMIC, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_ITERATIONS = 16384;
@@ -23,11 +26,10 @@ export function alterScramCredentials(
     const earlier = outcomes.get(name);
     if (earlier instanceof KafkaError) return;
     if (earlier !== undefined) {
-      const message = 'A user credential cannot be altered twice in the same request';
+      const message = `The request has more than one change for user '${abridged(name)}'. Send each in its own request.`;
       outcomes.set(name, new KafkaError('DUPLICATE_RESOURCE', message));
     } else if (!isSupported) {
-      const message = 'The current metadata.version does not support SCRAM';
-      outcomes.set(name, new KafkaError('UNSUPPORTED_VERSION', message));
+      outcomes.set(name, needsMetadataVersion('Storing SCRAM credentials', MetadataVersion.SCRAM));
     } else outcomes.set(name, check() ?? write());
   };
 
@@ -59,22 +61,29 @@ export function alterScramCredentials(
 function invalidDeletion(state: MetadataImage, { name, mechanism }: ScramDeletion): KafkaError | undefined {
   const error = invalidUser(name, mechanism);
   if (error !== undefined || state.scramCredentials.has(scramKey(mechanism, name))) return error;
-  return refusal('RESOURCE_NOT_FOUND', 'Attempt to delete a user credential that does not exist');
+  // Canonical's Kafka operator (the Juju charm) looks for the words after "Cannot" to ignore a repeated deletion.
+  const problem = 'Cannot delete a user credential that does not exist';
+  return refusal('RESOURCE_NOT_FOUND', `${problem}: '${abridged(name)}' has none for ${mechanismOf(mechanism)!.name}.`);
 }
 
 function invalidUpsertion({ name, mechanism, iterations }: ScramUpsertion): KafkaError | undefined {
   const error = invalidUser(name, mechanism);
   if (error !== undefined) return error;
-  if (iterations < mechanismOf(mechanism)!.minIterations) {
-    return refusal('UNACCEPTABLE_CREDENTIAL', 'Too few iterations');
-  }
-  return iterations > MAX_ITERATIONS ? refusal('UNACCEPTABLE_CREDENTIAL', 'Too many iterations') : undefined;
+  const { minIterations } = mechanismOf(mechanism)!;
+  if (iterations >= minIterations && iterations <= MAX_ITERATIONS) return undefined;
+  return refusal(
+    'UNACCEPTABLE_CREDENTIAL',
+    `The credential of '${abridged(name)}' has ${iterations} iterations. Use ${minIterations} to ${MAX_ITERATIONS}.`,
+  );
 }
 
 function invalidUser(name: string, mechanism: number): KafkaError | undefined {
-  if (name === '') return refusal('UNACCEPTABLE_CREDENTIAL', 'Username must not be empty');
+  if (name === '') return refusal('UNACCEPTABLE_CREDENTIAL', 'The SCRAM credential has no user name. Give it one.');
   return mechanismOf(mechanism) === undefined
-    ? refusal('UNSUPPORTED_SASL_MECHANISM', 'Unknown SCRAM mechanism')
+    ? refusal(
+        'UNSUPPORTED_SASL_MECHANISM',
+        `${mechanism} is not a SCRAM mechanism. Use 1 (SCRAM-SHA-256) or 2 (SCRAM-SHA-512).`,
+      )
     : undefined;
 }
 

@@ -7,6 +7,7 @@ import { METADATA_VERSION, MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { type DelegationToken, securityRecords } from '../image/security-records.ts';
+import { needsMetadataVersion } from '../releases.ts';
 import { type Decision, type DecisionPorts, RecordWriter } from './decision.ts';
 
 const RENEWER_PREFIX = 'User:';
@@ -131,7 +132,7 @@ function secretOf(state: MetadataImage, { secretKey }: TokenConfig): string {
     );
   }
   if ((state.features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DELEGATION_TOKENS) {
-    throw new KafkaError('UNSUPPORTED_VERSION', 'The current metadata.version does not support delegation tokens');
+    throw needsMetadataVersion('Using delegation tokens', MetadataVersion.DELEGATION_TOKENS);
   }
   return secretKey;
 }

@@ -3,6 +3,7 @@
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { REMOTE_STORAGE_ENABLE } from '../../config/tiered-storage.ts';
@@ -61,7 +62,7 @@ export function createTopics(
   }
 
   for (const name of repeated) {
-    response.push(failedTopic(name, new KafkaError('INVALID_REQUEST', 'Duplicate topic name.')));
+    response.push(failedTopic(name, new KafkaError('INVALID_REQUEST', listedTwice(name))));
   }
 
   if (records.length > MAX_USER_RECORDS) throw tooManyPartitions();
@@ -119,14 +120,22 @@ function checkPartitionCount(topics: readonly CreatableTopic[], { numPartitions:
 
 function checkNewTopicName(state: MetadataImage, name: string, existing: CollidingNames): void {
   if (isMetadataTopic(name)) {
-    throw new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `The name ${name} is reserved for the cluster's metadata log. Choose another name.`,
+    );
   }
+  // Applications on librdkafka's bindings, and scripts around kafka-topics, look for "already exists".
   if (state.topicsByName.has(name)) throw new KafkaError('TOPIC_ALREADY_EXISTS', `Topic '${name}' already exists.`);
   const invalid = invalidTopicName(name);
   if (invalid !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', invalid);
   const colliding = existing.find(name);
   if (colliding !== undefined) {
-    throw new KafkaError('INVALID_TOPIC_EXCEPTION', `Topic '${name}' collides with existing topic: ${colliding}`);
+    throw new KafkaError(
+      'INVALID_TOPIC_EXCEPTION',
+      `The names of '${name}' and the existing topic '${colliding}' differ only in '.' and '_', ` +
+        'which metric names do not distinguish. Choose another name.',
+    );
   }
 }
 
@@ -148,7 +157,10 @@ function safeMinIsr(
 function newTopicConfigs(state: MetadataImage, config: ControllerConfig, topic: CreatableTopic): MetadataRecord[] {
   const missing = topic.configs.filter(({ value }) => value === null).map(({ name }) => name);
   if (missing.length > 0) {
-    throw new KafkaError('INVALID_CONFIG', `Null value not supported for topic configs: ${missing.join(',')}`);
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `Topic '${topic.name}' has no value for ${abridged(missing.join(', '))}. Give a value, or omit the config.`,
+    );
   }
   const wanted = new Map(topic.configs.map(({ name, value }) => [name, value!]));
   const changes = config.newTopicConfigs?.(topic.name, wanted) ?? wanted;
@@ -158,16 +170,11 @@ function newTopicConfigs(state: MetadataImage, config: ControllerConfig, topic: 
 }
 
 function manualReplicas(state: MetadataImage, topic: CreatableTopic): (readonly number[])[] {
-  if (topic.replicationFactor !== -1) {
+  if (topic.replicationFactor !== -1 || topic.numPartitions !== -1) {
     throw new KafkaError(
       'INVALID_REQUEST',
-      'A manual partition assignment was specified, but replication factor was not set to -1.',
-    );
-  }
-  if (topic.numPartitions !== -1) {
-    throw new KafkaError(
-      'INVALID_REQUEST',
-      'A manual partition assignment was specified, but numPartitions was not set to -1.',
+      `Topic '${topic.name}' has a replica assignment as well as a partition count (${topic.numPartitions}) or a ` +
+        `replication factor (${topic.replicationFactor}). Set both to -1, or omit the assignment.`,
     );
   }
 
@@ -175,10 +182,12 @@ function manualReplicas(state: MetadataImage, topic: CreatableTopic): (readonly 
   let replicationFactor: number | undefined;
   for (const { partitionIndex, brokerIds } of topic.assignments) {
     if (byPartition.has(partitionIndex)) {
-      throw invalidAssignment(`Found multiple manual partition assignments for partition ${partitionIndex}`);
+      throw invalidAssignment(
+        `The assignment of topic '${topic.name}' lists partition ${partitionIndex} more than once. List each partition once.`,
+      );
     }
 
-    checkAssignment(state, brokerIds, replicationFactor);
+    checkAssignment(state, partitionIndex, brokerIds, replicationFactor);
     replicationFactor = brokerIds.length;
     checkActive(state, brokerIds, partitionIndex);
     byPartition.set(partitionIndex, brokerIds);
@@ -186,7 +195,12 @@ function manualReplicas(state: MetadataImage, topic: CreatableTopic): (readonly 
 
   return Array.from({ length: byPartition.size }, (_, partition) => {
     const replicas = byPartition.get(partition);
-    if (replicas === undefined) throw invalidAssignment('partitions should be a consecutive 0-based integer sequence');
+    if (replicas === undefined) {
+      throw invalidAssignment(
+        `The assignment of topic '${topic.name}' skips partition ${partition}. ` +
+          `Number the partitions from 0 to ${byPartition.size - 1}.`,
+      );
+    }
     return replicas;
   });
 }
@@ -201,11 +215,15 @@ function placedReplicas(
   if (replicationFactor < -1 || replicationFactor === 0) {
     throw new KafkaError(
       'INVALID_REPLICATION_FACTOR',
-      'Replication factor must be larger than 0, or -1 to use the default value.',
+      `Topic '${topic.name}' cannot have replication factor ${replicationFactor}. ` +
+        "Use at least 1, or -1 for the cluster's default.",
     );
   }
   if (numPartitions < -1 || numPartitions === 0) {
-    throw new KafkaError('INVALID_PARTITIONS', 'Number of partitions was set to an invalid non-positive value.');
+    throw new KafkaError(
+      'INVALID_PARTITIONS',
+      `Topic '${topic.name}' cannot have ${numPartitions} partitions. Use at least 1, or -1 for the cluster's default.`,
+    );
   }
 
   const count = numPartitions === -1 ? config.numPartitions : numPartitions;
@@ -216,13 +234,11 @@ function placedReplicas(
 
   try {
     const replicas = placeReplicas(state.brokers.values(), count, factor, random);
-    if (!replicas.every((each) => each.some((id) => isActive(state, id)))) {
-      throw new KafkaError('INVALID_REPLICATION_FACTOR', 'All brokers are currently fenced or in controlled shutdown.');
-    }
+    if (!replicas.every((each) => each.some((id) => isActive(state, id)))) throw noLeaderForNewPartition();
     return replicas;
   } catch (failure) {
     const { error, message } = toKafkaError(failure);
-    throw new KafkaError(error, `Unable to replicate the partition ${factor} time(s): ${message}`, { cause: failure });
+    throw new KafkaError(error, `Cannot create topic '${topic.name}'. ${message}`, { cause: failure });
   }
 }
 
@@ -271,8 +287,8 @@ export function deleteTopics(
     topics.flatMap((reference) => ('topicId' in reference ? [reference] : [])),
     ({ topicId }) => topicId,
   );
-  for (const name of names.repeated) refuse(name, ZERO_UUID, 'Duplicate topic name.');
-  for (const id of ids.repeated) refuse(null, id, 'Duplicate topic id.');
+  for (const name of names.repeated) refuse(name, ZERO_UUID, listedTwice(name));
+  for (const id of ids.repeated) refuse(null, id, listedTwice(id));
 
   const found: TopicImage[] = [];
   for (const reference of [...names.once, ...ids.once]) {
@@ -285,7 +301,7 @@ export function deleteTopics(
   const distinct = splitByRepetition(found, ({ id }) => id);
   for (const id of distinct.repeated) {
     const { name } = state.topicsById.get(id)!;
-    refuse(name, id, 'The provided topic name maps to an ID that was already supplied.');
+    refuse(name, id, `The request lists topic '${abridged(name)}' both by name and by ID. Use only one of them.`);
   }
 
   for (const { name, id, partitions } of distinct.once) {
@@ -318,16 +334,15 @@ function checkNothingIsTiered(state: MetadataImage): void {
 
 function resolve(state: MetadataImage, reference: TopicReference): TopicImage | KafkaError {
   if ('name' in reference) {
-    return (
-      state.topicsByName.get(reference.name) ??
-      new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'This server does not host this topic-partition.')
-    );
+    // Aiven's Klaw, among others, looks for the words before the colon to ignore a repeated deletion.
+    const message = `This server does not host this topic: '${abridged(reference.name)}' does not exist.`;
+    return state.topicsByName.get(reference.name) ?? new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message);
   }
   const topic = state.topicsById.get(reference.topicId);
   if (topic !== undefined) return topic;
   return reference.topicId === ZERO_UUID
-    ? new KafkaError('INVALID_REQUEST', 'Neither topic name nor id were specified.')
-    : new KafkaError('UNKNOWN_TOPIC_ID', 'This server does not host this topic ID.');
+    ? new KafkaError('INVALID_REQUEST', 'The request does not identify the topic to delete. Give its name or its ID.')
+    : new KafkaError('UNKNOWN_TOPIC_ID', `There is no topic with the ID ${reference.topicId}.`);
 }
 
 export function createPartitions(
@@ -352,7 +367,7 @@ export function createPartitions(
     }
   }
   for (const name of repeated) {
-    response.push({ name, error: new KafkaError('INVALID_REQUEST', 'Duplicate topic name.') });
+    response.push({ name, error: new KafkaError('INVALID_REQUEST', listedTwice(name)) });
   }
   return { records: request.validateOnly ? [] : records, response };
 }
@@ -368,7 +383,10 @@ function checkAdditionalPartitions(state: MetadataImage, topics: readonly Creata
     additional += Math.max(count - present, 0);
   }
   if (additional <= MAX_USER_RECORDS) return;
-  throw new KafkaError('POLICY_VIOLATION', 'Excessively large number of additional partitions per request.');
+  throw new KafkaError(
+    'POLICY_VIOLATION',
+    `The request adds ${additional} partitions. Add at most ${MAX_USER_RECORDS} per request.`,
+  );
 }
 
 function morePartitions(
@@ -379,15 +397,18 @@ function morePartitions(
 ): MetadataRecord[] {
   const topic = state.topicsByName.get(name);
   if (topic === undefined) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'This server does not host this topic-partition.');
+    throw new KafkaError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `Topic '${abridged(name)}' does not exist. Create it before you add partitions.`,
+    );
   }
 
   const present = topic.partitions.size;
-  if (count === present) throw new KafkaError('INVALID_PARTITIONS', `Topic already has ${present} partition(s).`);
-  if (count < present) {
+  if (count <= present) {
     throw new KafkaError(
       'INVALID_PARTITIONS',
-      `The topic ${name} currently has ${present} partition(s); ${count} would not be an increase.`,
+      `Cannot grow topic '${name}' from ${present} to ${count} partitions. ` +
+        `Request a total above ${present}; partitions cannot be removed.`,
     );
   }
 
@@ -402,26 +423,22 @@ function morePartitions(
   const additional = count - present;
   if (assignments !== null && assignments.length !== additional) {
     throw invalidAssignment(
-      `Attempted to add ${additional} additional partition(s), but only ${assignments.length} assignment(s) were specified.`,
+      `Growing topic '${name}' from ${present} to ${count} partitions needs one replica list per new partition: ` +
+        `${additional}, not ${assignments.length}.`,
     );
   }
 
   const replicationFactor = topic.partitions.get(0)!.replicas.length;
   const replicas =
     assignments?.map(({ brokerIds }, i) => {
-      checkAssignment(state, brokerIds, replicationFactor);
+      checkAssignment(state, present + i, brokerIds, replicationFactor);
       checkActive(state, brokerIds, present + i);
       return brokerIds;
     }) ?? placeReplicas(state.brokers.values(), additional, replicationFactor, random);
 
   const writer = new RecordWriter(state);
   return replicas.map((assigned, i) => {
-    if (!assigned.some((id) => isActive(state, id))) {
-      throw new KafkaError(
-        'INVALID_REPLICATION_FACTOR',
-        `Unable to replicate the partition ${replicationFactor} time(s): All brokers are currently fenced or in controlled shutdown.`,
-      );
-    }
+    if (!assigned.some((id) => isActive(state, id))) throw noLeaderForNewPartition();
     return newPartition(state, writer, topic.id, present + i, assigned, directories);
   });
 }
@@ -429,7 +446,8 @@ function morePartitions(
 function checkActive(state: MetadataImage, brokerIds: readonly number[], partition: number): void {
   if (brokerIds.some((id) => isActive(state, id))) return;
   throw invalidAssignment(
-    `All brokers specified in the manual partition assignment for partition ${partition} are fenced or in controlled shutdown.`,
+    `Partition ${partition} would have no leader, because none of its brokers [${brokerIds.join(', ')}] is running. ` +
+      'Start one, or assign a running broker.',
   );
 }
 
@@ -437,8 +455,23 @@ function failedTopic(name: string, error: KafkaError): CreatedTopic {
   return { name, topicId: ZERO_UUID, error, numPartitions: -1, replicationFactor: -1 };
 }
 
+function listedTwice(topic: string): string {
+  return `The request lists topic '${abridged(topic)}' more than once. List each topic once.`;
+}
+
+function noLeaderForNewPartition(): KafkaError {
+  return new KafkaError(
+    'INVALID_REPLICATION_FACTOR',
+    'A new partition would have no leader, because its brokers are offline or shutting down. Retry when they are running.',
+  );
+}
+
 function tooManyPartitions(): KafkaError {
-  return new KafkaError('POLICY_VIOLATION', 'Excessively large number of partitions per request.');
+  return new KafkaError(
+    'POLICY_VIOLATION',
+    `The request creates more than ${MAX_USER_RECORDS} topics, partitions and configs in total. ` +
+      'Create fewer at a time, and add partitions afterwards.',
+  );
 }
 
 /** Splits `items` into those with a unique name and the set of duplicated names. */

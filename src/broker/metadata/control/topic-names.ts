@@ -8,23 +8,19 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { systemTopicNames } from '../../../common/config/system-topics.ts';
 
 const MAX_NAME = 249;
-const LEGAL = /^[a-zA-Z0-9._-]+$/;
+const ILLEGAL = /[^a-zA-Z0-9._-]/u;
 const COLLIDING = /[._]/;
 
 /** Returns the reason why `name` is not a valid topic name, or undefined if it is valid. */
 export function invalidTopicName(name: string): string | undefined {
-  const reason = reasonAgainst(name);
-  return reason === undefined ? undefined : `Topic name is invalid: ${reason}`;
-}
-
-function reasonAgainst(name: string): string | undefined {
-  if (name === '') return 'the empty string is not allowed';
-  if (name === '.' || name === '..') return `'${name}' is not allowed`;
+  if (name === '') return 'The topic name is empty. Give the topic a name.';
+  if (name === '.' || name === '..') return `A topic cannot be named '${name}'. Choose another name.`;
   if (name.length > MAX_NAME) {
-    return `the length of '${name}' is longer than the max allowed length ${MAX_NAME}`;
+    return `The topic name '${name.slice(0, 40)}…' has ${name.length} characters. Shorten it to at most ${MAX_NAME}.`;
   }
-  if (LEGAL.test(name)) return undefined;
-  return `'${name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'`;
+  const illegal = ILLEGAL.exec(name)?.[0];
+  if (illegal === undefined) return undefined;
+  return `The topic name '${name}' contains ${JSON.stringify(illegal)}. Use only a-z, A-Z, 0-9, '.', '_' and '-'.`;
 }
 
 /**
@@ -80,7 +76,8 @@ export class CaseTwins {
     if (twin === name) return;
     throw new KafkaError(
       'INVALID_TOPIC_EXCEPTION',
-      `Topic '${name}' collides with existing topic: ${twin}. The names differ only in case, and the log directory is on a case-insensitive disk. Use '${twin}', or choose another name.`,
+      `The names of '${name}' and the existing topic '${twin}' differ only in case, ` +
+        `and the log directory is on a case-insensitive disk. Use '${twin}', or choose another name.`,
     );
   }
 }

@@ -62,21 +62,20 @@ export async function formatDirectories(options: FormatOptions): Promise<string[
   const clusterId = agreedClusterId(options, found) ?? options.newClusterId ?? randomUuid(random);
   const [formatted] = found.keys();
   if (formatted !== undefined && !options.ignoreFormatted) {
-    throw new DirectoryError(
-      `Log directory ${formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
-    );
+    // The start scripts of Apache's and Confluent's images look for "already formatted", here and below.
+    throw new DirectoryError(`${formatted} is already formatted. Add --ignore-formatted to keep it as it is.`);
   }
 
   const missing = paths.filter((path) => !found.has(path));
-  if (missing.length === 0) return ['All of the log directories are already formatted.'];
+  if (missing.length === 0) return ['Nothing to do: every log directory is already formatted.'];
   await checkMetadataLog(fs, paths, { metadataLogDir, joins: async () => quorum.kind === 'join' }, found);
 
   const levels = newClusterFeatures(options.metadataVersion, options.features);
   const isDynamic = quorum.kind !== 'static';
   if (isDynamic && levels.get(KRAFT_VERSION) === 0 && options.features.has(KRAFT_VERSION)) {
     throw new FeatureLevelError(
-      `Cannot set ${KRAFT_VERSION} to 0 if one of the flags --standalone, --initial-controllers, or --no-initial-controllers is used. ` +
-        `For dynamic controllers support, try removing the --feature flag for ${KRAFT_VERSION}.`,
+      `--feature ${KRAFT_VERSION}=0 means a static quorum, but this node has no controller.quorum.voters. ` +
+        'Set that config, or omit the feature.',
     );
   }
 
@@ -101,7 +100,7 @@ export async function formatDirectories(options: FormatOptions): Promise<string[
   }
 
   const version = metadataVersionName(levels.get(METADATA_VERSION)!);
-  const lines = found.size === 0 ? [] : ['Some of the log directories are already formatted.'];
+  const lines = [...found.keys()].map((path) => `Skipping ${path}, which is already formatted.`);
   const kind = (path: string) => (path === metadataLogDir ? describeQuorum(quorum) : 'data directory');
   return [...lines, ...missing.map((path) => `Formatting ${kind(path)} ${path} with metadata.version ${version}.`)];
 }

@@ -6,6 +6,7 @@
 import { QuotaMatchType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import type { RecordOf } from './records.ts';
 
 export const QuotaEntityType = { USER: 'user', CLIENT_ID: 'client-id', IP: 'ip' } as const;
@@ -64,19 +65,20 @@ export function matchingQuotas(quotas: Iterable<ClientQuotas>, { components, str
   /** The requested name for each entity type; undefined matches any name. */
   const wanted = new Map<string, string | null | undefined>();
   for (const { entityType, matchType, match } of components) {
-    if (entityType === '') throw invalid('Invalid empty entity type.');
+    if (entityType === '') throw invalid('The quota filter has an empty entity type. Use user, client-id or ip.');
     if (wanted.has(entityType)) {
-      throw invalid(`Entity type ${entityType} cannot appear more than once in the filter.`);
+      throw invalid(`The quota filter has two components for ${entityType}. Keep one.`);
     }
     if (!Object.values<string>(QuotaEntityType).includes(entityType)) {
-      throw new KafkaError('UNSUPPORTED_VERSION', `Unsupported entity type ${entityType}`);
+      throw new KafkaError(
+        'UNSUPPORTED_VERSION',
+        `'${abridged(entityType)}' is not a quota entity type. Use user, client-id or ip.`,
+      );
     }
     wanted.set(entityType, wantedName(matchType, match));
   }
   if (wanted.has(QuotaEntityType.IP) && wanted.size > 1) {
-    throw invalid(
-      'Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.',
-    );
+    throw invalid('The quota filter mixes ip with another entity type. Describe ip quotas separately.');
   }
   return [...quotas].filter(({ entity }) => {
     if (strict && entity.size !== wanted.size) return false;
@@ -90,16 +92,28 @@ export function matchingQuotas(quotas: Iterable<ClientQuotas>, { components, str
 function wantedName(matchType: number, match: string | null): string | null | undefined {
   switch (matchType) {
     case QuotaMatchType.EXACT:
-      if (match === null) throw invalid('Request specified MATCH_TYPE_EXACT, but set match string to null.');
+      if (match === null) {
+        throw invalid('The quota filter asks for an exact match without a name. Give the name to match.');
+      }
       return match;
     case QuotaMatchType.DEFAULT:
-      if (match !== null) throw invalid('Request specified MATCH_TYPE_DEFAULT, but also specified a match string.');
+      if (match !== null) {
+        throw invalid(
+          `The quota filter asks for the default entity, but also names '${abridged(match)}'. Omit the name.`,
+        );
+      }
       return null;
     case QuotaMatchType.SPECIFIED:
-      if (match !== null) throw invalid('Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.');
+      if (match !== null) {
+        throw invalid(
+          `The quota filter asks for all named entities, but also names '${abridged(match)}'. Omit the name.`,
+        );
+      }
       return undefined;
     default:
-      throw invalid(`Unknown match type ${matchType}`);
+      throw invalid(
+        `${matchType} is not a match type of quota filters. Use 0 (exact name), 1 (default) or 2 (any name).`,
+      );
   }
 }
 

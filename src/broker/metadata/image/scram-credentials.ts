@@ -1,6 +1,8 @@
 /** SCRAM credentials (KIP-554) used to verify passwords, keyed by mechanism and user. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 
 export interface ScramCredential {
   readonly user: string;
@@ -39,12 +41,12 @@ export function describeScramUsers(
   for (const user of asked) times.set(user, (times.get(user) ?? 0) + 1);
   return Array.from(times, ([user, count]) => {
     if (count > 1) {
-      const message = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
+      const message = `The request lists user '${abridged(user)}' more than once. List each user once.`;
       return { user, error: new KafkaError('DUPLICATE_RESOURCE', message), credentials: [] };
     }
     const found = scramMechanisms.flatMap(({ type }) => credentials.get(scramKey(type, user)) ?? []);
     if (found.length > 0) return { user, error: null, credentials: found };
-    const message = `Attempt to describe a user credential that does not exist: ${user}`;
+    const message = `User '${abridged(user)}' has no SCRAM credentials.`;
     return { user, error: new KafkaError('RESOURCE_NOT_FOUND', message), credentials: [] };
   });
 }

@@ -125,7 +125,10 @@ export class RequestQuota {
   mutate(partitions: number, isStrict: boolean): void {
     if (isStrict) {
       if (this.mayMutate(partitions)) return;
-      throw new KafkaError('THROTTLING_QUOTA_EXCEEDED', 'The throttling quota has been exceeded.');
+      throw new KafkaError(
+        'THROTTLING_QUOTA_EXCEEDED',
+        'This client has used up its controller_mutation_rate quota. Retry after the throttle time.',
+      );
     }
     const budget = this.#budgets.budgetOf('controller_mutation_rate', this.#client);
     if (budget !== undefined) this.#throttle(budget, budget.takeTokens(partitions, this.#now()));

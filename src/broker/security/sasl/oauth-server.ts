@@ -1,3 +1,4 @@
+import { abridged } from '../../../common/collections/wording.ts';
 import {
   type SaslExchange,
   SaslFailure,
@@ -58,7 +59,7 @@ export class OAuthServer implements SaslExchange {
     const isEnded = pairs.pop() === '' && pairs.pop() === '';
     const token = AUTH.exec(pairs.findLast((pair) => pair.startsWith('auth=')) ?? '')?.groups?.token;
     if (parts === null || !isEnded || !pairs.every((pair) => PAIR.test(pair)) || token === undefined) {
-      throw new SaslFailure('Invalid OAUTHBEARER client first message');
+      throw new SaslFailure("the client's first message is not a valid OAUTHBEARER message");
     }
     return this.#verify(token, parts.groups?.authorizationId);
   }
@@ -70,8 +71,8 @@ export class OAuthServer implements SaslExchange {
       if (authorizationId === undefined || authorizationId === name) return { challenge: NO_CHALLENGE, identity };
       throw new SaslFailure('the authorization ID does not match the token principal', {
         toClient:
-          `Authentication failed: Client requested an authorization id (${authorizationId}) that is different from the ` +
-          `token's principal name (${name})`,
+          `Authentication failed: the token is for ${name}, who cannot act as ${abridged(authorizationId)}. ` +
+          'Omit the authorization ID.',
       });
     } catch (failure) {
       if (!(failure instanceof InvalidToken)) throw failure;

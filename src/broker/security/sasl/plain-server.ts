@@ -16,16 +16,20 @@ export class PlainServer implements SaslExchange {
   step(token: Buffer): SaslStep {
     const parts = token.toString('utf8').split('\0', 4);
     const [authorizationId = '', username = '', password = ''] = parts;
-    if (parts.length !== 3) throw refused(`Invalid SASL/PLAIN response: expected 3 tokens, got ${parts.length}`);
-    if (username === '') throw refused('Authentication failed: username not specified');
-    if (password === '') throw refused('Authentication failed: password not specified');
+    if (parts.length !== 3) {
+      throw refused(
+        `Authentication failed: a PLAIN message needs 3 fields separated by NUL bytes, not ${parts.length}`,
+      );
+    }
+    if (username === '') throw refused('Authentication failed: the username is empty');
+    if (password === '') throw refused('Authentication failed: the password is empty');
     // Compare the passwords even if the user does not exist, so that response times do not reveal which users exist.
     const expected = this.#users.get(username);
     if (!isEqual(password, expected ?? '') || expected === undefined) {
       throw refused('Authentication failed: Invalid username or password');
     }
     if (authorizationId !== '' && authorizationId !== username) {
-      throw refused('Authentication failed: Client requested an authorization id that is different from username');
+      throw refused('Authentication failed: a user cannot act as another. Omit the authorization ID.');
     }
     const principal: Principal = { type: USER, name: username, tokenAuthenticated: false };
     return { challenge: NO_CHALLENGE, identity: { principal, expiresAtMs: null } };

@@ -85,7 +85,7 @@ export class ScramServer implements SaslExchange {
     const name = plainName(match.name!);
     const { verifier, identity } = isTokenAuth(match.extensions!) ? this.#token(name) : this.#user(name);
     if (match.authorizationId !== undefined && plainName(match.authorizationId) !== name) {
-      const message = 'Authentication failed: Client requested an authorization id that is different from username';
+      const message = 'Authentication failed: a user cannot act as another. Omit the authorization ID.';
       throw new SaslFailure(message, { toClient: message });
     }
     if (verifier.iterations < this.#mechanism.minIterations) {

@@ -147,8 +147,8 @@ export class SaslSession {
     if (this.#state !== 'AUTHENTICATE') return null;
     if (version > 0) this.#knowsReauth = true;
     const invalid =
-      `Authentication failed during ${this.#principal === null ? 'authentication' : 're-authentication'} due to ` +
-      `invalid credentials with SASL mechanism ${this.#mechanism!.name}`;
+      `${this.#principal === null ? 'Authentication' : 'Re-authentication'} failed: invalid credentials. ` +
+      `Check the client's ${this.#mechanism!.name} username and password, or its token.`;
     return this.#step(token, (outcome): AuthenticateResult => {
       if (outcome instanceof SaslFailure) {
         const errorCode = ErrorCode.SASL_AUTHENTICATION_FAILED;
@@ -193,7 +193,10 @@ export class SaslSession {
   #complete({ principal, expiresAtMs }: SaslIdentity): number {
     const before = this.#principal;
     if (before !== null && principalName(before) !== principalName(principal)) {
-      const message = `Cannot change principals during re-authentication from ${dotted(before)}: ${dotted(principal)}`;
+      // KafkaJS applications look for the words before the colon in `restartOnFailure`, to reconnect as the new principal.
+      const message =
+        'Cannot change principals during re-authentication: ' +
+        `this connection belongs to ${principalName(before)}. Open a new one for ${principalName(principal)}.`;
       throw new SaslFailure(message, { toClient: message });
     }
     const { name, maxReauthMs } = this.#mechanism!;
@@ -244,8 +247,4 @@ export class SaslSession {
 function endOf(lifetimeMs: number | null, nowMs: number): number | null {
   if (lifetimeMs === null) return null;
   return lifetimeMs === 0 ? Number.NEGATIVE_INFINITY : nowMs + lifetimeMs;
-}
-
-function dotted({ type, name }: Principal): string {
-  return `${type}.${name}`;
 }

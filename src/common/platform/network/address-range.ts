@@ -9,7 +9,7 @@ export interface AddressRange {
   readonly prefixBits: number;
 }
 
-/** Parses a range in CIDR notation. If the text is invalid, returns the error message that Apache Kafka would give. */
+/** Parses a range in CIDR notation. If the text is invalid, returns what is wrong with it. */
 export function parseAddressRange(text: string): AddressRange | string {
   return text.includes(':') ? parseV6(text) : parseV4(text);
 }
@@ -26,10 +26,10 @@ export function isInRange(address: string, range: AddressRange): boolean {
 
 function parseV4(text: string): AddressRange | string {
   const parts = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})\/(\d{1,2})$/.exec(text)?.slice(1).map(Number);
-  if (parts === undefined) return `Could not parse [${text}]`;
+  if (parts === undefined) return 'expected a form like 10.0.0.0/8';
   for (const [index, value] of parts.entries()) {
     const highest = index < 4 ? 255 : 32;
-    if (value > highest) return `Value [${value}] not in range [0,${highest}]`;
+    if (value > highest) return `${value} is above ${highest}`;
   }
   return { address: Buffer.from(parts.slice(0, 4)), prefixBits: parts[4]! };
 }
@@ -38,14 +38,11 @@ function parseV6(text: string): AddressRange | string {
   const [address = ''] = text.split('/', 1);
   const digits = text.slice(address.length + 1);
   const prefixBits = /^[+-]?\d{1,9}$/.test(digits) ? Number(digits) : Number.NaN;
-  if (Number.isNaN(prefixBits)) return `Could not parse [${text}] - invalid prefix length`;
-  if (prefixBits < 0 || prefixBits > 128) {
-    return `Could not parse [${text}] - prefix length must be between 0 and 128`;
-  }
+  if (Number.isNaN(prefixBits) || prefixBits < 0 || prefixBits > 128) return 'expected 0 to 128 after the slash';
   // Strip brackets and leading zeros first, because Java accepts both in an IPv6 address.
   const bare = address.replace(/^\[(.+)\]$/, '$1').replace(/\b0+(?=[\da-f])/gi, '');
-  if (!isAddress(bare)) return `Could not parse [${address}]`;
+  if (!isAddress(bare)) return 'expected a form like 2001:db8::/32';
   const whole = javaAddress(bare);
   const isV4 = !whole.includes(':') || whole.startsWith('0:0:0:0:0:ffff:');
-  return isV4 ? `Could not parse [${address}] - not an IPv6 address` : { address: addressBytes(whole), prefixBits };
+  return isV4 ? 'write an IPv4 range in a form like 10.0.0.0/8' : { address: addressBytes(whole), prefixBits };
 }

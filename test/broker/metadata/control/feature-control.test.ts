@@ -37,25 +37,25 @@ function refusal(controllers: Record<string, number>, broker = NEW): string | un
     updateFeatures(cluster.state, STATIC_QUORUM, { updates, validateOnly: false });
     return undefined;
   } catch (failure) {
-    return String(failure).split('metadata.version. ')[1];
+    return String(failure).replace(/.*metadata\.version to level \d+: (.*?)\. .*/, '$1');
   }
 }
 
 it.each([
   ['accepted if all nodes support it', { 1: NEW, 2: NEW }, NEW, undefined],
-  ['rejected if a broker does not support it', { 1: NEW, 2: NEW }, OLD, 'Broker 5 only supports versions 7-30'],
+  ['rejected if a broker does not support it', { 1: NEW, 2: NEW }, OLD, 'broker 5 supports levels 7 to 30'],
   [
     'rejected if another controller does not support it',
     { 1: NEW, 2: OLD },
     NEW,
-    'Controller 2 only supports versions 7-30',
+    'controller 2 supports levels 7 to 30',
   ],
   ['accepted if only the active controller’s registration is outdated', { 1: OLD, 2: NEW }, NEW, undefined],
   [
     'rejected if a voter has never registered',
     { 1: NEW },
     NEW,
-    'controller 2 has not registered, and may not support this feature',
+    'the levels that controller 2 supports are unknown until it registers',
   ],
 ])('a feature upgrade is %s', (_, controllers, broker, reason) => expect(refusal(controllers, broker)).toBe(reason));
 

@@ -29,7 +29,8 @@ function place(brokers: readonly BrokerRegistration[], partitions: number, facto
   return placed;
 }
 
-const refusal = (message: string) => expect.objectContaining({ error: 'INVALID_REPLICATION_FACTOR', message });
+const refusal = (message: RegExp) =>
+  expect.objectContaining({ error: 'INVALID_REPLICATION_FACTOR', message: expect.stringMatching(message) });
 
 describe('replicas', () => {
   it('are placed on brokers round-robin', () => {
@@ -99,14 +100,8 @@ describe('replicas', () => {
   });
 
   it('can be placed only if there are enough brokers and at least one is unfenced', () => {
-    expect(() => place([broker(10), broker(11)], 1, 3, [])).toThrow(
-      refusal(
-        'The target replication factor of 3 cannot be reached because only 2 broker(s) are registered or some brokers have all their log directories cordoned.',
-      ),
-    );
-    expect(() => place([broker(10, { fenced })], 1, 1, [])).toThrow(
-      refusal('All brokers are currently fenced, or have all their log directories cordoned.'),
-    );
+    expect(() => place([broker(10), broker(11)], 1, 3, [])).toThrow(refusal(/factor 3 .*only 2 /));
+    expect(() => place([broker(10, { fenced })], 1, 1, [])).toThrow(refusal(/No running broker/));
   });
 
   it('are not placed on a broker that is shutting down or whose directories are all cordoned', () => {

@@ -20,23 +20,21 @@ describe('PLAIN server', () => {
     expect(message.split('\0')[1]).toBe(identity?.principal.name);
   });
 
-  // Clients see these error messages, which match those of Apache Kafka's PlainSaslServer.
+  // Clients see these error messages. Apache Kafka's PlainSaslServer rejects the same cases.
   test.each([
-    ['', 'Invalid SASL/PLAIN response: expected 3 tokens, got 1'],
-    ['alice\0secret', 'Invalid SASL/PLAIN response: expected 3 tokens, got 2'],
-    ['\0alice\0secret\0', 'Invalid SASL/PLAIN response: expected 3 tokens, got 4'],
-    ['\0\0\0\0\0\0', 'Invalid SASL/PLAIN response: expected 3 tokens, got 4'],
-    ['\0\0secret', 'Authentication failed: username not specified'],
-    ['\0alice\0', 'Authentication failed: password not specified'],
-    ['\0alice\0Secret', 'Authentication failed: Invalid username or password'],
-    ['\0alice\0secret ', 'Authentication failed: Invalid username or password'],
-    ['\0bob\0secret', 'Authentication failed: Invalid username or password'],
-    ['\0__proto__\0secret', 'Authentication failed: Invalid username or password'],
-    [
-      'bob\0alice\0secret',
-      'Authentication failed: Client requested an authorization id that is different from username',
-    ],
-  ])('rejects the message %j', (message, reason) => {
+    ['', /3 fields.*not 1/],
+    ['alice\0secret', /3 fields.*not 2/],
+    ['\0alice\0secret\0', /3 fields.*not 4/],
+    ['\0\0\0\0\0\0', /3 fields.*not 4/],
+    ['\0\0secret', /username is empty/],
+    ['\0alice\0', /password is empty/],
+    ['\0alice\0Secret', /^Authentication failed: Invalid username or password$/],
+    ['\0alice\0secret ', /^Authentication failed: Invalid username or password$/],
+    ['\0bob\0secret', /^Authentication failed: Invalid username or password$/],
+    ['\0__proto__\0secret', /^Authentication failed: Invalid username or password$/],
+    ['bob\0alice\0secret', /authorization ID/],
+  ])('rejects the message %j', (message, pattern) => {
+    const reason = expect.stringMatching(pattern);
     expect(() => say(message)).toThrow(
       expect.objectContaining({ name: 'SaslFailure', message: reason, toClient: reason }),
     );

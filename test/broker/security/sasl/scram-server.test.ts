@@ -110,7 +110,7 @@ describe('SCRAM server', () => {
     ['n,,n=user,r=n\n', 'first message'],
     ['y,,n=user,r=n', 'first message'],
     ['p=tls-unique,,n=user,r=n', 'first message'],
-    ['n,a=admin,n=user,r=n', 'authorization id that is different'],
+    ['n,a=admin,n=user,r=n', 'authorization ID'],
     ['n,,n=weak,r=n', 'too few iterations'],
   ])('rejects the client-first message %j', (message, reason) => {
     const weak = verifierOf(SHA_256, 'password', Buffer.from('salt'), 4095);

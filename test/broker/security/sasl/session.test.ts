@@ -73,7 +73,7 @@ describe('a SASL session', () => {
     expect(begin().login('told')).toMatchObject({ errorCode: 58, errorMessage: 'no' });
     expect(begin().login('guess')).toMatchObject({
       errorCode: 58,
-      errorMessage: 'Authentication failed during authentication due to invalid credentials with SASL mechanism A',
+      errorMessage: expect.stringMatching(/^Authentication failed: invalid credentials.* A /),
     });
     const { session, clock, login, authenticate } = begin(1000);
     await login();
@@ -81,7 +81,7 @@ describe('a SASL session', () => {
     session.beginReauthentication();
     session.handshake('A', 1);
     expect(authenticate('guess')).toMatchObject({
-      errorMessage: 'Authentication failed during re-authentication due to invalid credentials with SASL mechanism A',
+      errorMessage: expect.stringMatching(/^Re-authentication failed: invalid credentials.* A /),
     });
   });
 
