@@ -115,7 +115,7 @@ export class KRaftNode {
     return this.#core.epoch;
   }
 
-  /** The ID of the current leader, or −1 if it is unknown. */
+  /** −1 while this node knows of no leader. */
   get leaderId(): number {
     return this.#core.leaderId;
   }

@@ -20,7 +20,7 @@ export const groupKeys = {
     default: '1000',
     valid: '[0,...]',
     update: 'cluster-wide',
-    description: 'The minimum time between assignment updates for a consumer group.',
+    description: 'How long a consumer group waits after one assignment before it computes the next.',
   },
   'group.consumer.assignor.offload.enable': {
     type: 'BOOLEAN',

@@ -20,7 +20,7 @@ export const topicKeys = {
     default: '-1',
     valid: '[1,...,9] or -1',
     brokerKeys: ['compression.gzip.level'],
-    description: 'The compression level to use if compression.type is gzip.',
+    description: 'With compression.type=gzip, a higher level saves space and costs CPU time.',
   },
   'compression.lz4.level': {
     type: 'INT',
@@ -42,7 +42,7 @@ export const topicKeys = {
     default: '3',
     valid: '[-131072,...,22]',
     brokerKeys: ['compression.zstd.level'],
-    description: 'The compression level to use if compression.type is zstd.',
+    description: 'With compression.type=zstd, a higher level saves space and costs CPU time.',
   },
   'delete.retention.ms': {
     type: 'LONG',
