@@ -3,6 +3,7 @@
  * of its preview.
  */
 import { partitionName } from '../../protocol/topic-partition.ts';
+import { adviceLine } from '../../src/common/collections/advice.ts';
 import type { Json } from '../api/operations.ts';
 import { patch, post, put } from '../api/request.ts';
 import { parseConfigs } from '../format/configs.ts';
@@ -90,7 +91,7 @@ function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], fi
       ...logDirs.map((move) => `${partitionName(move)} moves to ${move.path} on broker ${move.broker}`),
       ...steps,
     ],
-    warnings: findings.map(({ text, advice = '' }) => `${text}. ${advice}`),
+    warnings: findings.map(({ text, advice = '', commands = [] }) => `${text}. ${adviceLine({ advice, commands })}`),
     moves,
   };
 }

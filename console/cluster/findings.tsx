@@ -6,16 +6,7 @@ import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
-
-/** Matches a CLI command in the broker's advice, up to the end of the sentence or clause. */
-const COMMAND = /((?:npx samsa-kafka|samsa|kafka-[a-z-]+)(?: (?!finds )[\w=:.-]*\w)*)/;
-
-/**
- * Renders one part of a text that was split on `COMMAND`. The parts at odd indexes are commands, and are shown as code.
- */
-function withCode(part: string, at: number) {
-  return at % 2 === 0 ? part : <code key={at}>{part}</code>;
-}
+import { SuggestedCommands } from '../parts/suggested-commands.tsx';
 
 interface FindingsProps {
   readonly cluster: Cluster;
@@ -38,14 +29,15 @@ export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsPr
   };
   return (
     <section className="findings" aria-label="Health" aria-live="polite">
-      {failing.map(({ status, text, advice, isConsequence }) => (
+      {failing.map(({ status, text, advice, commands = [], isConsequence }) => (
         <div key={text} className={`finding ${status}${isConsequence ? ' consequence' : ''}`}>
           <span role="img" aria-label={isConsequence ? `resulting ${status}` : status}>
             {warningIcon}
           </span>
           <div>
             <p className="sentence">{text}</p>
-            {advice !== undefined && <p className="muted">{advice.split(COMMAND).map(withCode)}</p>}
+            {advice !== undefined && <p className="muted">{advice}</p>}
+            <SuggestedCommands commands={commands} />
           </div>
         </div>
       ))}

@@ -1,4 +1,5 @@
 import { createContext, Fragment, useContext, useState } from 'react';
+import type { FindingAction } from '../../protocol/samsa/advice.ts';
 import { isOrdinary } from '../../protocol/samsa/finding-codes.ts';
 import { groupBy } from '../../src/common/collections/get-or-insert.ts';
 import { type ApplicationFinding, listFindings } from '../api/diagnostics.ts';
@@ -7,7 +8,7 @@ import { type LoadState, useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { FindingCard } from './finding-card.tsx';
-import { SkipRecord, type StuckRecord } from './skip-record.tsx';
+import { SkipRecord } from './skip-record.tsx';
 import { TITLES, worstFirst } from './titles.ts';
 
 const REFRESH_MS = 3000;
@@ -84,7 +85,7 @@ interface ApplicationFindingsProps {
 /** Lists likely mistakes in applications, each with its fix and a link to the record that it concerns. */
 export function ApplicationFindings({ findings }: ApplicationFindingsProps) {
   // The dialog outlives its finding, which may clear when the user stops the consumer.
-  const [skipping, setSkipping] = useState<StuckRecord>();
+  const [skipping, setSkipping] = useState<FindingAction>();
   if (findings.length === 0 && skipping === undefined) return null;
   const card = (each: ApplicationFinding) => <FindingCard key={keyOf(each)} finding={each} onSkip={setSkipping} />;
   // Some findings repeat for each partition, and would push the rest of the page off the screen.

@@ -1,4 +1,5 @@
 import { Modal } from '@mantine/core';
+import type { FindingAction } from '../../protocol/samsa/advice.ts';
 import { describeGroup, resetOffsets } from '../api/groups.ts';
 import { idOf, readMessage } from '../api/messages.ts';
 import { notify } from '../app/notices.tsx';
@@ -11,21 +12,14 @@ import { DataContent } from '../topic/data-content.tsx';
 
 const REFRESH_MS = 1000;
 
-export interface StuckRecord {
-  readonly group: string;
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-}
-
 interface SkipRecordProps {
-  readonly record: StuckRecord;
+  readonly record: FindingAction;
   readonly onClose: () => void;
 }
 
 /** Shows the record that a group is stuck on, and asks before it moves that partition past it. */
 export function SkipRecord({ record, onClose }: SkipRecordProps) {
-  const { group, topic, partition, offset } = record;
+  const { groupId: group, topic, partition, offset } = record;
   const id = idOf(record);
   const message = useLoaded(`stuck record ${topic} ${id}`, (signal) => readMessage(topic, id, signal));
   const members =

@@ -25,8 +25,10 @@ for await (const _ of setInterval(500)) {
   const customer = oneOf('ada', 'bob', 'eve');
   await broker.produce('orders', { key: customer, value: order }, { valueSchema: { subject: 'orders-value' } });
 
-  for (const { code, text, advice } of await broker.findings()) {
-    if (!printed.has(code)) console.log(`\n${text}\n${advice}`);
+  for (const { code, text, advice, commands } of await broker.findings()) {
+    if (printed.has(code)) continue;
+    console.log(`\n${text}\n${advice}`);
+    for (const { description, command } of commands) console.log(`${description}: ${command}`);
     printed.add(code);
   }
 }

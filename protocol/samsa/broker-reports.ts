@@ -1,4 +1,5 @@
 /** The status reports of a broker. Its parts add them to `StatusReports`, and DescribeBrokerStatus returns them. */
+import type { Advice } from './advice.ts';
 
 export interface BrokerReports {
   /** The status of automatic balancing. Null except on the broker that runs the balancer. */
@@ -68,11 +69,9 @@ interface ThrottledClient {
 }
 
 /** A health check result, shown with the same wording by `samsa doctor`, `samsa cluster` and the console. */
-export interface Finding {
+export interface Finding extends Partial<Advice> {
   readonly status: 'ok' | 'warning' | 'problem';
   readonly text: string;
-  /** How to fix the problem. */
-  readonly advice?: string;
   /** The affected topics, in machine-readable form. */
   readonly topics?: readonly string[];
   /** Identifies a root cause, such as `brokers-down`. Findings with the same cause are listed together. */

@@ -1,5 +1,7 @@
 /** What a Samsa broker reports about the applications that use it (ADR 0135). `schema/` has the wire formats. */
+
 import type { ErrorName } from '../errors.ts';
+import type { FindingAction, SuggestedCommand } from './advice.ts';
 import { FINDING_CODES, type FindingCode } from './finding-codes.ts';
 
 export { FINDING_CODES, type FindingCode };
@@ -16,6 +18,10 @@ export interface ApplicationFinding {
   readonly text: string;
   /** The fix, in the config names of the client's library. */
   readonly advice: string;
+  /** The commands that go with the advice, in the order in which to consider them. */
+  readonly commands: readonly SuggestedCommand[];
+  /** The fix that the console offers as a button. */
+  readonly action: FindingAction | null;
   readonly clientId: string | null;
   readonly library: string | null;
   readonly groupId: string | null;

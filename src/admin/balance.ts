@@ -3,6 +3,7 @@
 import type { Finding } from '../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
+import { suggest } from '../common/collections/advice.ts';
 import { count } from '../common/collections/wording.ts';
 import type { Layout, Move } from './balancer/layout.ts';
 import { planBalance } from './balancer/plan.ts';
@@ -65,7 +66,8 @@ export async function previewBalance(
   );
   if (waiting.length > 0) {
     const text = `skipped ${count(waiting.length, 'partition')} with a reassignment in progress or replicas out of sync`;
-    warn(text, 'Run `samsa cluster` for details.');
+    const advice = 'Balance again once they have caught up.';
+    findings.push({ status: 'warning', text, advice, commands: [suggest('See the details', 'samsa cluster')] });
   }
 
   for (const { id, state, isClosed, availableBytes } of layout.brokers) {

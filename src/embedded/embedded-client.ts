@@ -399,7 +399,7 @@ export abstract class EmbeddedClient {
 
   #runnable<F extends Detection>(findings: readonly F[]): F[] {
     const invocation = { env: process.env, address: this.addresses[0] };
-    return findings.map((each) => ({ ...each, advice: withRunnableCommands(each.advice, invocation) }));
+    return findings.map((each) => withRunnableCommands(each, invocation));
   }
 
   /** The clients that are connected, or were within the last minute. */

@@ -1,4 +1,5 @@
 /** Puts findings into the messages of failed tests. */
+
 import {
   type ApplicationFinding,
   type ConnectedClient,
@@ -8,6 +9,7 @@ import {
 import { partitionName } from '../../protocol/topic-partition.ts';
 import { type Detection, type Stop, showAndSkip, showRecord } from '../broker/diagnostics/detectors/detector.ts';
 import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
+import { commandLines } from '../common/collections/advice.ts';
 import { didYouMean } from '../common/collections/closest-name.ts';
 import { parseRecordJson } from '../common/collections/untrusted-json.ts';
 
@@ -30,10 +32,15 @@ export const FINAL_CODES: ReadonlySet<FindingCode> = new Set([
   'missing-codec',
 ] as const);
 
-type Listed = Pick<ApplicationFinding, 'code' | 'status' | 'text' | 'advice'>;
+type Listed = Pick<ApplicationFinding, 'code' | 'status' | 'text' | 'advice' | 'commands'>;
+
+function render(finding: Listed): string {
+  const { status, code, text, advice } = finding;
+  return [`${status} (${code}): ${text} ${advice}`, ...commandLines(finding)].join('\n  ');
+}
 
 export function listFindings(findings: readonly Listed[], limit = MAX_LISTED): string[] {
-  const lines = findings.map(({ status, code, text, advice }) => `${status} (${code}): ${text} ${advice}`);
+  const lines = findings.map(render);
   return lines.length <= limit ? lines : [...lines.slice(0, limit), `and ${lines.length - limit} more findings`];
 }
 
@@ -82,10 +89,16 @@ export function malformedRecord(
 
 export function withMalformedRecord(finding: Detection, stop: Stop, { offset, fault }: Malformed): Detection {
   const text = `${finding.text} In ${partitionName(stop)}, the record at offset ${offset} ${fault}.`;
-  const committed = `The group has already committed that record. See it with: ${showRecord(stop, offset)}`;
-  const remedy = offset < stop.offset ? committed : showAndSkip(finding.groupId!, stop, offset);
-  const advice = `Catch errors in the handler. If it already does, wait for its commit before you stop it. ${remedy}`;
-  return { ...finding, status: 'warning', text, advice };
+  const advice = 'Catch errors in the handler. If it already does, wait for its commit before you stop it.';
+  const remedy =
+    offset < stop.offset
+      ? {
+          advice: `${advice} The group has already committed that record.`,
+          commands: [showRecord('See the record', stop, offset)],
+          action: null,
+        }
+      : { advice, ...showAndSkip(finding.groupId!, stop, offset) };
+  return { ...finding, status: 'warning', text, ...remedy };
 }
 
 function fieldsOf(value: Buffer | null): string[] | undefined {

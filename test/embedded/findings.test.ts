@@ -55,9 +55,9 @@ const crashOnBad: EachMessageHandler = async ({ message }) => {
 
 const untilLeft = (target: Target) => expect.poll(() => target.trace({ api: 'LeaveGroup' })).not.toEqual([]);
 
-/** Runs the command in a finding's advice as it is printed, and returns its output. */
+/** Runs a finding's command as it is printed, and returns its output. */
 async function follow(advice: string, command: string): Promise<string> {
-  const [line = ''] = new RegExp(`(?<=samsa(-kafka)? )${command} .*?(?=\\. |$)`, 'm').exec(advice) ?? [];
+  const [line = ''] = new RegExp(`(?<=samsa(-kafka)? )${command} .*`, 'm').exec(advice) ?? [];
   const { code, stdout, stderr } = await cli(0, line.split(' '));
   expect(code, `${advice}\n${stderr}`).toBe(0);
   return stdout;
@@ -349,13 +349,18 @@ test('timestamps in seconds are a warning, with a command for those who ran npx 
 
   const command = `config set topic orders retention.ms=-1 -b ${broker.bootstrapServers}`;
   const doctor = async (env: NodeJS.ProcessEnv) => (await cli(1, ['doctor', broker.bootstrapServers], { env })).stdout;
-  const overHttp = (await callOn(broker.httpUrl, 'GET', '/findings')).body.findings[0].advice;
-  for (const shown of [findings[0]!.advice, lines.join(), overHttp, await doctor({ npm_command: 'exec' })]) {
-    expect(shown).toContain(`: npx samsa-kafka ${command}`);
+  const commands = [{ description: 'Keep the records', command: `npx samsa-kafka ${command}` }];
+  const overHttp = (await callOn(broker.httpUrl, 'GET', '/findings')).body.findings;
+  const asJson = await cli(1, ['doctor', broker.bootstrapServers, '--json'], { env: { npm_command: 'exec' } });
+  for (const listed of [findings, overHttp, JSON.parse(asJson.stdout)]) {
+    expect(listed.at(-1)).toMatchObject({ commands, action: null });
+  }
+  for (const shown of [lines.join(), await doctor({ npm_command: 'exec' })]) {
+    expect(shown).toContain(`Keep the records: npx samsa-kafka ${command}`);
   }
   expect(await doctor({})).toContain(`: samsa ${command}`);
 
-  await follow(findings[0]!.advice, 'config');
+  await follow(findings[0]!.commands[0]!.command, 'config');
   await broker.clock.advance(2 * 86_400_000);
   await expect.poll(() => broker.records('logs')).toEqual([]);
   expect(await broker.records('orders')).toHaveLength(1);

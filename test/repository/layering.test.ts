@@ -83,6 +83,7 @@ const folderRules: ImportRules = {
   'common/platform': ['common/async'],
   'common/async': ['common/platform', 'common/collections'],
   'common/collections': runtime,
+  'common/collections/advice.ts': ['protocol/samsa/advice.ts', 'common/collections'],
   'common/metrics': [],
   'common/patterns': runtime,
   'common/records': base,
@@ -120,6 +121,7 @@ const folderRules: ImportRules = {
   // Detectors are pure functions of their evidence.
   'broker/diagnostics/detectors': [
     'protocol',
+    'common/collections/advice.ts',
     'common/collections/wording.ts',
     'broker/diagnostics/error-codes.ts',
     'broker/diagnostics/evidence.ts',

@@ -115,7 +115,7 @@ describe('samsa cluster', () => {
     // Verify the advice by checking which of the admin commands can actually plan their operation.
     await nodes.operate(async (cluster) => {
       const { findings } = await clusterHealth(cluster, 5000);
-      expect(findings.flatMap(({ advice }) => advice?.match(/samsa [^.]+/g) ?? [])).toEqual([
+      expect(findings.flatMap(({ commands = [] }) => commands.map(({ command }) => command))).toEqual([
         'samsa cluster replace 3',
       ]);
       await planReplacement(cluster, 3);

@@ -226,7 +226,7 @@ export class Site {
 
   /** The problems that the console and `samsa cluster` show. */
   async problems() {
-    const { findings } = await get<{ findings: { status: string; advice?: string }[] }>(
+    const { findings } = await get<{ findings: { status: string; commands?: { command: string }[] }[] }>(
       this.nodes.find(({ isRunning }) => isRunning)!,
       '/cluster',
     );
@@ -237,8 +237,10 @@ export class Site {
   async follow(command: string) {
     if (this.kind !== 'samsa') return;
     await this.eventually(async () => {
-      const advice = (await this.problems()).map((problem) => problem.advice).join(' ');
-      assert.ok(advice.replaceAll('npx samsa-kafka', 'samsa').includes(`samsa ${command}`), advice);
+      const suggested = (await this.problems())
+        .flatMap(({ commands = [] }) => commands.map((each) => each.command))
+        .join('\n');
+      assert.ok(suggested.replaceAll('npx samsa-kafka', 'samsa').includes(`samsa ${command}`), suggested);
     });
     await this.run(`${command} --yes`);
   }

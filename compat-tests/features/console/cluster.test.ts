@@ -217,7 +217,7 @@ test('the page reports the problem when a node is killed', () =>
     assert.match((await page.locator('.finding').first().textContent())!, new RegExp(`^broker ${killed} is down`));
     await page.locator('.consequence').getByText('without a leader').waitFor();
     const commands = await page.locator('.findings code').allTextContents();
-    assert.match(commands.join(), new RegExp(`^(npx samsa-kafka|samsa) cluster replace ${killed}$`));
+    assert.match(commands.join(), new RegExp(`^(npx samsa-kafka|samsa) cluster replace ${killed} -b \\S+$`));
     await seriousOn(page, 'a sick cluster');
     await page.getByRole('tab', { name: 'Operations' }).click();
     await page.getByRole('table', { name: 'Controllers' }).waitFor();

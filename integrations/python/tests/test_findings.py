@@ -97,6 +97,10 @@ def test_a_rejected_record_is_a_finding_and_is_in_the_trace(samsa):
     assert [client.client_id for client in samsa.clients()] == ["shop"]
     [finding] = samsa.findings(cleared=True)
     assert (finding.code, finding.status, finding.topic) == ("record-rejected", "warning", "orders")
+    [suggested] = finding.commands
+    assert " config set topic orders max.message.bytes=" in suggested.command
+    assert str(finding).endswith(f"\n  Raise the limit: {suggested.command}")
+    assert finding.action is None
 
     with pytest.raises(AssertionError, match="record-rejected"):
         samsa.assert_no_findings()
@@ -148,7 +152,7 @@ class TestAConsumerThatExits:
 
     def test_on_malformed_json_fails_the_assertion_at_once(self, samsa, values, cleanup, advice):
         assert "JSONDecodeError" in self.run(samsa, values, cleanup, "oops").stderr
-        with pytest.raises(AssertionError, match=f"offset 2 is not valid JSON.*{advice}"):
+        with pytest.raises(AssertionError, match=f"(?s)offset 2 is not valid JSON.*{advice}"):
             samsa.assert_no_findings()
 
     def test_among_valid_records_passes(self, samsa, values, cleanup, advice):

@@ -12,11 +12,13 @@ import {
 } from '../../schema/table.ts';
 import type { BrokerReports, BrokerStatus, Finding, MirrorReport } from '../broker-reports.ts';
 import { NULLABLE, nanToNull, nullToNaN, oneOf, samsaApi, truncated } from './define.ts';
+import { suggestedCommand } from './suggested-commands.ts';
 
 const finding = {
   status: oneOf<Finding['status']>('0+'),
   text: string('0+'),
   advice: string('0+', NULLABLE),
+  commands: array('0+', suggestedCommand, NULLABLE),
   topics: array('0+', 'string', NULLABLE),
   cause: string('0+', NULLABLE),
   isConsequence: bool('0+'),
@@ -148,11 +150,13 @@ export function statusFromWire(response: Decoded<Response>): BrokerStatus {
   };
 }
 
-function findingFromWire({ status, text, advice, topics, cause, isConsequence }: StructOut<typeof finding>): Finding {
+function findingFromWire(found: StructOut<typeof finding>): Finding {
+  const { status, text, advice, commands, topics, cause, isConsequence } = found;
   return {
     status,
     text,
     ...(advice !== null && { advice }),
+    ...(commands !== null && { commands }),
     ...(topics !== null && { topics }),
     ...(cause !== null && { cause }),
     ...(isConsequence && { isConsequence }),

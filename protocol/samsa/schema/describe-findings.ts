@@ -1,12 +1,24 @@
-import { array, float64, type StructIn, type StructOut, string } from '../../schema/table.ts';
+import { array, float64, int32, type StructIn, type StructOut, string, struct } from '../../schema/table.ts';
+import type { FindingAction } from '../advice.ts';
 import type { ApplicationFinding, FindingCode } from '../diagnostics.ts';
 import { NULLABLE, nanToNull, nullToNaN, oneOf, samsaApi, truncated } from './define.ts';
+import { suggestedCommand, withoutOverlong } from './suggested-commands.ts';
+
+const action = {
+  type: oneOf<FindingAction['type']>('0+'),
+  groupId: string('0+'),
+  topic: string('0+'),
+  partition: int32('0+'),
+  offset: float64('0+'),
+};
 
 const finding = {
   code: oneOf<FindingCode>('0+'),
   status: oneOf<ApplicationFinding['status']>('0+'),
   text: string('0+'),
   advice: string('0+'),
+  commands: array('0+', suggestedCommand),
+  action: struct('0+', action, NULLABLE),
   clientId: string('0+', NULLABLE),
   library: string('0+', NULLABLE),
   groupId: string('0+', NULLABLE),
@@ -31,6 +43,7 @@ export function findingToWire(found: ApplicationFinding): StructIn<typeof findin
     ...found,
     text: truncated(found.text),
     advice: truncated(found.advice),
+    commands: withoutOverlong(found.commands),
     partition: nullToNaN(found.partition),
     offset: nullToNaN(found.offset),
   };

@@ -10,6 +10,8 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { topicConfigs } from '../../client/resources/configs.ts';
 import { type LogDir, sizesIn } from '../../client/resources/log-dirs.ts';
 import { configsOfBrokers, fromBrokers, readReports } from '../../client/samsa/reports.ts';
+import { suggest } from '../../common/collections/advice.ts';
+import { shellCommand } from '../../common/collections/wording.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { mirrorFindings } from '../mirror/mirror-status.ts';
@@ -163,9 +165,16 @@ export async function describeBrokers(link: BrokerLink) {
 function unreachableFinding({ id, state, endpoint }: NodeHealth): Finding[] {
   if (state !== 'unreachable' || endpoint === null) return [];
   const address = hostAndPort(endpoint.host, endpoint.port);
-  const advice = `Start it, or check its log. If it is running, diagnose the connection with samsa doctor ${address}.`;
+  const advice = 'Start it, or check its log.';
+  const commands = [suggest('If it is running, diagnose the connection', shellCommand`samsa doctor ${address}`)];
   return [
-    { status: 'problem', text: `broker ${id} is not responding at ${address}`, advice, cause: CAUSES.unresponsive(id) },
+    {
+      status: 'problem',
+      text: `broker ${id} is not responding at ${address}`,
+      advice,
+      commands,
+      cause: CAUSES.unresponsive(id),
+    },
   ];
 }
 
@@ -216,8 +225,14 @@ async function autoBalanceFindings(
   }
   const [excluded] = valuesOf(EXCLUDED_BROKERS);
   if (excluded !== undefined) {
-    const advice = `Complete \`samsa cluster remove\`, or remove them from ${EXCLUDED_BROKERS}.`;
-    findings.push({ status: 'warning', text: `these brokers are excluded from balancing: ${excluded}`, advice });
+    const advice = `Finish removing them from the cluster, or take them out of ${EXCLUDED_BROKERS}.`;
+    const commands = [suggest('Remove a broker', 'samsa cluster remove ID')];
+    findings.push({
+      status: 'warning',
+      text: `these brokers are excluded from balancing: ${excluded}`,
+      advice,
+      commands,
+    });
   }
   return findings;
 }

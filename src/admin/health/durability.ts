@@ -6,6 +6,7 @@
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { configsOfBrokers } from '../../client/samsa/reports.ts';
+import { suggest } from '../../common/collections/advice.ts';
 
 const FLUSH_MESSAGES = 'log.flush.interval.messages';
 
@@ -24,7 +25,8 @@ export async function durabilityFindings(cluster: Cluster, brokerId: number, tim
     {
       status: 'warning',
       text: `broker ${brokerId} is the only broker and does not flush records before it acknowledges them, so a power failure can lose them`,
-      advice: `In production, start it with samsa start --durable, or set ${FLUSH_MESSAGES}=1.`,
+      advice: `In production, start it with --durable, or set ${FLUSH_MESSAGES}=1.`,
+      commands: [suggest('Start a durable broker', 'samsa start --durable')],
     },
   ];
 }

@@ -33,5 +33,5 @@ export async function backupFindings(
   const ageMs = Math.max(1000, cluster.ports.clock.now() - numberOf(LAST_BACKUP));
   const text = `the last backup is ${roughly(ageMs, 'ms')} old`;
   if (ageMs <= numberOf(MAX_BACKUP_AGE, DEFAULT_MAX_BACKUP_AGE_MS)) return [{ status: 'ok', text }];
-  return [{ status: 'warning', text, advice: `Check the job that runs \`samsa backup\`, or raise ${MAX_BACKUP_AGE}.` }];
+  return [{ status: 'warning', text, advice: `Check the job that makes the backups, or raise ${MAX_BACKUP_AGE}.` }];
 }

@@ -5,6 +5,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { errorOf } from '../../client/errors.ts';
 import { describeLogDirs, isNearlyFull, type LogDir } from '../../client/resources/log-dirs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { CAUSES } from './root-causes.ts';
 
@@ -31,8 +32,9 @@ export function logDirFindings(dirs: readonly LogDirSpace[]): Finding[] {
         status: 'problem',
         text: `the disk of ${path} on broker ${broker} is nearly full: writes are being rejected, or soon will be`,
         advice:
-          'Delete topics (samsa topic delete) or records, shorten retention.ms, or enlarge the disk. Writes then resume ' +
+          'Delete topics or records, shorten retention.ms, or enlarge the disk. Writes then resume ' +
           'automatically. For tiered topics, shorten local.retention.ms instead, and check that their uploads work.',
+        commands: [suggest('Delete a topic', 'samsa topic delete TOPIC')],
       },
     ];
   });

@@ -1,7 +1,10 @@
 /** Detects machines that are single points of failure. Nodes with the same host name are assumed to share a machine. */
 
+import type { Advice } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
+import { suggest } from '../../common/collections/advice.ts';
+import { shellCommand } from '../../common/collections/wording.ts';
 import { MIN_ISR, needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
 
 export interface Machines {
@@ -39,8 +42,10 @@ export function machineFindings(
   // Warn only if there are enough machines and replicas. With fewer, raising `min.insync.replicas` would block writes
   // as soon as one of them fails.
   const unsafe = partitions.filter(({ topic, replicaNodes }) => minIsrs.get(topic) === '1' && replicaNodes.length > 2);
-  const raise = ({ topic }: Partition): string =>
-    `Those writes are lost if that broker's machine fails. Require a second copy: samsa config set topic ${topic} ${MIN_ISR}=2`;
+  const raise = ({ topic }: Partition): Advice => ({
+    advice: "Those writes are lost if that broker's machine fails.",
+    commands: [suggest('Require a second copy', shellCommand`samsa config set topic ${topic} ${MIN_ISR}=2`)],
+  });
   return [...outages, ...topicFinding(unsafe, `with ${MIN_ISR}=1, a single broker may acknowledge writes to`, raise)];
 }
 
@@ -48,15 +53,21 @@ function quorumFinding(host: string, { brokers, voters }: Machines, machineCount
   const ids = [...voters].flatMap(([id, at]) => (at === host ? [id] : []));
   const hasSeveralNodes = [...brokers, ...voters].some(([id, at]) => at === host && id !== ids[0]);
   if (ids.length === 0 || !hasSeveralNodes || 2 * ids.length < voters.size) return [];
+  const consequence = 'Topic creation and leader election would then fail.';
   const fix =
     machineCount < ENOUGH_MACHINES
-      ? 'Add a third machine: samsa start --brokers N --join HOST'
-      : 'Run one controller on each of three machines. With samsa.auto.voters=true, voters are spread automatically.';
+      ? {
+          advice: `${consequence} Add a third machine.`,
+          commands: [suggest('On that machine, join the cluster', 'samsa start --brokers N --join HOST')],
+        }
+      : {
+          advice: `${consequence} Run one controller on each of three machines. With samsa.auto.voters=true, voters are spread automatically.`,
+        };
   return [
     {
       status: 'warning',
       text: `losing machine ${host} would stop the quorum: it has ${ids.length} of ${voters.size} voters`,
-      advice: `Topic creation and leader election would then fail. ${fix}`,
+      ...fix,
     },
   ];
 }
@@ -67,10 +78,11 @@ function stopsWith(host: string, partition: Partition, { brokers }: Machines): b
   return leaderId >= 0 && isrNodes.length > needed(partition) && left < needed(partition);
 }
 
-function advise(partition: Partition, machineCount: number): string {
+function advise(partition: Partition, machineCount: number): Advice {
   const { length } = partition.replicaNodes;
   const canSpread = length - Math.ceil(length / machineCount) >= needed(partition);
-  return canSpread
-    ? 'Spread the replicas: samsa cluster balance. For this, set broker.rack so that each machine is a separate rack.'
-    : `With min.insync.replicas=${partition.minIsr}, ${machineCount} machines are too few. Add one, then run samsa cluster balance.`;
+  const advice = canSpread
+    ? 'Spread the replicas over the machines. For this, set broker.rack so that each machine is a separate rack.'
+    : `With min.insync.replicas=${partition.minIsr}, ${machineCount} machines are too few. Add one.`;
+  return { advice, commands: [suggest('Then move the replicas', 'samsa cluster balance')] };
 }

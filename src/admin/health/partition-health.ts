@@ -3,11 +3,13 @@
  * suggests fixes.
  */
 
+import type { Advice, SuggestedCommand } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count, shellCommand } from '../../common/collections/wording.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { byRootCause, CAUSES } from './root-causes.ts';
 
@@ -130,7 +132,7 @@ function withoutLeader(offline: readonly Partition[], live: ReadonlySet<number>,
     {
       status: 'problem',
       text: `${count(offline.length, 'partition')} without a leader: ${names(offline)}`,
-      advice: leaderAdvice(offline, live, isActive),
+      ...leaderAdvice(offline, live, isActive),
     },
   ];
 }
@@ -139,7 +141,7 @@ function withoutLeader(offline: readonly Partition[], live: ReadonlySet<number>,
  * Returns advice for partitions without a leader. It recommends restarting the last known ISR members, because they
  * have every acknowledged message.
  */
-function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>, isActive: boolean): string {
+function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>, isActive: boolean): Advice {
   const down = new Set<number>();
   const withoutLog = new Set<number>();
   for (const partition of offline) {
@@ -151,16 +153,23 @@ function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>, 
   const hasUsableReplica = ({ replicaNodes, offlineReplicas }: Partition): boolean =>
     replicaNodes.some((id) => live.has(id) && !offlineReplicas.includes(id));
   const canElect = isActive && offline.some(hasUsableReplica);
-  const elect = 'samsa cluster elect --unclean';
+  const elect = (description: string) => (canElect ? [suggest(description, 'samsa cluster elect --unclean')] : []);
   if (down.size + withoutLog.size === 0) {
-    const fix = canElect ? `Elect one, which may lose messages: ${elect}.` : 'Start the controllers first.';
-    return `Their brokers are running, but no replica is known to have every message. ${fix}`;
+    const unknown = 'Their brokers are running, but no replica is known to have every message.';
+    return {
+      advice: canElect ? unknown : `${unknown} Start the controllers first.`,
+      commands: elect('Elect one, which may lose messages'),
+    };
   }
-  return [
+
+  const steps = [
     ...(down.size > 0 ? [`Start broker ${list(down)}, or repair its disk.`] : []),
     ...(withoutLog.size > 0 ? [`Bring back the offline logs of broker ${list(withoutLog)}.`] : []),
-    ...(canElect ? [`If the data is unrecoverable, elect another replica and accept message loss: ${elect}.`] : []),
-  ].join(' ');
+  ];
+  return {
+    advice: steps.join(' '),
+    commands: elect('If the data is unrecoverable, elect another replica and accept message loss'),
+  };
 }
 
 function list(brokers: Iterable<number>): string {
@@ -190,7 +199,8 @@ function downBrokers(
   const isOne = down.length === 1;
   const subject = isOne ? `broker ${down[0]} is down` : `brokers ${list(down)} are down`;
   const hosted = `, and ${isOne ? 'has' : 'have'} ${count(replicas.length, 'replica')}: ${names([...new Set(replicas)])}`;
-  const advice = [isOne ? 'Start it.' : 'Start them.'];
+  const advice = isOne ? 'Start it.' : 'Start them.';
+  const commands: SuggestedCommand[] = [];
   if (controllers?.isActive === true) {
     // Apply the same preconditions as `planReplacement` and `planNodeRemoval`, so that the advice suggests only
     // commands that would succeed.
@@ -201,11 +211,15 @@ function downBrokers(
     const replaceable = down.find((id) => on(id).every(isSafeToEmpty));
     const removable = down.find((id) => !controllers.staticVoters.has(id) && on(id).every(canMove));
     const it = isOne ? 'it' : 'one';
-    if (replaceable !== undefined) advice.push(`If ${it} has lost its disk: samsa cluster replace ${replaceable}.`);
-    if (removable !== undefined) advice.push(`If ${it} will not return, remove it: samsa cluster remove ${removable}.`);
+    if (replaceable !== undefined) {
+      commands.push(suggest(`If ${it} has lost its disk`, `samsa cluster replace ${replaceable}`));
+    }
+    if (removable !== undefined) {
+      commands.push(suggest(`If ${it} will not return, remove it`, `samsa cluster remove ${removable}`));
+    }
   }
   const text = replicas.length === 0 ? subject : subject + hosted;
-  return [{ status: 'warning', text, advice: advice.join(' '), cause: CAUSES.down }];
+  return [{ status: 'warning', text, advice, commands, cause: CAUSES.down }];
 }
 
 /** Reports a live broker whose replicas are offline or out of sync. */
@@ -253,13 +267,15 @@ function fragileTopics(
   live: ReadonlySet<number>,
   canAlter: boolean,
 ): Finding[] {
-  const fix = (what: string, command: string): string =>
-    canAlter ? `${what}: ${command}` : `${what} once the cluster has recovered.`;
+  const fix = (what: string, command: SuggestedCommand): Advice =>
+    canAlter ? { advice: `${what}.`, commands: [command] } : { advice: `${what} once the cluster has recovered.` };
   const lower = 'Add brokers and replicas, or lower the minimum';
+  const setMinIsr = (topic: string, value: number): SuggestedCommand =>
+    suggest(`Lower it for ${topic}`, shellCommand`samsa config set topic ${topic} ${MIN_ISR}=${value}`);
 
   if (brokers < 2) {
     const limited = all.filter(({ minIsr, replicaNodes }) => replicaNodes.length < minIsr);
-    const advise = ({ topic }: Partition): string => fix(lower, `samsa config set topic ${topic} ${MIN_ISR}=1`);
+    const advise = ({ topic }: Partition): Advice => fix(lower, setMinIsr(topic, 1));
     return topicFinding(limited, `the replication factor is below ${MIN_ISR} for`, advise);
   }
 
@@ -273,36 +289,37 @@ function fragileTopics(
     ...topicFinding(
       tooSmall.filter((partition) => enough(partition) <= brokers),
       would,
-      (first) => fix('Increase their replication factor', `samsa topic alter ${first.topic} -r ${enough(first)}`),
+      (first) =>
+        fix(
+          'Increase their replication factor',
+          suggest(`Add replicas to ${first.topic}`, shellCommand`samsa topic alter ${first.topic} -r ${enough(first)}`),
+        ),
     ),
     ...topicFinding(
       tooSmall.filter((partition) => enough(partition) > brokers),
       would,
       ({ topic, minIsr }) =>
-        `${MIN_ISR} is ${minIsr}, which leaves no replica to spare. ` +
-        fix(lower, `samsa config set topic ${topic} ${MIN_ISR}=${brokers - 1}`),
+        fix(`${MIN_ISR} is ${minIsr}, which leaves no replica to spare. ${lower}`, setMinIsr(topic, brokers - 1)),
     ),
     ...asConsequences(
       served.filter((partition) => !isTooSmall(partition) && partition.isrNodes.length <= needed(partition)),
       live,
       (atRisk) =>
-        topicFinding(
-          atRisk,
-          'until the missing replicas are back, the loss of another broker would stop',
-          () => 'Restore the missing replicas before you stop or restart another broker.',
-        ),
+        topicFinding(atRisk, 'until the missing replicas are back, the loss of another broker would stop', () => ({
+          advice: 'Restore the missing replicas before you stop or restart another broker.',
+        })),
     ),
   ];
 }
 
 /**
  * Builds a finding that lists the topics of these partitions. `advise` is called with the first partition and returns
- * the advice text.
+ * the advice.
  */
 export function topicFinding(
   partitions: readonly Partition[],
   consequence: string,
-  advise: (first: Partition) => string,
+  advise: (first: Partition) => Advice,
 ): Finding[] {
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   if (topics.length === 0) return [];
@@ -312,7 +329,7 @@ export function topicFinding(
     {
       status: 'warning',
       text: `${consequence} ${count(topics.length, 'topic')}: ${topics.slice(0, MAX_TOPICS).join(', ')}${more}`,
-      advice: advise(partitions[0]!),
+      ...advise(partitions[0]!),
       topics,
     },
   ];

@@ -1,6 +1,8 @@
 /** Detects controllers that are out of sync with the active controller or are not voters, and suggests fixes. */
 
+import type { SuggestedCommand } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { count } from '../../common/collections/wording.ts';
 import { CAUSES } from './root-causes.ts';
 
@@ -37,7 +39,11 @@ export interface QuorumHealth {
  */
 export const SILENT_AFTER_MS = 5_000;
 
-const JOIN = 'restart it with controller.quorum.auto.join.enable=true';
+const JOIN = 'Make it a voter, or restart it with controller.quorum.auto.join.enable=true.';
+
+function addVoter(nodeId: number): SuggestedCommand {
+  return suggest('Add it as a voter', `samsa cluster controllers add ${nodeId}`);
+}
 
 export function quorumFindings(health: QuorumHealth): Finding[] {
   const { leaderId, voters, voteless, spares, hanging, down, nodeCount } = health;
@@ -71,7 +77,8 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
     findings.push({
       status: 'warning',
       text: `controller ${nodeId} is no longer a voter: it has a new directory ID, but the quorum still lists the old one`,
-      advice: `Add it as a voter: samsa cluster controllers add ${nodeId}. Or ${JOIN}. ${consequence}`,
+      advice: `${JOIN} ${consequence}`,
+      commands: [addVoter(nodeId)],
     });
   }
 
@@ -80,7 +87,8 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
     findings.push({
       status: 'warning',
       text: `node ${nodeId} is a controller but not a voter`,
-      advice: `Add it as a voter: samsa cluster controllers add ${nodeId}. Or ${JOIN}. If it should not vote, set process.roles=broker.`,
+      advice: `${JOIN} If it should not vote, set process.roles=broker.`,
+      commands: [addVoter(nodeId)],
     });
   }
 

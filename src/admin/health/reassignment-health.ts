@@ -6,7 +6,8 @@ import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { topicConfigs } from '../../client/resources/configs.ts';
 import { describeBroker, fromBrokers } from '../../client/samsa/reports.ts';
-import { count } from '../../common/collections/wording.ts';
+import { suggest } from '../../common/collections/advice.ts';
+import { count, shellCommand } from '../../common/collections/wording.ts';
 import { PENDING_MIN_ISR } from '../../common/config/topic-keys.ts';
 import { ALL, RATES, SOURCES, TARGETS } from '../reassignment-throttles.ts';
 import { laggingOn, MIN_ISR, names, type Partition, topicFinding } from './partition-health.ts';
@@ -33,8 +34,12 @@ async function loweredMinIsrFindings(all: readonly Partition[], { link }: Source
   return topicFinding(
     all.filter(({ topic }) => pending.has(topic)),
     `an unfinished change of the replication factor has lowered ${MIN_ISR} of`,
-    ({ topic, replicaNodes }) =>
-      `If the change is no longer running, run it again to restore the value: samsa topic alter ${topic} -r ${replicaNodes.length}`,
+    ({ topic, replicaNodes }) => ({
+      advice: 'If the change is no longer running, run it again to restore the value.',
+      commands: [
+        suggest(`Finish the change of ${topic}`, shellCommand`samsa topic alter ${topic} -r ${replicaNodes.length}`),
+      ],
+    }),
   );
 }
 
@@ -73,7 +78,8 @@ async function throttleFindings(
       {
         status: 'warning',
         text: `a replication throttle of ${count(rate, 'byte')} per second is slowing broker ${broker} on ${count(slowed.length, 'replica')}: ${names(slowed)}`,
-        advice: 'Unless it is deliberate or a running reassignment needs it, remove it: samsa cluster throttle remove',
+        advice: 'Unless it is deliberate or a running reassignment needs it, remove it.',
+        commands: [suggest('Remove all throttles', 'samsa cluster throttle remove')],
         cause: CAUSES.lagging(broker),
       },
     ];

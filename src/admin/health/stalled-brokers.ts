@@ -1,4 +1,5 @@
 /** Finds out which fenced brokers are still running, but out of service because of a stalled disk (ADR 0300). */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { DESCRIBE_BROKER_STATUS, statusFromWire } from '../../../protocol/samsa/schema/describe-broker-status.ts';
@@ -7,6 +8,7 @@ import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { Cluster, ClusterMetadata } from '../../client/cluster.ts';
 import type { Address } from '../../client/connection/client-config.ts';
 import { fromBrokers } from '../../client/samsa/reports.ts';
+import { adviceLine } from '../../common/collections/advice.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { CAUSES } from './root-causes.ts';
 
@@ -60,7 +62,7 @@ export async function metadataDespiteStalls(
   const byId = new Map(addresses.map(({ nodeId, ...address }) => [nodeId, address]));
   const stalls = (await stallsOfFenced(cluster, byId, timeoutMs)).flat();
   if (stalls.length === 0) throw refusal;
-  const lines = ['no broker serves clients', ...stalls.map(({ text }) => text), stalls[0]!.advice];
+  const lines = ['no broker serves clients', ...stalls.map(({ text }) => text), adviceLine(stalls[0]!)];
   throw new KafkaError('BROKER_NOT_AVAILABLE', lines.join('\n'));
 }
 

@@ -1,12 +1,14 @@
 /** The state and lag of all mirrors, assembled from the topic configs and the brokers' reports. */
+import type { Advice } from '../../../protocol/samsa/advice.ts';
 import type { Finding, MirrorReport } from '../../../protocol/samsa/broker-reports.ts';
 import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { sumOf } from '../../client/resources/log-dirs.ts';
 import { fromBrokers, readReport } from '../../client/samsa/reports.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count, shellCommand } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorFields, PROMOTION_EXPIRY_MS } from '../../common/config/mirror-keys.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';
 import { gapsOf, listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
@@ -139,17 +141,21 @@ export async function mirrorFindings(
   return mirrors.flatMap((mirror) => [copyFinding(mirror), ...promotionFindings(mirror)]);
 }
 
+function seeStatus(name: string, advice: string): Advice {
+  return { advice, commands: [suggest('See its status', shellCommand`samsa mirror status ${name}`)] };
+}
+
 function promotionFindings({ name, state, waitingFor }: MirrorStatus): Finding[] {
   if (state === 'stopping') {
     const text = `mirror ${name} is being promoted, which can no longer be cancelled`;
-    return [{ status: 'warning', text, advice: `See \`samsa mirror status ${name}\`.` }];
+    return [{ status: 'warning', text, ...seeStatus(name, 'Wait for the promotion to finish.') }];
   }
   if (state !== 'promoting') return [];
   return [
     {
       status: 'warning',
       text: `a promotion of mirror ${name} is waiting for ${waitingFor ?? 'the mirror to catch up'}`,
-      advice: `To cancel it, stop \`samsa mirror promote\`. If that command was killed, its request expires after ${PROMOTION_EXPIRY_MS / 1000} seconds.`,
+      advice: `To cancel it, stop the command that is promoting the mirror. If that command was killed, its request expires after ${PROMOTION_EXPIRY_MS / 1000} seconds.`,
     },
   ];
 }
@@ -159,30 +165,31 @@ function copyFinding({ name, source, state, lag, topics, problems }: MirrorStatu
     return {
       status: 'warning',
       text: `a restore of ${count(topics.length, 'topic')} is running or was interrupted; clients cannot use them yet`,
-      advice: `${UNFINISHED_RESTORE_ADVICE}.`,
+      advice: 'Run the same restore command again to finish it, or delete its topics.',
       topics: topics.map(({ topic }) => topic),
     };
   }
 
-  const advice = `See \`samsa mirror status ${name}\`.`;
+  const advice = seeStatus(name, "The mirror's status lists each problem and the topics that it affects.");
   const failed = topics.filter((each) => each.state === 'failed');
   if (failed.length > 0) {
     const text = `mirror ${name} has stopped copying ${count(failed.length, 'topic')}: ${failed[0]!.problem}`;
-    return { status: 'problem', text, advice, topics: failed.map(({ topic }) => topic) };
+    return { status: 'problem', text, ...advice, topics: failed.map(({ topic }) => topic) };
   }
 
   if (state === 'paused') {
     return {
       status: 'warning',
       text: `mirror ${name} is not running, and has ${count(topics.length, 'read-only topic')}`,
-      advice: `Start it again, or make the topics writable with \`samsa mirror promote ${name} --force\`.`,
+      advice: 'Start it again, or promote it.',
+      commands: [suggest('Make the topics writable', shellCommand`samsa mirror promote ${name} --force`)],
     };
   }
 
   const [problem] = [...problems, ...topics.flatMap((each) => each.problem ?? [])];
-  if (problem !== undefined) return { status: 'warning', text: `mirror ${name} is stalled: ${problem}`, advice };
+  if (problem !== undefined) return { status: 'warning', text: `mirror ${name} is stalled: ${problem}`, ...advice };
   const [missed] = topics.flatMap((each) => each.missed ?? []);
-  if (missed !== undefined) return { status: 'warning', text: `mirror ${name} is incomplete: ${missed}`, advice };
+  if (missed !== undefined) return { status: 'warning', text: `mirror ${name} is incomplete: ${missed}`, ...advice };
 
   const behind = lag === null ? 'the lag is not known yet' : `the lag is ${count(lag, 'record')}`;
   const from = source === null ? '' : ` from ${source}`;

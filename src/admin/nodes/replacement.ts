@@ -11,6 +11,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import type { Address } from '../../client/connection/client-config.ts';
 import { describeLogDirs, sizesIn } from '../../client/resources/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { count } from '../../common/collections/wording.ts';
 import type { RunOptions } from '../balance.ts';
 import type { PartitionLayout } from '../balancer/layout.ts';
@@ -66,8 +67,8 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
   const lost: Finding = {
     status: 'warning',
     text: `no other broker has the records of ${namesOf(leaderless)}`,
-    advice:
-      'These partitions will come back empty. If they have no leader once the node is up, run `samsa cluster elect --unclean`.',
+    advice: 'These partitions will come back empty.',
+    commands: [suggest('If they have no leader once the node is up', 'samsa cluster elect --unclean')],
   };
   return {
     isRunning,

@@ -19,7 +19,7 @@ import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { type Message, versionRange } from '../../../protocol/schema/table.ts';
-import { withRunnableCommands } from '../../common/collections/advice.ts';
+import { adviceLine, withRunnableCommands } from '../../common/collections/advice.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { type Connection, isLocal } from '../../common/net/connection.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -219,13 +219,14 @@ export class Diagnostics implements RequestObserver {
     return findings;
   }
 
-  #announce({ status, code, text, advice }: Detection): void {
+  #announce(finding: Detection): void {
+    const { status, code, text } = finding;
     if (!this.#isWatching || isOrdinary(code)) return;
     const [endpoint] = this.#ports.image().brokers.get(this.#ports.config.nodeId)?.endpoints ?? [];
     const invocation = { env: process.env, address: endpoint && hostAndPort(endpoint.host, endpoint.port) };
     this.#logger[status === 'warning' ? 'warn' : 'info'](
       { code },
-      `${text} ${withRunnableCommands(advice, invocation)}`,
+      `${text} ${adviceLine(withRunnableCommands(finding, invocation))}`,
     );
   }
 

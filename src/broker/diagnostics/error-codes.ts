@@ -1,5 +1,8 @@
 /** What the errors in responses say about an application. */
+
 import { type ErrorName, isRetriable } from '../../../protocol/errors.ts';
+import type { SuggestedCommand } from '../../../protocol/samsa/advice.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { shellCommand } from '../../common/collections/wording.ts';
 import { REPEATED_NONCE } from '../security/sasl/scram-server.ts';
 import type { Failure } from './evidence.ts';
@@ -52,6 +55,7 @@ interface Explanation {
   /** Shown unless the failure has a message of its own. */
   readonly cause?: string;
   readonly fix: (terms: Terms, failure: Failure) => string;
+  readonly commandsFor?: (failure: Failure) => SuggestedCommand[];
   /** The APIs in which a single occurrence is a mistake. */
   readonly isMistakeIn?: RegExp;
 }
@@ -60,7 +64,14 @@ const ANY_API = /./;
 
 const DENIED: Explanation = {
   cause: 'No ACL allows this request',
-  fix: () => 'Find its principal with: samsa clients. Then allow the operation with: samsa acl add',
+  fix: () => "Add an ACL for the client's principal.",
+  commandsFor: () => [
+    suggest('Find its principal', 'samsa clients'),
+    suggest(
+      'Allow the operation on a resource, such as --topic orders',
+      'samsa acl add --principal PRINCIPAL --operation OPERATION RESOURCE',
+    ),
+  ],
   // Applications often try to create their topics, and carry on if they may not.
   isMistakeIn: /^(?!Create|Delete|Alter|Incremental)/,
 };
@@ -142,8 +153,8 @@ const EXPLANATIONS: Readonly<Partial<Record<ErrorName, Explanation>>> = {
   CLUSTER_AUTHORIZATION_FAILED: DENIED,
   UNKNOWN_TOPIC_OR_PARTITION: {
     cause: 'The topic or partition does not exist',
-    fix: (_, { topic }) =>
-      `Partitions are numbered from 0. See them with: ${shellCommand`samsa topic describe ${topic ?? 'TOPIC'}`}`,
+    fix: () => 'Partitions are numbered from 0.',
+    commandsFor: ({ topic }) => [suggest('See the partitions', shellCommand`samsa topic describe ${topic ?? 'TOPIC'}`)],
   },
   OFFSET_OUT_OF_RANGE: {
     cause: 'The partition does not have the offset',
@@ -151,7 +162,8 @@ const EXPLANATIONS: Readonly<Partial<Record<ErrorName, Explanation>>> = {
   },
   NOT_ENOUGH_REPLICAS: {
     cause: 'The partition has fewer in-sync replicas than min.insync.replicas',
-    fix: () => 'Find the missing replicas with: samsa doctor',
+    fix: () => 'Bring the missing replicas back in sync.',
+    commandsFor: () => [suggest('Find them', 'samsa doctor')],
   },
   INVALID_RECORD_STATE: {
     cause: 'It has acknowledged a record after its lock had expired',
@@ -160,11 +172,12 @@ const EXPLANATIONS: Readonly<Partial<Record<ErrorName, Explanation>>> = {
 };
 
 const TRANSIENT: Explanation = {
-  fix: () => 'This error normally passes within seconds. Check the cluster with: samsa doctor',
+  fix: () => 'This error normally passes within seconds.',
+  commandsFor: () => [suggest('Check the cluster', 'samsa doctor')],
 };
 const OTHER: Explanation = {
-  fix: (_, { api }) =>
-    `Retrying is unlikely to help. See the requests with: ${shellCommand`samsa trace --api ${api} --verbose`}`,
+  fix: () => 'Retrying is unlikely to help.',
+  commandsFor: ({ api }) => [suggest('See the requests', shellCommand`samsa trace --api ${api} --verbose`)],
 };
 
 export function explanationOf(error: ErrorName): Explanation {

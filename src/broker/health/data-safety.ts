@@ -1,8 +1,11 @@
 /** Reports incidents in which this broker lost, or nearly lost, acknowledged records (ADR 0085). */
+
 import { basename, dirname } from 'node:path';
+import type { SuggestedCommand } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { count } from '../../common/collections/wording.ts';
+import { adviceLine, suggest } from '../../common/collections/advice.ts';
+import { count, shellCommand } from '../../common/collections/wording.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { clockJumpAdvice, type ExpiryClock, hoursOf } from '../log/expiry-clock.ts';
 import { DAMAGED_JOURNAL_FILE } from '../log/journal/format.ts';
@@ -17,14 +20,15 @@ interface DataSafetySources {
 const MAX_NAMED = 10;
 const DELETION_REPORTED_MS = 24 * 60 * 60_000;
 
+const SALVAGE_FILE = '.log.salvage';
+
 /** What to do about each kind of file that shows a loss. */
 const ADVICE: Readonly<Record<string, (files: readonly string[]) => string>> = {
-  '.log.salvage': (files) =>
-    `Records that are no longer in their log are saved in .log.salvage files. Read them with samsa dump-log --print-data-log ${salvagePaths(files)}, ` +
-    'produce the ones you need again, and then run samsa cluster accept-loss, which deletes the files.',
+  [SALVAGE_FILE]: () =>
+    'Records that are no longer in their log are saved in .log.salvage files. Read them, and produce the ones you need again.',
   [DAMAGED_JOURNAL_FILE]: ([example]) =>
     'The journal was corrupt after a crash. Check the disk. If the machine lost power, produce the latest records of ' +
-    `unreplicated partitions again. Then run samsa cluster accept-loss, which deletes ${example}.`,
+    `unreplicated partitions again. Accepting the loss deletes ${example}.`,
 };
 
 /** Returns the logs that have salvage files with truncated records that may have been acknowledged. */
@@ -43,7 +47,7 @@ export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): 
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
     const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
-    findings.push({ status: 'warning', text, advice: clockJumpAdvice(jump) });
+    findings.push({ status: 'warning', text, ...clockJumpAdvice(jump) });
   }
   return findings;
 }
@@ -63,7 +67,9 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
   }
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
-    problems.push(`the system clock is ${hoursOf(jump)} ahead of the expected time. ${clockJumpAdvice(jump)}`);
+    problems.push(
+      `the system clock is ${hoursOf(jump)} ahead of the expected time. ${adviceLine(clockJumpAdvice(jump))}`,
+    );
   }
   return problems;
 }
@@ -96,9 +102,14 @@ function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
   if (files.length === 0) return [];
   const { names, topics } = namesOf(affected);
   const where = affected.length === 0 ? '' : ` of ${count(affected.length, 'partition')}: ${names}`;
-  const advice = kindsOf(files).map(({ name, paths }) => ADVICE[name]!(paths));
+  const kinds = kindsOf(files);
+  const advice = kinds.map(({ name, paths }) => ADVICE[name]!(paths));
+  const commands = [
+    ...kinds.flatMap(({ name, paths }) => (name === SALVAGE_FILE ? readSalvaged(paths) : [])),
+    suggest('Then accept the loss, which deletes the files', 'samsa cluster accept-loss'),
+  ];
   const text = `broker ${nodeId} may have lost acknowledged records${where}`;
-  return [{ status: 'problem', text, advice: advice.join(' '), topics }];
+  return [{ status: 'problem', text, advice: advice.join(' '), commands, topics }];
 }
 
 /** Warns of intact batches that recovery has truncated, unless they are reported as a loss or their files are gone. */
@@ -112,8 +123,11 @@ function cutBatchFindings(nodeId: number, { logs }: DataSafetySources): Finding[
   const text = `broker ${nodeId} set aside intact records that followed corrupt or unwritten data: ${names}`;
   const advice =
     'No acknowledged record is lost if the topic is durable, or if an in-sync replica kept its power. Otherwise, read the ' +
-    `records with samsa dump-log --print-data-log ${affected[0]!.directory}/*.log.salvage*. Delete these files to clear the warning.`;
-  return [{ status: 'warning', text, advice, topics }];
+    'records in the .log.salvage files. Delete these files to clear the warning.';
+  const commands = [
+    suggest('Read the records', `samsa dump-log --print-data-log ${salvageGlob(affected[0]!.directory)}`),
+  ];
+  return [{ status: 'warning', text, advice, commands, topics }];
 }
 
 /** The kinds in `ADVICE` that occur among the files, each with its files. */
@@ -124,12 +138,16 @@ function kindsOf(files: readonly string[]): { readonly name: string; readonly pa
   });
 }
 
-/** Shell arguments that cover all the files, because the operator deletes them after reading. */
-function salvagePaths(files: readonly string[]): string {
-  if (files.length === 1) return files[0]!;
-  const patterns = [...new Set(files.map((path) => `${dirname(path)}/*.log.salvage*`))];
-  const others = patterns.length > MAX_NAMED ? ' (and likewise in the other partition directories)' : '';
-  return patterns.slice(0, MAX_NAMED).join(' ') + others;
+/** The command covers all the files, because the operator deletes them after reading. */
+function readSalvaged(files: readonly string[]): SuggestedCommand {
+  const globs = [...new Set(files.map((path) => salvageGlob(dirname(path))))];
+  const paths = files.length === 1 ? shellCommand`${files[0]!}` : globs.slice(0, MAX_NAMED).join(' ');
+  const others = globs.length > MAX_NAMED ? ', and likewise those in the other partition directories' : '';
+  return suggest(`Read the records${others}`, `samsa dump-log --print-data-log ${paths}`);
+}
+
+function salvageGlob(directory: string): string {
+  return shellCommand`${directory}/*.log.salvage*`;
 }
 
 function namesOf(logs: readonly Log[]): { readonly names: string; readonly topics: string[] } {

@@ -7,8 +7,9 @@ import { NO_LEADER } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { CAUSES } from '../../admin/health/root-causes.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
+import { count, shellCommand, someOf } from '../../common/collections/wording.ts';
 import type { Log } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { OfflineReplica, ReplicaManager } from '../replication/replica-manager.ts';
@@ -123,11 +124,13 @@ export function partitionFaultFindings(nodeId: number, sources: FaultSources): F
     const { reason, advice, isOffline, loss } = faults[0]!;
     const places = faults.map(({ topicPartition }) => topicPartition);
     const topics = [...new Set(places.map(({ topic }) => topic))];
-    const command = `samsa cluster accept-loss${topics.length === 1 ? ` ${topics[0]}` : ''}`;
+    const scope = topics.length === 1 ? shellCommand` ${topics[0]!}` : '';
+    const accept = suggest('To continue without the records', `samsa cluster accept-loss${scope}`);
     return {
       status: 'problem',
       text: `broker ${nodeId} cannot serve ${someOf(places.map(partitionName))}: ${reason}`,
-      advice: loss === undefined ? advice! : `${advice} To continue without the records, run ${command}`,
+      advice: advice!,
+      commands: loss === undefined ? [] : [accept],
       topics: topics.slice(0, MAX_FINDINGS),
       ...(isOffline === true ? { cause: CAUSES.logDirOffline(nodeId) } : {}),
     };

@@ -1,7 +1,10 @@
 /** Reports the stored configs and quotas that this broker cannot use, each with the command that repairs it. */
+
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { truncated } from '../../../protocol/samsa/schema/define.ts';
+import { withoutOverlong } from '../../../protocol/samsa/schema/suggested-commands.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { count, shellCommand } from '../../common/collections/wording.ts';
 import { checkStoredConfigs, type UnusableConfig } from '../config/stored-configs.ts';
 import { unusableQuotaReason } from '../metadata/control/client-quota-control.ts';
@@ -59,14 +62,15 @@ function configFinding(type: number, resourceName: string, { key, reason, substi
   if (substitute !== undefined) effect = `${key}=${substitute || '(empty)'} applies instead`;
   if (type === ConfigResourceType.CLIENT_METRICS) effect = 'the subscription is ignored';
 
-  const set = shellCommand`samsa config set ${kind} ${name} ${key}=VALUE`;
-  const unset = shellCommand`samsa config unset ${kind} ${name} ${key}`;
+  const set = suggest('Set a valid value', shellCommand`samsa config set ${kind} ${name} ${key}=VALUE`);
+  const unset = suggest('Or remove it', shellCommand`samsa config unset ${kind} ${name} ${key}`);
   // A substitute stands in for a default that could delete records, and removing the key would apply that default.
-  const repair = substitute === undefined ? `${set}, or remove it with ${unset}` : set;
+  const commands = substitute === undefined ? [set, unset] : [set];
   return {
     status: 'warning',
     text: `the stored ${key} of ${kind} ${name} cannot be used, so ${effect}: ${reason}`,
-    advice: truncated(`Set a valid value with ${repair}`),
+    advice: 'Correct the stored config.',
+    commands: withoutOverlong(commands),
     ...(type === ConfigResourceType.TOPIC && { topics: [name] }),
   };
 }
@@ -79,10 +83,12 @@ function* quotaFindings({ metadata }: Sources): Iterable<Finding> {
 
       const owner = Array.from(entity, ([type, name]) => `${type} ${name ?? 'default'}`).join(' and ');
       const flags = Array.from(entity, ([type, name]) => shellCommand`--${type} ${name ?? 'default'}`).join(' ');
+      const remove = suggest('Remove the quota', `samsa user quota ${flags} ${shellCommand`${key}=`}`);
       yield {
         status: 'warning',
         text: `the stored quota ${key}=${value} of ${owner} cannot be used, so it is ignored: ${reason}`,
-        advice: truncated(`Set a valid value, or remove it with samsa user quota ${flags} ${shellCommand`${key}=`}`),
+        advice: 'Set a valid value, or remove it.',
+        commands: withoutOverlong([remove]),
       };
     }
   }

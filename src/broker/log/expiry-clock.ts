@@ -1,5 +1,7 @@
+import type { Advice } from '../../../protocol/samsa/advice.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
+import { adviceLine, suggest } from '../../common/collections/advice.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -174,7 +176,7 @@ export class ExpiryClock {
     this.#held = { aheadMs, sinceMs: clock.monotonic() - heldMs };
     this.#nextCheckpointMs = 0;
     const jump = { aheadMs: Math.round(aheadMs), remainingMs: Math.max(0, graceMs() - heldMs) };
-    const advice = clockJumpAdvice(jump);
+    const advice = adviceLine(clockJumpAdvice(jump));
     logger.warn(jump, `the system clock ${what} ${hoursOf(jump)}. ${advice}`);
   }
 
@@ -198,15 +200,18 @@ export function hoursOf({ aheadMs }: ClockJump): string {
   return `${(aheadMs / (60 * MINUTE_MS)).toFixed(1)} hours`;
 }
 
-export function clockJumpAdvice({ aheadMs, remainingMs }: ClockJump): string {
+export function clockJumpAdvice({ aheadMs, remainingMs }: ClockJump): Advice {
   const expiry = `In ${Math.ceil(remainingMs / MINUTE_MS)} min, records and committed offsets will expire by the new time.`;
   const ifWrong =
     'If the clock is wrong, correct it and restart the broker before then, or raise samsa.clock.jump.grace.ms.';
   if (deliveryLagOf(aheadMs) === 0) {
-    return `${expiry} Overdue delayed messages and retries are delivered now. ${ifWrong}`;
+    return { advice: `${expiry} Overdue delayed messages and retries are delivered now. ${ifWrong}` };
   }
-  return (
-    `${expiry} Until then, delayed messages and retries that are due by the new time are held back. ${ifWrong} If it is ` +
-    'right, deliver them now with `samsa config set broker default samsa.clock.jump.grace.ms=0`, and unset that config afterwards.'
-  );
+  return {
+    advice: `${expiry} Until then, delayed messages and retries that are due by the new time are held back. ${ifWrong}`,
+    commands: [
+      suggest('If the clock is right, deliver them now', 'samsa config set broker default samsa.clock.jump.grace.ms=0'),
+      suggest('Afterwards, restore the grace period', 'samsa config unset broker default samsa.clock.jump.grace.ms'),
+    ],
+  };
 }

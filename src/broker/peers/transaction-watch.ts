@@ -6,7 +6,8 @@ import { requestError } from '../../client/errors.ts';
 import type { Brokers, CoordinatorMetadata } from '../../client/resources/coordinator-listing.ts';
 import { askCoordinators, type OpenTransaction, transactionKey } from '../../client/transactions/open-transactions.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
+import { adviceLine, suggest } from '../../common/collections/advice.ts';
+import { count, shellCommand, someOf } from '../../common/collections/wording.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -100,8 +101,8 @@ export class TransactionWatch {
 
     const found = this.#stillHanging().filter((each) => !reported.has(transactionKey(each)));
     if (found.length === 0) return;
-    const { text, advice } = hangingFinding(found);
-    this.#options.logger.warn({ transactions: found.slice(0, MAX_NAMED) }, `${text}. ${advice}`);
+    const finding = hangingFinding(found);
+    this.#options.logger.warn({ transactions: found.slice(0, MAX_NAMED) }, `${finding.text}. ${adviceLine(finding)}`);
   }
 
   #openTransactions(): OpenTransaction[] {
@@ -153,11 +154,12 @@ function metadataOf({ brokers, topicsByName }: MetadataImage, topics: readonly s
 function hangingFinding(hanging: readonly OpenTransaction[]): Finding {
   const places = someOf(hanging.map((each) => `${partitionName(each)} at offset ${each.startOffset}`));
   const topics = [...new Set(hanging.map(({ topic }) => topic))];
-  const command = ['samsa cluster abort-hanging', ...(topics.length > MAX_NAMED ? [] : topics)].join(' ');
+  const scope = topics.length > MAX_NAMED ? '' : topics.map((topic) => shellCommand` ${topic}`).join('');
   return {
     status: 'problem',
     text: `read_committed consumers are blocked by ${count(hanging.length, 'hanging transaction')}: ${places}`,
-    advice: `A transaction that its coordinator has lost, as after a power failure, never times out. To abort it, run ${command}`,
+    advice: 'A transaction that its coordinator has lost, as after a power failure, never times out.',
+    commands: [suggest('Abort it', `samsa cluster abort-hanging${scope}`)],
     topics: topics.slice(0, MAX_NAMED),
   };
 }

@@ -1,4 +1,5 @@
 /** Finds the risks that the runs with a fault cannot show. */
+import { adviceLine } from '../../common/collections/advice.ts';
 import type { Problem, Setup } from '../options.ts';
 import { Run } from '../run/run.ts';
 import type { Reference } from './reference.ts';
@@ -48,7 +49,7 @@ export function findingsIn({ sample: { findings, history } }: Reference): Warnin
       text: `The application opens a new connection for each write to ${topic}.`,
       advice: 'Create one producer at startup, and share it.',
     })),
-  ].map(({ text, advice }) => ({ problem: 'finding', text, advice }));
+  ].map((finding) => ({ problem: 'finding', text: finding.text, advice: adviceLine(finding) }));
 }
 
 /**

@@ -5,6 +5,7 @@
 
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import type { Advice } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
@@ -32,6 +33,7 @@ import { BrokerConnection, type ClientPorts } from '../../client/connection/brok
 import type { Address, ClientConfig } from '../../client/connection/client-config.ts';
 import { topicConfigs } from '../../client/resources/configs.ts';
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
+import { suggest } from '../../common/collections/advice.ts';
 import { count } from '../../common/collections/wording.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
@@ -102,7 +104,7 @@ async function* handshake(
     return connection;
   } catch (failure) {
     if (failure instanceof KafkaError) {
-      yield { status: 'problem', text: `${failure.error}: ${failure.message}`, advice: saslAdvice(failure) };
+      yield { status: 'problem', text: `${failure.error}: ${failure.message}`, ...saslAdvice(failure) };
     } else if (config.tls !== undefined && isCertificateError(failure)) {
       yield { status: 'problem', text: sentence(failure), advice: certificateAdvice(failure, address) };
     } else if (config.tls === undefined && (await speaksTls(address, config, ports))) {
@@ -155,7 +157,8 @@ async function* examineCluster(
     yield {
       status: 'warning',
       text: 'the cluster has no controller at the moment',
-      advice: 'Check the quorum with samsa cluster quorum.',
+      advice: 'A majority of the voters must be running to elect one.',
+      commands: [suggest('Check the quorum', 'samsa cluster quorum')],
     };
   }
 
@@ -317,17 +320,25 @@ async function speaksPlain(address: Address, config: ClientConfig, ports: Client
   }
 }
 
-function saslAdvice({ error }: KafkaError): string {
+function saslAdvice({ error }: KafkaError): Advice {
   switch (error) {
     case 'SASL_AUTHENTICATION_FAILED':
-      return 'Correct the username and password in sasl.jaas.config, or create the user: samsa user add NAME.';
+      return {
+        advice: 'Correct the username and password in sasl.jaas.config.',
+        commands: [suggest('If the user does not exist, create it', 'samsa user add NAME')],
+      };
     case 'UNSUPPORTED_SASL_MECHANISM':
-      return 'Set sasl.mechanism to a mechanism that the broker offers, or enable yours on the broker (sasl.enabled.mechanisms).';
+      return {
+        advice:
+          'Set sasl.mechanism to a mechanism that the broker offers, or enable yours on the broker (sasl.enabled.mechanisms).',
+      };
     case 'ILLEGAL_SASL_STATE':
     case 'UNSUPPORTED_VERSION':
-      return 'This listener does not use SASL: set security.protocol=PLAINTEXT or SSL, or use another port.';
+      return {
+        advice: 'This listener does not use SASL: set security.protocol=PLAINTEXT or SSL, or use another port.',
+      };
     default:
-      return isRetriable(error) ? 'Try again in a moment.' : "Check the broker's log for the reason.";
+      return { advice: isRetriable(error) ? 'Try again in a moment.' : "Check the broker's log for the reason." };
   }
 }
 

@@ -50,6 +50,6 @@ export async function doctor(
     return ExitCode.USAGE;
   }
 
-  output.json(findings);
+  output.json(output.runnable(findings));
   return findings.some(isFailing) ? ExitCode.FAILED : ExitCode.OK;
 }

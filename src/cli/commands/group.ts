@@ -62,7 +62,7 @@ export async function describeGroups(session: Session, groupIds: readonly string
     described.push({ group: groupId, type, state, epoch, assignor, members, offsets, queue, findings });
   }
 
-  output.json(described);
+  output.json(described.map((each) => ({ ...each, findings: output.runnable(each.findings) })));
   if (output.isJson) return;
 
   for (const { group, type, state, epoch, members, offsets, queue, findings } of described) {

@@ -8,7 +8,8 @@ import { type MirrorDefinition, sourceConfig } from '../../admin/mirror/definiti
 import { describeMirrors, type MirrorStatus } from '../../admin/mirror/mirror-status.ts';
 import * as mirrors from '../../admin/mirror/mirrors.ts';
 import { Cluster } from '../../client/cluster.ts';
-import { count } from '../../common/collections/wording.ts';
+import { suggest } from '../../common/collections/advice.ts';
+import { count, shellCommand } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { rateOf } from './cluster/balance.ts';
 import { printNotCopied } from './not-copied.ts';
@@ -77,10 +78,13 @@ function printStatus(output: Output, status: MirrorStatus): void {
   );
   for (const { state: topicState, problem } of topics) {
     if (problem === null) continue;
-    const advice = 'Delete the topic here to mirror it from the start, or keep it with `samsa mirror promote --force`.';
-    output.finding(
-      topicState === 'failed' ? { status: 'problem', text: problem, advice } : { status: 'warning', text: problem },
-    );
+    if (topicState === 'failed') {
+      const advice = 'Delete the topic here to mirror it from the start.';
+      const commands = [suggest('Or keep it, and end the mirror', shellCommand`samsa mirror promote ${name} --force`)];
+      output.finding({ status: 'problem', text: problem, advice, commands });
+    } else {
+      output.finding({ status: 'warning', text: problem });
+    }
   }
   for (const text of [...problems, ...topics.flatMap(({ missed }) => missed ?? []), ...notes]) {
     output.finding({ status: 'warning', text });

@@ -1,7 +1,8 @@
 import { styleText } from 'node:util';
+import type { Advice } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
-import { type Invocation, withRunnableCommands } from '../../common/collections/advice.ts';
+import { commandLines, type Invocation, withRunnableCommands } from '../../common/collections/advice.ts';
 import { printable, printableLine } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 
@@ -48,17 +49,23 @@ export class Output {
   }
 
   /**
-   * Prints a diagnostic finding with its status symbol and advice, except in JSON mode. A finding that is a consequence
-   * of another one is indented.
+   * Prints a diagnostic finding with its status symbol, advice and commands, except in JSON mode. A finding that is a
+   * consequence of another one is indented.
    */
   finding(finding: Finding | ApplicationFinding): void {
     const { status, text, advice } = finding;
     const [color, mark] = MARKS[status];
     const indent = 'isConsequence' in finding && finding.isConsequence === true ? '    ' : '';
     this.line(`${indent}${this.style(color, mark)} ${text}${'code' in finding ? ` [${finding.code}]` : ''}`);
-    // Advice about the cluster also has commands that take no address, such as `samsa start`.
-    const invocation = 'code' in finding ? this.#invocation : { env: this.#invocation.env };
-    if (advice !== undefined) this.line(`${indent}  → ${withRunnableCommands(advice, invocation)}`);
+    if (advice !== undefined) this.line(`${indent}  → ${advice}`);
+    for (const line of commandLines(withRunnableCommands(finding, this.#invocation))) {
+      this.line(`${indent}    ${line}`);
+    }
+  }
+
+  /** Returns findings for `json`, with the same command lines that `finding` prints. */
+  runnable<F extends Partial<Advice>>(findings: readonly F[]): F[] {
+    return findings.map((each) => withRunnableCommands(each, this.#invocation));
   }
 
   /** Prints a value as JSON. Does nothing outside JSON mode. */

@@ -8,7 +8,7 @@ import { identifyProtocol, isCertificateError } from '../../client/connection/ad
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/connection/client-config.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/consume/offset-spec.ts';
 import { isUnknownTopic } from '../../client/errors.ts';
-import { withRunnableCommands } from '../../common/collections/advice.ts';
+import { programName } from '../../common/collections/advice.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
@@ -67,6 +67,7 @@ export async function withCluster(
 ): Promise<number> {
   let cluster: Cluster | undefined;
   const { env } = environment;
+  const program = programName(env);
   const clock = new SystemClock();
   const progress = new ProgressBar(environment.stderr, clock);
 
@@ -74,7 +75,7 @@ export async function withCluster(
   const stderr = {
     write: (text: string) => {
       progress.clear();
-      return environment.stderr.write(printable(withRunnableCommands(text, { env })));
+      return environment.stderr.write(printable(text));
     },
   };
 
@@ -82,13 +83,13 @@ export async function withCluster(
     cluster = new Cluster(await loadClientConfig(flags, env), {
       clock,
       random: systemRandom,
-      onTrouble: (failure) => void stderr.write(`samsa: retrying: ${explain(failure).text}\n`),
+      onTrouble: (failure) => void stderr.write(`samsa: retrying: ${explain(failure, program).text}\n`),
     });
     const output = new Output(environment.stdout, flags.json === true, { env, address: flags.bootstrapServer });
     const code = await work({ ...environment, stderr, cluster, output, progress });
     return typeof code === 'number' ? code : ExitCode.OK;
   } catch (failure) {
-    const { text, code } = explain(failure);
+    const { text, code } = explain(failure, program);
     stderr.write(`samsa: ${text}\n`);
     return code;
   } finally {
@@ -178,7 +179,7 @@ export function isAbort(failure: unknown): boolean {
 }
 
 /** Returns the message and the exit code for a failed command. */
-export function explain(failure: unknown): { text: string; code: number } {
+export function explain(failure: unknown, program = 'samsa'): { text: string; code: number } {
   if (failure instanceof UsageError || failure instanceof ClientConfigError) {
     return { text: failure.message, code: ExitCode.USAGE };
   }
@@ -186,7 +187,7 @@ export function explain(failure: unknown): { text: string; code: number } {
     return { text: 'interrupted before the command was complete', code: ExitCode.FAILED };
   }
   if (failure instanceof KafkaError) {
-    const hint = isUnknownTopic(failure) ? '. List the topics with `samsa topic list`.' : '';
+    const hint = isUnknownTopic(failure) ? `. List the topics with \`${program} topic list\`.` : '';
     return { text: `${failure.error}: ${failure.message}${hint}`, code: ExitCode.FAILED };
   }
   if (failure instanceof ConnectionError) {
@@ -195,7 +196,7 @@ export function explain(failure: unknown): { text: string; code: number } {
       return { text: `${failure.message}. ${identifyProtocol(failure)}${how}`, code: ExitCode.FAILED };
     }
     const why = failure.cause instanceof Error ? `: ${failure.cause.message}` : '';
-    const hint = `${likelyCause(failure)} Run \`samsa doctor HOST:PORT\` to diagnose.`;
+    const hint = `${likelyCause(failure)} Run \`${program} doctor HOST:PORT\` to diagnose.`;
     return { text: `${failure.message}${why}. ${hint}`, code: ExitCode.FAILED };
   }
   const { text, isOurBug } = sentence(failure);

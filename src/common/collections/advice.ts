@@ -1,11 +1,9 @@
-/** Finds the commands in a finding's advice, and adapts them to the way that the reader runs Samsa. */
+/** Builds and renders the advice of findings, and adapts its commands to the way that the reader runs Samsa. */
+import type { Advice, SuggestedCommand } from '../../../protocol/samsa/advice.ts';
 import { shellCommand } from './wording.ts';
 
-/** A command follows a colon, and ends with its sentence. `shellCommand` quotes any value that would end it early. */
-export const COMMAND = /(?<=: )((?:npx samsa-kafka|samsa)(?: (?:[\w:@/=-]|\.(?=\S)|'[^']*'|\\')+)+)/;
-/** Other messages name a command in the middle of a sentence. */
-const MENTION =
-  /(?<![\w./-])samsa(?= (?:acl|backup|cluster|config|doctor|dump-log|group|mirror|restore|start|topic|user)\b)/;
+/** The beginnings of the commands that connect to no broker, or that name the broker in an argument. */
+const WITHOUT_BOOTSTRAP_SERVER = ['samsa start', 'samsa dump-log', 'samsa doctor '];
 
 export interface Invocation {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -13,15 +11,36 @@ export interface Invocation {
   readonly address?: string | undefined;
 }
 
-/** Rewrites a `samsa …` command. Someone who has started this process through npm probably has no `samsa` on the PATH. */
-export function runnable(command: string, { env, address }: Invocation): string {
-  const isDefault = address === undefined || address === (env.SAMSA_BOOTSTRAP_SERVER ?? 'localhost:9092');
-  const flag = isDefault || command.includes('HOST:PORT') ? '' : shellCommand` -b ${address}`;
-  return (env.npm_command === undefined ? command : command.replace('samsa', 'npx samsa-kafka')) + flag;
+/** @param command a `samsa …` command. Build it with `shellCommand` if it contains a name or a path. */
+export function suggest(description: string, command: string): SuggestedCommand {
+  return { description, command };
 }
 
-export function withRunnableCommands(text: string, { env, address }: Invocation): string {
-  return text.replace(new RegExp(`${COMMAND.source}|${MENTION.source}`, 'g'), (match, command) =>
-    runnable(match, command === undefined ? { env } : { env, address }),
-  );
+/** Someone who has started this process through npm probably has no `samsa` on the PATH. */
+export function programName(env: Invocation['env']): string {
+  return env.npm_command === undefined ? 'samsa' : 'npx samsa-kafka';
+}
+
+/** Adapts a `samsa …` command, so that the reader can run it as it is. */
+export function runnable(command: string, { env, address }: Invocation): string {
+  const isDefault = address === undefined || address === (env.SAMSA_BOOTSTRAP_SERVER ?? 'localhost:9092');
+  const takesAddress = !WITHOUT_BOOTSTRAP_SERVER.some((start) => command.startsWith(start));
+  const flag = takesAddress && !isDefault ? shellCommand` -b ${address}` : '';
+  return command.replace('samsa', programName(env)) + flag;
+}
+
+export function withRunnableCommands<F extends Partial<Advice>>(finding: F, invocation: Invocation): F {
+  if (finding.commands === undefined) return finding;
+  const commands = finding.commands.map((each) => ({ ...each, command: runnable(each.command, invocation) }));
+  return { ...finding, commands };
+}
+
+/** Renders each command as a line that ends with the command, so that it is easy to copy. */
+export function commandLines({ commands = [] }: Partial<Advice>): string[] {
+  return commands.map(({ description, command }) => `${description}: ${command}`);
+}
+
+/** Renders advice with its commands where there is only one line for it, as in a log. */
+export function adviceLine(finding: Partial<Advice>): string {
+  return `${finding.advice ?? ''} ${commandLines(finding).join('. ')}`.trim();
 }

@@ -102,6 +102,7 @@ test('status reports keep their unknown, absent and fractional values', () => {
     limits: [
       { status: 'ok', text: 'a' },
       { status: 'problem', text: 'b', advice: 'c', topics: [], cause: 'd', isConsequence: true },
+      { status: 'warning', text: 'e', advice: 'f', commands: [{ description: 'g', command: 'samsa cluster' }] },
     ],
     mirrors: [mirror, { ...mirror, lag: 0, topics: [{ topic: 't', lag: null, problem: 'p' }], summary }],
     tier: {

@@ -123,6 +123,10 @@ test.each(seeds(1, 12))(
   },
 );
 
+async function commandsOf(samsa: TestBroker): Promise<string[]> {
+  return (await findings(samsa)).flatMap(({ commands = [] }) => commands.map(({ command }) => command));
+}
+
 test('broker configs that are valid on their own, but that the broker cannot run with, affect nothing else', async () => {
   let samsa = await startWithTopics();
   const unusable: Stored[] = [
@@ -157,7 +161,7 @@ test('a segment.bytes from Kafka 3 is raised to the minimum, is reported, and do
     {
       status: 'warning',
       text: expect.stringMatching(/of topic odd .* segment.bytes=1048576 applies instead: segment.bytes=1000 is not/),
-      advice: expect.stringContaining('samsa config set topic odd segment.bytes=VALUE'),
+      commands: [{ command: 'samsa config set topic odd segment.bytes=VALUE' }],
     },
   ]);
   expect(samsa.broker.problems()).toEqual(['1 stored config cannot be used: run samsa cluster for details']);
@@ -179,9 +183,9 @@ test('an unusable retention or cleanup policy does not fall back to a default th
   expect(configOf('odd').cleanupPolicy).toEqual(new Set());
   expect(configOf('plain').retentionMs).toBe(-1);
   // Removing the key would bring that default back.
-  expect((await findings(samsa)).map(({ advice }) => advice).sort()).toEqual([
-    'Set a valid value with samsa config set topic odd cleanup.policy=VALUE',
-    'Set a valid value with samsa config set topic plain retention.ms=VALUE',
+  expect((await commandsOf(samsa)).sort()).toEqual([
+    'samsa config set topic odd cleanup.policy=VALUE',
+    'samsa config set topic plain retention.ms=VALUE',
   ]);
 });
 
@@ -260,9 +264,7 @@ test('unusable quotas throttle nobody, are reported, and can be removed', async 
     samsa = await samsa.restart();
     await expectServing(samsa);
     expect(samsa.broker.quotas.usage()).toEqual([]);
-    expect((await findings(samsa)).map(({ advice }) => advice)).toContain(
-      'Set a valid value, or remove it with samsa user quota --user default producer_byte_rate=',
-    );
+    expect(await commandsOf(samsa)).toContain('samsa user quota --user default producer_byte_rate=');
 
     expect(unusableCount(samsa)).toBe(kinds.length);
     for (const [type, key] of kinds) await run(samsa, 'user', 'quota', `--${type}`, 'default', `${key}=`);

@@ -545,7 +545,7 @@ describe('a partition that is read again and again', () => {
 
 test('a stalled consumer is shown the record where it stopped', () => {
   expect(detected(waiting(40, 2))).toMatchObject([
-    { offset: 2, advice: expect.stringContaining('orders -p 0 -o 2 -c 1') },
+    { offset: 2, commands: [{ command: 'samsa consume orders -p 0 -o 2 -c 1' }], action: null },
   ]);
 });
 
@@ -555,7 +555,7 @@ test('a topic that a group leader has invented cannot put shell syntax into a co
     member({ topics: [topic], partitions: [{ topic, partition: 0 }] }),
     member({ topics: [topic], partitions: [] }),
   ];
-  expect(detected({ group: { members } })[0]!.advice).toContain(
+  expect(detected({ group: { members } })[0]!.commands[0]!.command).toBe(
     String.raw`samsa topic alter 'it'\''s; $(reboot)' --partitions 2`,
   );
 });

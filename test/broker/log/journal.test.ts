@@ -2,6 +2,7 @@
  * Tests the write-ahead journal that is used with `flush.messages=1` (ADR 0090). In addition, `power-loss.test.ts`
  * simulates a crash at every disk operation.
  */
+
 import { readdirSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,6 +14,7 @@ import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
+import { adviceLine } from '../../../src/common/collections/advice.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
@@ -55,7 +57,7 @@ class Machine {
 
   get findings(): string[] {
     const findings = dataSafetyFindings(1, { logs: this.logs, expiryClock: { jump: undefined } });
-    return findings.map(({ text, advice }) => `${text}. ${advice}`);
+    return findings.map((finding) => `${finding.text}. ${adviceLine(finding)}`);
   }
 
   get problems(): string[] {

@@ -94,7 +94,7 @@ test('a hanging transaction is a problem until the recommended command aborts it
 
   // Once the transaction has blocked the partition for a while, it is also a diagnostics finding.
   await clock.advance(TWO_CHECKS_MS);
-  expect((await run('doctor')).stdout).toMatch(/\[open-transaction\]\n.*samsa cluster abort-hanging orders/);
+  expect((await run('doctor')).stdout).toMatch(/\[open-transaction\]\n.*\n.*samsa cluster abort-hanging orders/);
 
   expect((await run('cluster abort-hanging --dry-run')).stdout).toContain('would abort 1 hanging transaction');
   expect((await run('cluster abort-hanging orders')).stderr).toContain('add --yes');

@@ -3,6 +3,7 @@ import packageJson from '../../../package.json' with { type: 'json' };
 import { logDirFindings } from '../../../src/admin/health/log-dir-health.ts';
 import { partitionFindings } from '../../../src/admin/health/partition-health.ts';
 import { type QuorumReplica, quorumFindings } from '../../../src/admin/health/quorum-health.ts';
+import { adviceLine } from '../../../src/common/collections/advice.ts';
 import { startCluster } from '../../../src/index.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { cli } from './support.ts';
@@ -43,10 +44,14 @@ test("samsa cluster lists each node's roles, leader count and replica count, bef
     expect([code, (await cli(port, ['doctor'])).code]).toEqual([1, 1]);
     const { nodeId, address } = other!;
     expect(stdout).toMatch(new RegExp(`^ +${nodeId} +broker,controller +${address} +- +down +0 +3 +-$`, 'm'));
-    expect(stdout.split('\n').slice(5, 8)).toEqual([
+    expect(stdout.split('\n').slice(5, 9)).toEqual([
       `! broker ${nodeId} is down, and has 3 replicas: orders-0, orders-1, orders-2`,
-      `  → Start it. If it has lost its disk: samsa cluster replace ${nodeId}.`,
+      '  → Start it.',
+      `    If it has lost its disk: samsa cluster replace ${nodeId}`,
       `    ! 1 of 3 controllers are out of sync with the active controller: ${nodeId}`,
+    ]);
+    expect(JSON.parse((await cli(port, ['cluster', '--json'])).stdout).findings[0].commands).toEqual([
+      { description: 'If it has lost its disk', command: `samsa cluster replace ${nodeId}` },
     ]);
   }, POLL_TIMEOUT_MS);
 });
@@ -119,8 +124,10 @@ test.each([
   ({ led, isActive = true, staticVoters = [], commands }) => {
     const topics = [topic('orders', led), topic('single', partition(1, [1], [1]))];
     const controllers = { isActive, staticVoters: new Set(staticVoters) };
-    const advice = partitionFindings(topics, NONE, brokers([1, 2], [3]), controllers).map((each) => each.advice);
-    expect(advice.join('.').match(/samsa [^.]+/g) ?? []).toEqual(commands.map((each) => `samsa cluster ${each}`));
+    const suggested = partitionFindings(topics, NONE, brokers([1, 2], [3]), controllers).flatMap(
+      (each) => each.commands ?? [],
+    );
+    expect(suggested.map(({ command }) => command)).toEqual(commands.map((each) => `samsa cluster ${each}`));
   },
 );
 
@@ -131,13 +138,13 @@ test.each([
     offlineReplicas: [2],
     advice: /^Bring back the offline logs of broker 2\. If the data is unrecoverable/,
   },
-  { live: [1, 2], offlineReplicas: [], advice: /^Their brokers are running, .* samsa cluster elect --unclean\.$/ },
+  { live: [1, 2], offlineReplicas: [], advice: /^Their brokers are running, .* samsa cluster elect --unclean$/ },
 ])(
   'samsa cluster never advises starting a broker that is already running (live: $live, offline: $offlineReplicas)',
   ({ live, advice, ...offline }) => {
     const topics = [topic('orders', { ...partition(-1, [1, 2], []), ...offline })];
     const found = partitionFindings(topics, NONE, brokers(live)).find(({ text }) => text.includes('without a leader'));
-    expect(found?.advice).toMatch(advice);
+    expect(adviceLine(found!)).toMatch(advice);
   },
 );
 
@@ -176,13 +183,17 @@ test('reports every topic that would become unavailable if one broker failed, an
       text: expect.stringMatching(
         /^the loss of one broker would stop 120 topics: single0, .*, single99, and 20 more \(use --json to list all\)$/,
       ),
-      advice: 'Increase their replication factor: samsa topic alter single0 -r 3',
+      advice: 'Increase their replication factor.',
+      commands: [{ description: 'Add replicas to single0', command: 'samsa topic alter single0 -r 3' }],
       topics: single,
     },
     {
       status: 'warning',
       text: 'the loss of one broker would stop 1 topic: strict',
-      advice: expect.stringContaining('samsa config set topic strict min.insync.replicas=2'),
+      advice: expect.stringContaining('leaves no replica to spare'),
+      commands: [
+        { description: 'Lower it for strict', command: 'samsa config set topic strict min.insync.replicas=2' },
+      ],
       topics: ['strict'],
     },
   ]);
@@ -198,7 +209,7 @@ test('reports topics whose min.insync.replicas a single broker cannot satisfy, i
     {
       status: 'warning',
       text: 'the replication factor is below min.insync.replicas for 1 topic: __transaction_state',
-      advice: expect.stringContaining('samsa config set topic __transaction_state min.insync.replicas=1'),
+      commands: [{ command: 'samsa config set topic __transaction_state min.insync.replicas=1' }],
     },
   ]);
 });
@@ -253,7 +264,8 @@ test('a controller with a new directory ID is reported as a non-voter, even if i
     {
       status: 'warning',
       text: expect.stringContaining('controller 3 is no longer a voter'),
-      advice: expect.stringMatching(/samsa cluster controllers add 3\..* If another one stops, no topic/),
+      advice: expect.stringContaining('If another one stops, no topic'),
+      commands: [{ command: 'samsa cluster controllers add 3' }],
     },
   ]);
   // The old directory ID remains listed as an observer for a few minutes after the replacement.

@@ -87,7 +87,8 @@ describe('samsa doctor', () => {
     ];
     expect(await problem(port, ...sasl('PLAIN', 'wrong'))).toMatchObject({
       text: 'SASL_AUTHENTICATION_FAILED: Authentication failed: Invalid username or password',
-      advice: 'Correct the username and password in sasl.jaas.config, or create the user: samsa user add NAME.',
+      advice: 'Correct the username and password in sasl.jaas.config.',
+      commands: [{ command: 'samsa user add NAME' }],
     });
     expect((await problem(port, ...sasl('SCRAM-SHA-256', 'secret'))).text).toContain('only PLAIN');
     const flags = sasl('PLAIN', 'secret').flatMap((property) => ['-X', property]);

@@ -188,9 +188,10 @@ describe('when no replica is known to have all committed records', () => {
     const { findings } = await world.finish(
       clusterHealth(world.newClient({ 'bootstrap.servers': 'node1:9092' }), 5000),
     );
-    expect(findings.find(({ text }) => text.includes('without a leader'))?.advice).toMatch(
-      /^Start broker 3.*--unclean/,
-    );
+    expect(findings.find(({ text }) => text.includes('without a leader'))).toMatchObject({
+      advice: expect.stringMatching(/^Start broker 3/),
+      commands: [{ command: 'samsa cluster elect --unclean' }],
+    });
     await world.bringBack(3);
     await world.expectAllRecords();
   });

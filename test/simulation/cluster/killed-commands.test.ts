@@ -86,7 +86,7 @@ test.each([
     const world = await withTopic(from, own);
     const lowered = expect.objectContaining({
       text: expect.stringContaining(`has lowered ${MIN_ISR}`),
-      advice: expect.stringContaining(`samsa topic alter events -r ${factor}`),
+      commands: [expect.objectContaining({ command: `samsa topic alter events -r ${factor}` })],
       topics: ['events'],
     });
     await kill(world, alter(factor));
@@ -182,7 +182,7 @@ test('health names a throttle only while it applies to a lagging replica', async
   expect(await throttles()).toMatchObject([
     {
       text: 'a replication throttle of 10 bytes per second is slowing broker 3 on 1 replica: events-0',
-      advice: expect.stringContaining('samsa cluster throttle remove'),
+      commands: [{ command: 'samsa cluster throttle remove' }],
     },
   ]);
 });

@@ -1,7 +1,7 @@
 """A Kafka broker for tests. Use the `samsa` fixture of pytest, or `start_broker` and `start_cluster`."""
 
 from ._broker import Broker, Clock, Cluster, Node, PartitionInfo, QueueCounts, Transaction, start_broker, start_cluster
-from ._diagnostics import Client, Finding, TracedRequest
+from ._diagnostics import Client, Finding, FindingAction, SuggestedCommand, TracedRequest
 from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Fault, Faults
 from ._process import find_executable
@@ -15,6 +15,7 @@ __all__ = [
     "Fault",
     "Faults",
     "Finding",
+    "FindingAction",
     "NewRecord",
     "Node",
     "PartitionInfo",
@@ -24,6 +25,7 @@ __all__ = [
     "SamsaAssertionError",
     "SamsaError",
     "SamsaTimeoutError",
+    "SuggestedCommand",
     "TracedRequest",
     "Transaction",
     "find_executable",

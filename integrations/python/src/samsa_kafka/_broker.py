@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any, Literal, TypeVar
 
-from ._diagnostics import Client, Finding, TracedRequest, decode
+from ._diagnostics import Client, Finding, TracedRequest, decode, decode_finding
 from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Faults
 from ._process import Duration, Process, milliseconds
@@ -313,7 +313,7 @@ class Broker:
 
     def findings(self, *, cleared: bool = False) -> list[Finding]:
         """The application's likely mistakes. With `cleared`, includes findings cleared since the last reset."""
-        return [decode(Finding, each) for each in self._call("GET", "findings", cleared=_flag(cleared))["findings"]]
+        return [decode_finding(each) for each in self._call("GET", "findings", cleared=_flag(cleared))["findings"]]
 
     def assert_no_findings(self, *, ignore: Iterable[str] = (), strict: bool = False) -> None:
         """Raises `SamsaAssertionError` if there was a warning since the last reset, unless `ignore` has its code.

@@ -8,6 +8,28 @@ _T = TypeVar("_T")
 
 
 @dataclass(frozen=True)
+class SuggestedCommand:
+    """A shell command that helps to confirm or fix a finding."""
+
+    description: str
+    """What the command is for, and when to run it."""
+    command: str
+    """The command line. A word in capitals, such as `VALUE`, is a placeholder."""
+
+
+@dataclass(frozen=True)
+class FindingAction:
+    """A fix that a program can apply: move a group past a record that it has repeatedly failed on."""
+
+    type: Literal["skip-record"]
+    group_id: str
+    topic: str
+    partition: int
+    offset: int
+    """The offset of the record to skip."""
+
+
+@dataclass(frozen=True)
 class Finding:
     """A likely mistake in an application. Fields that do not apply are None."""
 
@@ -18,6 +40,8 @@ class Finding:
     text: str
     advice: str
     """The fix, in the config names of the client's library."""
+    commands: tuple[SuggestedCommand, ...]
+    action: FindingAction | None
     client_id: str | None
     library: str | None
     group_id: str | None
@@ -27,7 +51,8 @@ class Finding:
     offset: int | None
 
     def __str__(self) -> str:
-        return f"{self.status} ({self.code}): {self.text} {self.advice}"
+        commands = "".join(f"\n  {each.description}: {each.command}" for each in self.commands)
+        return f"{self.status} ({self.code}): {self.text} {self.advice}{commands}"
 
 
 @dataclass(frozen=True)
@@ -77,3 +102,9 @@ def decode(kind: type[_T], values: dict[str, Any]) -> _T:
     """Builds one of these dataclasses from JSON, whose names are in camel case. Ignores other fields."""
     names = [each.name for each in fields(kind)]  # type: ignore[arg-type]
     return kind(*(values[re.sub(r"_(.)", lambda match: match[1].upper(), name)] for name in names))
+
+
+def decode_finding(values: dict[str, Any]) -> Finding:
+    commands = tuple(decode(SuggestedCommand, each) for each in values["commands"])
+    action = None if values["action"] is None else decode(FindingAction, values["action"])
+    return decode(Finding, {**values, "commands": commands, "action": action})

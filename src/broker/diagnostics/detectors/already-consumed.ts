@@ -1,3 +1,4 @@
+import { suggest } from '../../../common/collections/advice.ts';
 import { shellCommand } from '../../../common/collections/wording.ts';
 import { type Evidence, type GroupPartition, type GroupView, RECENT_MS } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
@@ -35,13 +36,18 @@ function hasResumedAtEnd({ start, log, committed }: GroupPartition): boolean {
 function describe({ groupId }: GroupView, { topic, start }: GroupPartition): Detection {
   const { client } = start!.member;
   const terms = termsOf(client);
-  const reset = shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`;
 
   const text =
     `${nameOf(client)} has received nothing since it started, ` +
     `because its group ${groupId} had already committed all records of ${topic}.`;
   const advice =
     `A group resumes at its committed offsets, even if you ${terms.earliest}. ` +
-    `To read the records again, use a new ${terms.groupId}, or stop the group and run: ${reset}`;
-  return found(client, { code: 'already-consumed', status: 'note', groupId, topic, text, advice });
+    `To read the records again, use a new ${terms.groupId}, or reset the group's offsets.`;
+  const commands = [
+    suggest(
+      'Stop the group, and then rewind it',
+      shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`,
+    ),
+  ];
+  return found(client, { code: 'already-consumed', status: 'note', groupId, topic, text, advice, commands });
 }

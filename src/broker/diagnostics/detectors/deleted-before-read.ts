@@ -1,4 +1,5 @@
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import { type FetchHistory, type GroupPartition, type GroupView, type PartitionView, RECENT_MS } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
@@ -80,9 +81,17 @@ function describe(
     certain: `${who} has missed ${records}, ${BECAUSE}.`,
   }[kind];
 
-  const command = shellCommand`samsa config get topic ${topic} --all`;
-  const advice =
-    'Keep consumers running, or keep records longer with retention.ms and retention.bytes. ' +
-    `See them with: ${command}`;
-  return found(client, { code: 'deleted-before-read', status, groupId, topic, partition, offset: to, text, advice });
+  const advice = 'Keep consumers running, or keep records longer with retention.ms and retention.bytes.';
+  const commands = [suggest("See the topic's configs", shellCommand`samsa config get topic ${topic} --all`)];
+  return found(client, {
+    code: 'deleted-before-read',
+    status,
+    groupId,
+    topic,
+    partition,
+    offset: to,
+    text,
+    advice,
+    commands,
+  });
 }

@@ -2,8 +2,10 @@
  * What all detectors share. A detector is a pure function, and finds nothing where its evidence is incomplete. It first
  * decides whether there is a mistake, and then passes the facts to a separate function that words the finding.
  */
+import type { Advice, FindingAction, SuggestedCommand } from '../../../../protocol/samsa/advice.ts';
 import type { ApplicationFinding } from '../../../../protocol/samsa/diagnostics.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { suggest } from '../../../common/collections/advice.ts';
 import { shellCommand, someOf } from '../../../common/collections/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView, Incident } from '../evidence.ts';
 import { isSameClient, type Sender } from '../libraries.ts';
@@ -21,6 +23,9 @@ export interface Stop extends TopicPartition {
 export type Detection = Omit<ApplicationFinding, 'sinceMs'> & { readonly stops?: readonly Stop[] };
 export type Detector = (evidence: Evidence) => Detection[];
 
+/** Advice that may come with a fix that the console can apply. */
+export type Remedy = Advice & { readonly action?: FindingAction };
+
 type Subject = 'groupId' | 'transactionalId' | 'topic' | 'partition' | 'offset' | 'topics';
 
 /** The clocks of two brokers are compared through a request, so their times can differ by this much. */
@@ -34,12 +39,28 @@ export const UNCOMMITTED_MS = 12_000;
 
 export function found(
   client: Sender | undefined,
-  fields: Pick<Detection, 'code' | 'status' | 'text' | 'advice'> & Partial<Pick<Detection, Subject>>,
+  fields: Pick<Detection, 'code' | 'status' | 'text'> & Remedy & Partial<Pick<Detection, Subject>>,
 ): Detection {
   const { groupId = null, transactionalId = null, topic = null, partition = null, offset = null } = fields;
-  const { code, status, text, advice, topics = topic === null ? [] : [topic] } = fields;
+  const { code, status, text, topics = topic === null ? [] : [topic] } = fields;
+  const { advice, commands = [], action = null } = fields;
   const { clientId = null, library = null } = client ?? {};
-  return { code, status, text, advice, clientId, library, groupId, transactionalId, topic, partition, offset, topics };
+  return {
+    code,
+    status,
+    text,
+    advice,
+    commands,
+    action,
+    clientId,
+    library,
+    groupId,
+    transactionalId,
+    topic,
+    partition,
+    offset,
+    topics,
+  };
 }
 
 export type IncidentOf<Kind extends Incident['kind']> = Incident & { readonly kind: Kind };
@@ -90,15 +111,26 @@ export function seconds(ms: number): string {
   return ms < 120_000 ? `${Math.round(ms / 1000)} s` : `${Math.round(ms / 60_000)} min`;
 }
 
-export function showRecord({ topic, partition }: TopicPartition, offset: number): string {
-  return shellCommand`samsa consume ${topic} -p ${partition} -o ${offset} -c 1`;
+export function showRecord(
+  description: string,
+  { topic, partition }: TopicPartition,
+  offset: number,
+): SuggestedCommand {
+  return suggest(description, shellCommand`samsa consume ${topic} -p ${partition} -o ${offset} -c 1`);
 }
 
-/** The advice for a record that may be a poison pill. Clients fetch ahead, so the user has to confirm that it is. */
-export function showAndSkip(groupId: string, { topic, partition }: TopicPartition, offset: number): string {
-  const skip = shellCommand`samsa group reset ${groupId} --topic ${`${topic}:${partition}`} --to ${offset + 1}`;
-  const show = showRecord({ topic, partition }, offset);
-  return `See the record with: ${show}. If it is the cause, stop the group and skip it with: ${skip}`;
+/** The fix for a record that may be a poison pill. Clients fetch ahead, so the user has to confirm that it is. */
+export function showAndSkip(
+  groupId: string,
+  { topic, partition }: TopicPartition,
+  offset: number,
+): Required<Omit<Remedy, 'advice'>> {
+  const show = showRecord('See the record', { topic, partition }, offset);
+  const skip = suggest(
+    'If it is the cause, stop the group and skip it',
+    shellCommand`samsa group reset ${groupId} --topic ${`${topic}:${partition}`} --to ${offset + 1}`,
+  );
+  return { commands: [show, skip], action: { type: 'skip-record', groupId, topic, partition, offset } };
 }
 
 /** Limits the topics that a finding is linked to, because a member can subscribe to any number of names. */

@@ -1,3 +1,4 @@
+import { suggest } from '../../../common/collections/advice.ts';
 import { shellCommand } from '../../../common/collections/wording.ts';
 import { nameOf } from '../libraries.ts';
 import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
@@ -17,8 +18,16 @@ function describe({ client, topic, timestamp, retentionMs }: IncidentOf<'expired
     `${nameOf(client)} wrote to ${topic} with the timestamp ${timestamp}, which is ${date}. ` +
     `With retention.ms=${retentionMs}, the next retention check can delete such records.`;
 
-  const fixUnit = isInSeconds ? 'Send timestamps in milliseconds instead of seconds, or leave them out. ' : '';
-  const command = shellCommand`samsa config set topic ${topic} retention.ms=-1`;
-  const advice = `${fixUnit}To keep the records, run: ${command}`;
-  return found(client, { code: 'expired-timestamp', status: isInSeconds ? 'warning' : 'note', topic, text, advice });
+  const advice = isInSeconds
+    ? 'Send timestamps in milliseconds instead of seconds, or leave them out.'
+    : 'Send current timestamps, or give the topic a longer retention.';
+  const commands = [suggest('Keep the records', shellCommand`samsa config set topic ${topic} retention.ms=-1`)];
+  return found(client, {
+    code: 'expired-timestamp',
+    status: isInSeconds ? 'warning' : 'note',
+    topic,
+    text,
+    advice,
+    commands,
+  });
 }

@@ -1,3 +1,4 @@
+import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { GroupView, MemberView } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
@@ -33,8 +34,10 @@ function describe(
     `${idle.length} of the ${members.length} consumers in group ${groupId} will receive nothing, ` +
     `because ${some(topics)} ${has} ${count(maxPartitions, 'partition')}. One of them is ${nameOf(client)}.`;
 
-  const command = shellCommand`samsa topic alter ${topic} --partitions ${needed}`;
-  const advice = `If each consumer needs every record, give each its own group. To share the work, run: ${command}`;
+  const advice = 'If each consumer needs every record, give each its own group.';
+  const commands = [
+    suggest('To share the work, add partitions', shellCommand`samsa topic alter ${topic} --partitions ${needed}`),
+  ];
   return found(client, {
     code: 'idle-consumers',
     status: 'note',
@@ -43,5 +46,6 @@ function describe(
     topics: topics.slice(0, MAX_TOPICS),
     text,
     advice,
+    commands,
   });
 }

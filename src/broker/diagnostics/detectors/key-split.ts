@@ -63,9 +63,9 @@ function describe(
     'Records with that key can be consumed out of order.';
   const advice =
     'Use the same partitioner in all producers. ' +
-    `To hash keys as Java and kafkajs do, ${termsOf(other.client).murmur2} in ${nameOf(other.client)}. ` +
-    `See one of its records with: ${showRecord({ topic, partition: there.partition }, there.offset)}`;
-  return found(other.client, { code: 'key-split', status, topic, text, advice });
+    `To hash keys as Java and kafkajs do, ${termsOf(other.client).murmur2} in ${nameOf(other.client)}.`;
+  const commands = [showRecord('See one of its records', { topic, partition: there.partition }, there.offset)];
+  return found(other.client, { code: 'key-split', status, topic, text, advice, commands });
 }
 
 function combined(parts: readonly KeySample[]) {

@@ -1,4 +1,6 @@
+import type { Advice } from '../../../../protocol/samsa/advice.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, PartitionView } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
@@ -74,7 +76,7 @@ function describe(blocked: BlockedPartition, status: Detection['status']): Detec
     partition: log.partition,
     offset: log.lastStableOffset,
     text: textFor(blocked),
-    advice: adviceFor(blocked),
+    ...adviceFor(blocked),
   });
 }
 
@@ -93,18 +95,20 @@ function textFor({ log, reader, openMs, isAbandoned }: BlockedPartition): string
   return isAbandoned ? `${text} Its producer has disconnected.` : text;
 }
 
-function adviceFor({ log, isAbandoned }: BlockedPartition): string {
+function adviceFor({ log, isAbandoned }: BlockedPartition): Advice {
   if (log.transaction?.isHanging === true) {
-    const command = shellCommand`samsa cluster abort-hanging ${log.topic}`;
-    return `Its coordinator has lost the transaction. To abort it, run ${command}`;
+    return {
+      advice: 'Its coordinator has lost the transaction, so it will never time out.',
+      commands: [suggest('Abort it', shellCommand`samsa cluster abort-hanging ${log.topic}`)],
+    };
   }
 
   const producer = log.transaction?.producer;
   const { endTransaction, transactionalId, transactionTimeout } = termsOf(producer?.client ?? { family: 'other' });
-  if (!isAbandoned) return `End the transaction with ${endTransaction}.`;
+  if (!isAbandoned) return { advice: `End the transaction with ${endTransaction}.` };
 
-  return (
+  const advice =
     `Call ${endTransaction} before the producer exits. The transaction is aborted after ${transactionTimeout}, ` +
-    `or when a producer with the same ${transactionalId} starts.`
-  );
+    `or when a producer with the same ${transactionalId} starts.`;
+  return { advice };
 }

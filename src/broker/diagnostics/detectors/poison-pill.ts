@@ -61,10 +61,11 @@ function describe(groupId: string, at: GroupPartition, start: Start, { offset, t
     `${times} times without committing it${restarts}.`;
   const advice =
     `${record}, or an uncommitted one after it, may be crashing your handler. ` +
-    `Catch the error, and skip or dead-letter the record. ${showAndSkip(groupId, at, offset)}`;
+    'Catch the error, and skip or dead-letter the record.';
+  const skip = showAndSkip(groupId, at, offset);
 
   const status = isCertain ? 'warning' : 'note';
-  return found(client, { code: 'poison-pill', status, groupId, ...at, offset, text, advice });
+  return found(client, { code: 'poison-pill', status, groupId, ...at, offset, text, advice, ...skip });
 }
 
 function retried(

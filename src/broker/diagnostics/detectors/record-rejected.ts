@@ -1,3 +1,5 @@
+import type { Advice } from '../../../../protocol/samsa/advice.ts';
+import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import { nameOf, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
@@ -23,31 +25,35 @@ function describe(incident: IncidentOf<'rejected'>): Detection {
     : message;
   const text = `${rejected} ${why}`.trim().replace(/\.?$/, '.');
 
-  return found(client, { code: 'record-rejected', status: 'warning', topic, text, advice: adviceFor(incident) });
+  return found(client, { code: 'record-rejected', status: 'warning', topic, text, ...adviceFor(incident) });
 }
 
 function isTooLarge({ error, bytes, maxBytes }: IncidentOf<'rejected'>): boolean {
   return error === 'MESSAGE_TOO_LARGE' && bytes > maxBytes;
 }
 
-function adviceFor(incident: IncidentOf<'rejected'>): string {
+function adviceFor(incident: IncidentOf<'rejected'>): Advice {
   const { client, topic, error, message, bytes, records } = incident;
   if (isTooLarge(incident)) {
     const limit = 2 ** Math.ceil(Math.log2(bytes));
-    const command = shellCommand`samsa config set topic ${topic} max.message.bytes=${limit}`;
-    return `Send less at once, set ${termsOf(client).compression}, or run: ${command}`;
+    return {
+      advice: `Send less at once, set ${termsOf(client).compression}, or allow larger batches in the topic.`,
+      commands: [suggest('Raise the limit', shellCommand`samsa config set topic ${topic} max.message.bytes=${limit}`)],
+    };
   }
   if (error === 'INVALID_TIMESTAMP') {
-    return (
-      'Correct the clock that is wrong: a virtual machine, such as Docker Desktop or WSL, can fall behind while it ' +
-      'sleeps. If both are right, correct the timestamp, which is in milliseconds.'
-    );
+    return {
+      advice:
+        'Correct the clock that is wrong: a virtual machine, such as Docker Desktop or WSL, can fall behind while it ' +
+        'sleeps. If both are right, correct the timestamp, which is in milliseconds.',
+    };
   }
   if (records > 1 && WRONG_OFFSETS.test(message)) {
-    return (
-      'The client library numbers the records of a batch incorrectly, so consumers would skip some of them. ' +
-      'Configure it to send one record per batch, and report the bug to its maintainers.'
-    );
+    return {
+      advice:
+        'The client library numbers the records of a batch incorrectly, so consumers would skip some of them. ' +
+        'Configure it to send one record per batch, and report the bug to its maintainers.',
+    };
   }
-  return 'Correct the record, and check the result of each send.';
+  return { advice: 'Correct the record, and check the result of each send.' };
 }

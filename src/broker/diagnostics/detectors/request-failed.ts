@@ -22,7 +22,7 @@ export const requestFailed: Detector = ({ failures, nowMs }) =>
 
 function describe(failure: Failure, status: Detection['status']): Detection {
   const { client, api, error, message, count, groupId, topic, transactionalId } = failure;
-  const { cause, fix } = explanationOf(error);
+  const { cause, fix, commandsFor } = explanationOf(error);
   const times = count > 1 ? ` ${count} times` : '';
   const subject = topic ?? (groupId === null ? transactionalId : `group ${groupId}`);
   const request = subject === null ? api : `${api} for ${subject}`;
@@ -31,5 +31,6 @@ function describe(failure: Failure, status: Detection['status']): Detection {
 
   const text = `${nameOf(client)} has received ${error}${times} from ${request}.${why}`;
   const advice = fix(termsOf(client), failure);
-  return found(client, { code: 'request-failed', status, groupId, topic, transactionalId, text, advice });
+  const commands = commandsFor?.(failure) ?? [];
+  return found(client, { code: 'request-failed', status, groupId, topic, transactionalId, text, advice, commands });
 }

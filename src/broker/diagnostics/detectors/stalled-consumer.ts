@@ -16,6 +16,7 @@ import {
   hasSeenCommits,
   isFetching,
   MAX_TOPICS,
+  type Remedy,
   SKEW_MS,
   type Stop,
   seconds,
@@ -111,9 +112,8 @@ function describe({ groupId }: GroupView, stalls: readonly Stall[], { isFinal }:
   const first = stalls[0]!;
   const { cause, client, topic, partition, offset } = first;
   const topics = [...new Set(stalls.map((each) => each.topic))].slice(0, MAX_TOPICS);
-  const advice = adviceFor(groupId, first);
   const text = textFor(groupId, stalls);
-  const common = { groupId, topic, topics, text, advice };
+  const common = { groupId, topic, topics, text, ...adviceFor(groupId, first) };
   if (cause === 'slow') return found(client, { ...common, code: 'slow-batch', status: 'note' });
 
   const status = isFinal && cause === 'exited after retries' ? 'warning' : 'note';
@@ -151,9 +151,9 @@ function textFor(groupId: string, stalls: readonly Stall[]): string {
 }
 
 /** Skipping loses a record, so it is offered only if the consumer has stopped at that record more than once. */
-function adviceFor(groupId: string, stall: Stall): string {
+function adviceFor(groupId: string, stall: Stall): Remedy {
   const { cause, client, offset } = stall;
-  const show = `See the first uncommitted record with: ${showRecord(stall, offset)}`;
+  const commands = [showRecord('See the first uncommitted record', stall, offset)];
   const skip = showAndSkip(groupId, stall, offset);
 
   const noRestart = client.family === 'kafkajs' ? ' kafkajs does not restart after a SyntaxError or TypeError.' : '';
@@ -161,16 +161,21 @@ function adviceFor(groupId: string, stall: Stall): string {
     `Unless it was shut down, this record or one after it has crashed it.${noRestart} ` +
     'Catch errors in the handler.';
   const previous = client.family === 'librdkafka' ? ', or with auto-commit on the one before' : '';
-  const hang = `hanging on this record or one after it${previous}. Give its calls a timeout. ${show}`;
+  const hang = `hanging on this record or one after it${previous}. Give its calls a timeout.`;
 
   return {
-    slow:
-      'kafkajs commits once per batch, so a crash would repeat the whole batch. ' +
-      'To commit more often, pass autoCommitInterval to consumer.run().',
-    'slow or hung': `If it is slow and commits per batch, commit more often. Otherwise, the handler may be ${hang}`,
-    'session expired': `Unless its work takes this long, the handler is ${hang}`,
-    exited: `${crash} Restart it to see whether it stops here again. ${show}`,
-    'exited again': `${crash} ${skip}`,
-    'exited after retries': `${crash} ${skip}`,
+    slow: {
+      advice:
+        'kafkajs commits once per batch, so a crash would repeat the whole batch. ' +
+        'To commit more often, pass autoCommitInterval to consumer.run().',
+    },
+    'slow or hung': {
+      advice: `If it is slow and commits per batch, commit more often. Otherwise, the handler may be ${hang}`,
+      commands,
+    },
+    'session expired': { advice: `Unless its work takes this long, the handler is ${hang}`, commands },
+    exited: { advice: `${crash} Restart it to see whether it stops here again.`, commands },
+    'exited again': { advice: crash, ...skip },
+    'exited after retries': { advice: crash, ...skip },
   }[cause];
 }

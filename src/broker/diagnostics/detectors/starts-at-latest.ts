@@ -1,4 +1,5 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
+import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { isSameClient, nameOf, type Sender, termsOf } from '../libraries.ts';
@@ -36,11 +37,14 @@ function describeGroup(client: Sender, groupId: string, topic: string, records: 
     `${nameOf(client)} has skipped the ${records} already in ${topic}, ` +
     `because its group ${groupId} had no committed offset and started at the latest.`;
 
-  const reset = shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`;
-  const advice =
-    `To read existing records, ${termsOf(client).earliest}. ` +
-    `If the group has committed since, stop it and run: ${reset}`;
-  return found(client, { code: 'starts-at-latest', status, groupId, topic, text, advice });
+  const advice = `To read existing records, ${termsOf(client).earliest}.`;
+  const commands = [
+    suggest(
+      'If the group has committed since, stop it and rewind it',
+      shellCommand`samsa group reset ${groupId} --topic ${topic} --to earliest`,
+    ),
+  ];
+  return found(client, { code: 'starts-at-latest', status, groupId, topic, text, advice, commands });
 }
 
 /** Always a note: a consumer that stores its own offsets and has caught up looks the same. */

@@ -1,3 +1,4 @@
+import { suggest } from '../../../common/collections/advice.ts';
 import { RECENT_MS } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
 import { type Detection, type Detector, found } from './detector.ts';
@@ -22,7 +23,7 @@ function describe(client: Sender, advertised: readonly string[], status: Detecti
     `but has not connected to the advertised address ${advertised.join(' or ')}.`;
   const advice =
     'Clients use the bootstrap address only for metadata. ' +
-    'Set advertised.listeners to an address that this client can reach. ' +
-    'To test it, run on its machine: samsa doctor HOST:PORT';
-  return found(client, { code: 'unreachable-address', status, text, advice });
+    'Set advertised.listeners to an address that this client can reach.';
+  const commands = [suggest("Test the connection from the client's machine", 'samsa doctor HOST:PORT')];
+  return found(client, { code: 'unreachable-address', status, text, advice, commands });
 }

@@ -1,4 +1,5 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
@@ -45,9 +46,14 @@ function describeBeyondTheEnd(
   const hint =
     client?.family === 'kafkajs' ? ': String(Number(message.offset) + 1), because the offset is a string' : '';
   const target = `${wrong.topic}:${wrong.partition}`;
-  const reset = shellCommand`samsa group reset ${groupId} --topic ${target} --to OFFSET`;
-  const advice = `${RULE}${hint}. Then stop the group, and move it with: ${reset}`;
-  return found(client, { code: 'wrong-commit', status, groupId, topic: wrong.topic, text, advice });
+  const advice = `${RULE}${hint}.`;
+  const commands = [
+    suggest(
+      'Then stop the group, and move it',
+      shellCommand`samsa group reset ${groupId} --topic ${target} --to OFFSET`,
+    ),
+  ];
+  return found(client, { code: 'wrong-commit', status, groupId, topic: wrong.topic, text, advice, commands });
 }
 
 /** A handler that is slow on the last record of each partition looks the same, so this is a note. */

@@ -1,3 +1,4 @@
+import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
 import type { Evidence, GroupView, MissingTopic } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
@@ -87,7 +88,6 @@ function readsSimilar({ topic, groupId, consumes }: MissingTopic, { groups, simi
 
 function describeMissing({ client, topic, groupId }: Use, evidence: Evidence): Detection {
   const other = evidence.similar.get(topic);
-  const create = shellCommand`samsa topic create ${topic}`;
   return found(client, {
     code: 'missing-topic',
     // An application may start before its topics are created.
@@ -96,6 +96,10 @@ function describeMissing({ client, topic, groupId }: Use, evidence: Evidence): D
     topic,
     topics: other === undefined ? [topic] : [topic, other],
     text: `${nameOf(client)} is waiting for the topic ${topic}, which does not exist.`,
-    advice: other === undefined ? `Create it with: ${create}` : `Did you mean ${other}? If not, run: ${create}`,
+    advice:
+      other === undefined
+        ? 'Check the name. If it is right, the topic has to be created.'
+        : `Did you mean ${other}? If not, the topic has to be created.`,
+    commands: [suggest('Create it', shellCommand`samsa topic create ${topic}`)],
   });
 }

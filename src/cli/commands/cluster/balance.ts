@@ -39,7 +39,7 @@ export async function balance(
     if (flags.dryRun === true) onEvent({ type: 'plan', ...(await previewBalance(cluster, options)) });
     else await balanceCluster(cluster, { ...options, onEvent });
     const { layout, moves, findings } = plans.at(-1)!;
-    output.json({ moves, brokers: sharesOf(layout, moves), findings });
+    output.json({ moves, brokers: sharesOf(layout, moves), findings: output.runnable(findings) });
   });
 }
 

@@ -32,7 +32,7 @@ export async function describeCluster({ cluster, output }: Pick<Session, 'cluste
   const brokers = all.flatMap(({ id, endpoint, rack, state }) =>
     endpoint === null || state === 'down' ? [] : [{ broker: id, ...endpoint, rack }],
   );
-  output.json({ clusterId, controllerId, brokers, nodes, findings });
+  output.json({ clusterId, controllerId, brokers, nodes, findings: output.runnable(findings) });
   const code = findings.some(isFailing) || all.some(({ state }) => state !== 'up') ? ExitCode.FAILED : ExitCode.OK;
   if (output.isJson) return code;
   output.line(`cluster ${output.style('bold', clusterId)}`);

@@ -48,7 +48,7 @@ export function replaceNode(session: Session, id: number, flags: MoveFlags): Pro
 async function showReplacement({ cluster, output }: Session, id: number): Promise<void> {
   const plan = await replacement.planReplacement(cluster, id);
   const { isRunning, needsVote, replicas, bytes, findings } = plan;
-  output.json(plan);
+  output.json({ ...plan, findings: output.runnable(findings) });
   for (const finding of findings) output.finding(finding);
   if (!isRunning) output.line(`node ${id} would have to be started with an empty disk`);
   if (needsVote) output.line(`it would rejoin the quorum with its new directory ID`);

@@ -1,4 +1,5 @@
 import { broker, history } from './broker.ts';
+import { suggestedCommands } from './diagnostics.ts';
 import { listOf, objectOf } from './schemas.ts';
 
 const count = { type: 'integer' } as const;
@@ -43,6 +44,7 @@ export const cluster = objectOf({
         status: { type: 'string', enum: ['ok', 'warning', 'problem'] },
         text: { type: 'string' },
         advice: { type: 'string' },
+        commands: suggestedCommands,
         topics: { type: 'array', items: { type: 'string' } },
         cause: {
           type: 'string',

@@ -9,6 +9,26 @@ const optionalInteger = { type: ['integer', 'null'] } as const;
 const timestamp = { type: 'integer', description: 'Milliseconds since the epoch' } as const;
 const name = { type: 'string', maxLength: 255 } as const;
 
+export const suggestedCommands = {
+  ...listOf({
+    description: { ...text, description: 'What the command is for, and when to run it' },
+    command: { ...text, description: 'A command line for a POSIX shell. A word in capitals is a placeholder' },
+  }),
+  description: 'The commands that go with the advice, in the order in which to consider them',
+} as const;
+
+const action = {
+  ...objectOf({
+    type: { type: 'string', enum: ['skip-record'] },
+    groupId: text,
+    topic: text,
+    partition: integer,
+    offset: { ...integer, description: 'The offset of the record to skip' },
+  }),
+  type: ['object', 'null'],
+  description: 'A fix that a program can offer: move the group past a record that it has repeatedly failed on',
+} as const;
+
 export const findingsQuery = {
   type: 'object',
   properties: {
@@ -23,6 +43,8 @@ export const findingList = objectOf({
     status: { type: 'string', enum: ['warning', 'note'], description: 'A note describes what can be intentional' },
     text: { ...text, description: 'The evidence' },
     advice: { ...text, description: "The fix, in the config names of the client's library" },
+    commands: suggestedCommands,
+    action,
     clientId: optionalText,
     library: optionalText,
     groupId: optionalText,

@@ -36,9 +36,9 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
         address: endpoint && hostAndPort(endpoint.host, endpoint.port),
         logDirs: logDirs.map(logDirOf),
       }));
-      const findings = health.findings.map((each) =>
-        each.advice ? { ...each, advice: withRunnableCommands(each.advice, { env: process.env }) } : each,
-      );
+      const reachable = nodes.find(({ state, address }) => state === 'up' && address !== null);
+      const invocation = { env: process.env, address: reachable?.address ?? undefined };
+      const findings = health.findings.map((each) => withRunnableCommands(each, invocation));
       return { ...health, nodes, findings };
     },
   );

@@ -1,12 +1,11 @@
 /** Routes about the applications that use the cluster: their likely mistakes, their clients and their requests. */
 import type { FastifyInstance } from 'fastify';
 import { applicationFindings, connectedClients, readTrace } from '../../../../client/samsa/diagnostics.ts';
-import { withRunnableCommands } from '../../../../common/collections/advice.ts';
-import { hostAndPort } from '../../../../common/net/address.ts';
 import type { HttpContext } from '../../context.ts';
 import { clientList, findingList, findingsQuery, tracePage, traceQuery } from '../../open-api/diagnostics.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
+import { runnableFindings } from './runnable-findings.ts';
 
 export function diagnosticsRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get<{ Querystring: FromSchema<typeof findingsQuery> }>(
@@ -27,9 +26,7 @@ export function diagnosticsRoutes(app: FastifyInstance, context: HttpContext): v
         ({ groupId, topics }) =>
           (group === undefined || group === groupId) && (topic === undefined || topics.includes(topic)),
       );
-      const [broker] = findings.length === 0 ? [] : (await cluster.metadata([])).brokers;
-      const invocation = { env: process.env, address: broker && hostAndPort(broker.host, broker.port) };
-      return { findings: findings.map((each) => ({ ...each, advice: withRunnableCommands(each.advice, invocation) })) };
+      return { findings: await runnableFindings(cluster, findings) };
     },
   );
 

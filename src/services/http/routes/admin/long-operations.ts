@@ -2,6 +2,7 @@
  * Routes for operations that move data between brokers. With `preview`, a route only returns the plan; otherwise it
  * starts the operation in the background (ADR 0063).
  */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { count } from '../../../../common/collections/wording.ts';
@@ -23,6 +24,7 @@ import { documented } from '../../open-api/schemas.ts';
 import type { Operation, Work } from '../../operation-runner.ts';
 import { abortSignalOf } from '../../server/lifecycle.ts';
 import { addressOf, adminAccess, rateOf } from './operation-support.ts';
+import { runnableFindings } from './runnable-findings.ts';
 
 type HandlerResponse = Promise<FromSchema<typeof plan> | Operation>;
 type NodeRoute<Body> = { Params: FromSchema<typeof nodeParams>; Body: FromSchema<Body> };
@@ -66,7 +68,12 @@ function balanceRoute(app: FastifyInstance, context: HttpContext): void {
 
       const signal = abortSignalOf(reply.raw, context.stopping);
       const { layout, moves, findings } = await admin.previewBalance(cluster, { ...settings, signal });
-      return { moves, brokers: admin.sharesOf(layout, moves), findings, changed: false };
+      return {
+        moves,
+        brokers: admin.sharesOf(layout, moves),
+        findings: await runnableFindings(cluster, findings),
+        changed: false,
+      };
     },
   );
 }
@@ -131,7 +138,7 @@ function replaceNodeRoute(app: FastifyInstance, context: HttpContext): void {
       if (!isRunning) steps.push(`node ${id} must start with an empty disk`);
       if (needsVote) steps.push(`node ${id} becomes a voter again`);
       if (replicas > 0) steps.push(`node ${id} is copying ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`);
-      return { moves: [], steps, findings, changed: false };
+      return { moves: [], steps, findings: await runnableFindings(cluster, findings), changed: false };
     },
   );
 }

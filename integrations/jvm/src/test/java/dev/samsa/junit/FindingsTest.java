@@ -59,6 +59,11 @@ class FindingsTest {
     assertTrue(samsa.trace(TracedRequest.all()).size() > 1);
     assertEquals(List.of("the shop"), samsa.clients().stream().map(ConnectedClient::clientId).toList());
     assertEquals(List.of("record-rejected"), samsa.findings().stream().map(Finding::code).toList());
+    var finding = samsa.findings().get(0);
+    var command = finding.commands().get(0).command();
+    assertTrue(command.contains(" config set topic orders max.message.bytes="), command);
+    assertTrue(finding.toString().endsWith("\n  Raise the limit: " + command), finding.toString());
+    assertEquals(null, finding.action());
 
     assertTrue(timeoutOf(samsa, () -> samsa.waitForRecord("orders")).contains("record-rejected"));
     assertTrue(assertThrows(AssertionError.class, samsa::assertNoFindings).getMessage().contains("record-rejected"));
