@@ -188,7 +188,7 @@ async function consumePartitions(
       }
     }
   }
-  search?.reportUndecoded();
+  search?.report();
   return hasMore() ? reportStop(target, flags, signal) : ExitCode.OK;
 }
 

@@ -2,6 +2,7 @@
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { count } from '../../common/collections/wording.ts';
 import { filterOf, messageFilterOf } from '../../services/http/search/filter.ts';
+import { fieldsIn, operatorHints, ResultHints } from '../../services/http/search/hints.ts';
 import { contentOf } from '../../services/http/search/searched-message.ts';
 import { isUndecoded } from '../../services/schema-registry/wire.ts';
 import { Schemas } from './schemas.ts';
@@ -15,20 +16,29 @@ interface SearchFlags {
 interface Search {
   /** Returns the messages that match. */
   select(messages: readonly ConsumedMessage[]): Promise<readonly ConsumedMessage[]>;
-  /** Prints a warning if any messages could not be decoded. */
-  reportUndecoded(): void;
+  /** Prints the hints about the results, and a warning if any messages could not be decoded. */
+  report(): void;
 }
 
 /** @throws INVALID_REQUEST if the search is too large or has an invalid regular expression */
 export function startSearch({ cluster, stderr }: Session, text: string, flags: SearchFlags): Search {
   const { decode = true, schemasTopic } = flags;
   const schemas = new Schemas(cluster, schemasTopic);
+  const hints = new ResultHints(text);
+  let searched = 0;
+  let found = 0;
   let undecoded = 0;
   let isTooLarge = false;
   const mayMatch = messageFilterOf(text);
   const matches = filterOf(text, () => {
     isTooLarge = true;
   });
+
+  const printHints = (sentences: readonly string[]): void => {
+    for (const sentence of sentences) stderr.write(`samsa: ${sentence}\n`);
+  };
+  // Print these at once, because without --exit-at-end the search never ends.
+  printHints(operatorHints(text));
 
   return {
     async select(messages) {
@@ -39,12 +49,18 @@ export function startSearch({ cluster, stderr }: Session, text: string, flags: S
           isTooLarge = false;
           isMatch.push(mayMatch(content) && matches(content));
           if (isTooLarge || (decode && isUndecoded(message))) undecoded++;
+          if (hints.needsMessage(content)) hints.markSeen(fieldsIn(content, hints.unseen));
         }
       }
-      return messages.filter((_, at) => isMatch[at]);
+
+      const selected = messages.filter((_, at) => isMatch[at]);
+      searched += messages.length;
+      found += selected.length;
+      return selected;
     },
 
-    reportUndecoded() {
+    report() {
+      printHints(hints.list({ searched, found }));
       if (undecoded === 0) return;
       stderr.write(
         `samsa: ${count(undecoded, 'message')} could not be decoded, so the search results may be incomplete. ` +

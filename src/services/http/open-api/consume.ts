@@ -100,6 +100,12 @@ export const page = {
       description:
         'How many of the scanned messages could not be decoded, so that their fields were not searched. Returned only if `search` is set',
     },
+    hints: {
+      type: 'array',
+      items: { type: 'string' },
+      description:
+        'Likely mistakes in `search`, such as an unsupported operator, or a field that none of the messages scanned by this request has. Omitted if there are none',
+    },
   },
   required: ['messages', 'next', 'more'],
 } as const;

@@ -5,13 +5,16 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { SystemClock } from '../../../common/platform/clock.ts';
 import type { Task } from '../../../common/platform/workers/sandbox.ts';
-import { filterOf } from './filter.ts';
+import { filterOf, messageFilterOf } from './filter.ts';
+import { type FieldTerm, fieldsIn } from './hints.ts';
 import type { Content } from './searched-message.ts';
 
 interface SearchInput {
   readonly search: string;
   /** Null stands for a message that a prefilter has ruled out. */
   readonly messages: readonly (Content | null)[];
+  /** The terms whose field no earlier message had. */
+  readonly unseen: readonly FieldTerm[];
   /** The task's time budget. Once it has elapsed, no more messages are examined. */
   readonly maxMs: number;
 }
@@ -21,23 +24,33 @@ export interface MatchResults {
   readonly matches: boolean[];
   /** The indexes of the messages whose fields were not searched, because their JSON is too large to parse. */
   readonly tooLarge: number[];
+  /** The fields of the `unseen` terms that an examined message has. */
+  readonly seen: string[];
 }
 
 /** Examines at least one message. Throws INVALID_REQUEST for an invalid search. */
 export const matchMessages: Task<SearchInput, MatchResults> = {
   name: 'search/match',
   errors: [KafkaError],
-  run({ search, messages, maxMs }) {
+  run({ search, messages, unseen, maxMs }) {
     const matches: boolean[] = [];
     const tooLarge: number[] = [];
     const isMatch = filterOf(search, () => tooLarge.push(matches.length));
+    // Some messages cannot match, and were sent only because they may have an unseen field.
+    const mayMatch = unseen.length > 0 ? messageFilterOf(search) : () => true;
+    const seen: string[] = [];
+    let missing = unseen;
 
     const clock = new SystemClock();
     const endMs = clock.monotonic() + maxMs;
     for (const message of messages) {
-      matches.push(message !== null && isMatch(message));
+      matches.push(message !== null && mayMatch(message) && isMatch(message));
+      if (message !== null && missing.length > 0) {
+        seen.push(...fieldsIn(message, missing));
+        missing = missing.filter(({ field }) => !seen.includes(field));
+      }
       if (message !== null && clock.monotonic() >= endMs) break;
     }
-    return { matches, tooLarge };
+    return { matches, tooLarge, seen };
   },
 };

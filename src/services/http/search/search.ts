@@ -10,6 +10,7 @@ import { detach, NoMemory } from '../messages/message-memory.ts';
 import { messageBytes } from '../messages/messages.ts';
 import type { Reservation } from '../server/admission.ts';
 import { batchFilterOf, messageFilterOf } from './filter.ts';
+import { operatorHints, ResultHints } from './hints.ts';
 import { type MatchResults, matchMessages } from './search-task.ts';
 import { type Content, contentOf } from './searched-message.ts';
 
@@ -37,6 +38,8 @@ export interface SearchResult {
   readonly searched?: number;
   /** How many of them had a schema but could not be decoded, or were too large to parse. Set only for searches. */
   readonly undecoded?: number;
+  /** Likely mistakes in the search, if there are any. */
+  readonly hints?: string[];
 }
 
 interface SearchOptions extends ReadLimits {
@@ -62,12 +65,17 @@ export async function search(
 ): Promise<SearchResult> {
   const mayBeIn = batchFilterOf(text);
   const mayMatch = messageFilterOf(text);
+  const resultHints = new ResultHints(text);
   const candidatesOf = (messages: readonly ConsumedMessage[]) =>
-    firstContents(messages).map((content) => (mayMatch(content) ? content : null));
+    firstContents(messages).map((content) => (mayMatch(content) || resultHints.needsMessage(content) ? content : null));
   const options = { owner, timeoutMs: TASK_TIMEOUT_MS, signal: limits.signal };
   const examine = (messages: readonly ConsumedMessage[]): Promise<MatchResults> =>
     sandbox
-      .run(matchMessages, { search: text, messages: candidatesOf(messages), maxMs: TASK_MS }, options)
+      .run(
+        matchMessages,
+        { search: text, messages: candidatesOf(messages), unseen: resultHints.unseen, maxMs: TASK_MS },
+        options,
+      )
       .catch((cause: unknown) => {
         throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
       });
@@ -90,13 +98,15 @@ export async function search(
   const wants = async (batches: Buffer): Promise<boolean> => {
     if (slices.isOver) await slices.pause();
     readBytes += batches.length;
-    return mayBeIn(batches);
+    return mayBeIn(batches) || resultHints.needsBatches(batches);
   };
 
   let heldBytes = 0;
   const finish = (): SearchResult => {
     memory.shrink(heldBytes);
-    return { messages: found, searched: searched + reader.leftOut, undecoded };
+    const scanned = searched + reader.leftOut;
+    const hints = [...operatorHints(text), ...resultHints.list({ searched: scanned, found: found.length })];
+    return { messages: found, searched: scanned, undecoded, ...(hints.length > 0 && { hints }) };
   };
 
   do {
@@ -110,7 +120,8 @@ export async function search(
 
     for (let at = 0; at < piece.length; ) {
       const first = at;
-      const { matches, tooLarge } = await examine(piece.slice(first));
+      const { matches, tooLarge, seen } = await examine(piece.slice(first));
+      resultHints.markSeen(seen);
       for (const isMatch of matches) {
         const isTooLarge = tooLarge.includes(at - first);
         const examined = piece[at++]!;
