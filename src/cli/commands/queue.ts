@@ -56,10 +56,14 @@ export async function showDeadLetters(
     time: new Date(deadLetteredAt).toJSON(),
     topic: message.topic.slice(0, TOPIC_LENGTH),
     attempts: deliveryCount,
-    value: message.value?.toString().slice(0, PREVIEW_LENGTH) ?? null,
+    value: message.value === null ? null : preview(message.value.toString()),
     error,
   }));
   output.table(rows, ['id', 'time', 'topic', 'attempts', 'value', 'error']);
+}
+
+function preview(text: string): string {
+  return text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH)}…` : text;
 }
 
 export const retryDeadLetters = resolving('retry', 'retried');

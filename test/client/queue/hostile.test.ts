@@ -197,6 +197,13 @@ test('the CLI cuts a forged topic to the length of a topic name', async () => {
   expect(/x{2,}/.exec(stdout)?.[0].length).toBe(249);
 });
 
+test('the CLI marks a value that it has cut', async () => {
+  const { broker, forge } = await startWithSecret();
+  await forge('jobs', 'x'.repeat(100));
+  const { stdout } = await cli(broker.port, ['queue', 'dead-letters', 'jobs']);
+  expect(stdout).toMatch(/ x{60}… /);
+});
+
 test("dead letters from many partitions do not each cost a description of all the queue's partitions", async () => {
   const broker = await startBroker({ topics: { jobs: 8 } });
   onTestFinished(() => broker.close());
