@@ -11,13 +11,13 @@ export function go(path: readonly string[], query?: Query): void {
 /** Updates the current route's query without adding a browser history entry. */
 export function adjust(query: Query): void {
   history.replaceState(history.state, '', adjusted(query));
-  for (const listener of listeners) listener();
+  notifyAll();
 }
 
 /** Updates the current route's query and adds a history entry, so that the back button or `leave` undoes it. */
 export function enter(query: Query): void {
   history.pushState(adjusted({}), '', adjusted(query));
-  for (const listener of listeners) listener();
+  notifyAll();
 }
 
 /**
@@ -39,12 +39,20 @@ export function usePlace(): Place {
 
 const listeners = new Set<() => void>();
 
+/**
+ * React renders between two event listeners. With one listener per component, the page that is being left would render
+ * the next page's query.
+ */
+function notifyAll(): void {
+  for (const listener of listeners) listener();
+}
+
 function subscribe(listener: () => void): () => void {
   listeners.add(listener);
-  addEventListener('hashchange', listener);
+  addEventListener('hashchange', notifyAll);
   return () => {
     listeners.delete(listener);
-    removeEventListener('hashchange', listener);
+    if (listeners.size === 0) removeEventListener('hashchange', notifyAll);
   };
 }
 
