@@ -14,7 +14,7 @@ type WithoutJson<T> = T extends { readonly json: unknown }
     : T;
 
 type Query = FromSchema<ReturnType<typeof consumeQuery>>;
-type Page = WithoutJson<FromSchema<typeof page>>;
+export type Page = WithoutJson<FromSchema<typeof page>>;
 export type Message = Page['messages'][number];
 /** A message key or value: either text, raw bytes (if they are not valid UTF-8), or null. */
 export type Data = Message['value'];
@@ -138,7 +138,7 @@ export function originalPartitionOf(message: Message, topic: string): number | u
   return messageOrigins(message).find((origin) => origin.topic === topic)?.partition;
 }
 
-function bytesOf(data: Data): Uint8Array | null {
+export function bytesOf(data: Data): Uint8Array | null {
   if (data === null) {
     return null;
   }

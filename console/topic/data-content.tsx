@@ -36,7 +36,7 @@ export function DataContent({ label, data, schema }: DataContentProps) {
       </header>
       {data !== null && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it can be scrolled with the keyboard
-        <pre tabIndex={0}>{tokens?.map(coloured) ?? blocksOf(text).map(block)}</pre>
+        <pre tabIndex={0}>{tokens?.map(coloured) ?? <LongText text={text} />}</pre>
       )}
       {schema && <Schema subject={schema.subject} version={schema.version} />}
     </section>
@@ -71,6 +71,11 @@ function coloured({ kind, text }: Token, index: number) {
       <VisibleText text={text} />
     </span>
   );
+}
+
+/** The content of a `pre` element, for text of any length. */
+export function LongText({ text }: { readonly text: string }) {
+  return blocksOf(text).map(block);
 }
 
 function block(text: string, index: number) {

@@ -5,7 +5,7 @@ import { VisibleText } from '../parts/visible-text.tsx';
 import { excerpt, splitBefore } from './excerpt.ts';
 
 /** The preview length for binary data, in base64 characters (48 bytes). */
-const PREVIEW_CHARACTERS = 64;
+export const PREVIEW_CHARACTERS = 64;
 /** The width that is reserved for the text after a match. */
 const AFTER_CHARACTERS = 3;
 

@@ -12,13 +12,13 @@ export interface Excerpt {
 
 export function excerpt(text: string, search: string): Excerpt {
   const [at, length] = firstFound(text, search);
-  if (at < 0) return { before: '', found: '', after: oneLine(text.slice(0, LENGTH)) };
+  if (at < 0) return { before: '', found: '', after: lineFrom(text, 0) };
   const from = at <= LENGTH ? 0 : at - BEFORE;
   const end = at + length;
   return {
     before: `${from === 0 ? '' : '…'}${oneLine(text.slice(from, at))}`,
     found: text.slice(at, end),
-    after: oneLine(text.slice(end, end + LENGTH)),
+    after: lineFrom(text, end),
   };
 }
 
@@ -44,6 +44,11 @@ function firstFound(text: string, search: string): [at: number, length: number] 
     if (at >= 0) return [at, wanted.text.length];
   }
   return [-1, 0];
+}
+
+function lineFrom(text: string, start: number): string {
+  const end = start + LENGTH;
+  return `${oneLine(text.slice(start, end))}${end < text.length ? '…' : ''}`;
 }
 
 function oneLine(text: string): string {

@@ -1,14 +1,13 @@
 import { ActionIcon, Button } from '@mantine/core';
 import { useEffect, useMemo, useRef } from 'react';
-import { headersOf, type Message } from '../api/messages.ts';
+import type { Message } from '../api/messages.ts';
 import { closeIcon, downIcon, upIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { asShown } from '../format/binary.ts';
 import { count } from '../format/numbers.ts';
 import { clockTime, dayOf, isoTime } from '../format/times.ts';
-import { VisibleText } from '../parts/visible-text.tsx';
 import { DataContent } from './data-content.tsx';
-import { DataPreview } from './data-preview.tsx';
+import { MessageHeaders } from './message-headers.tsx';
 import type { Binary } from './message-table.tsx';
 
 interface MessageDetailsProps {
@@ -27,7 +26,6 @@ export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgai
     () => [asShown(message.key, binary.keys), asShown(message.value, binary.values)],
     [message, binary],
   );
-  const headers = headersOf(message);
   const closeButton = useRef<HTMLButtonElement>(null);
   // In a narrow window, the panel covers the message list, so keep the keyboard focus in the panel until it is closed.
   useEffect(() => {
@@ -67,26 +65,7 @@ export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgai
         Partition {partition} · {dayOf(timestamp)} {clockTime(timestamp)} · <code>{isoTime(timestamp)}</code>
       </p>
       <DataContent key={`key ${offset}`} label="Key" data={key} schema={message.keySchema} />
-      {headers.length > 0 && (
-        <section className="data" aria-label="Headers">
-          <header>
-            <h2>Headers</h2>
-          </header>
-          <dl>
-            {headers.map((header, index) => (
-              // biome-ignore lint/suspicious/noArrayIndexKey: names may be repeated, and the list never changes
-              <div key={index}>
-                <dt>
-                  <VisibleText text={header.key} />
-                </dt>
-                <dd>
-                  <DataPreview data={asShown(header.value, false)} search="" />
-                </dd>
-              </div>
-            ))}
-          </dl>
-        </section>
-      )}
+      <MessageHeaders key={`headers ${partition}:${offset}`} message={message} />
       <DataContent key={`value ${offset}`} label="Value" data={value} schema={message.valueSchema} />
     </aside>
   );

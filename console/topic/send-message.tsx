@@ -1,5 +1,5 @@
-import { ActionIcon, Button, Modal, NativeSelect, TextInput } from '@mantine/core';
-import { useState } from 'react';
+import { ActionIcon, Button, Modal, NativeSelect, Textarea, TextInput } from '@mantine/core';
+import { type ChangeEvent, useState } from 'react';
 import {
   type Data,
   type Header,
@@ -121,15 +121,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
                 value={name}
                 onChange={(event) => edit(id, { key: event.currentTarget.value })}
               />
-              <TextInput
-                className="grows"
-                aria-label="Header value"
-                placeholder="Value"
-                // Binary header values cannot be edited, only resent unchanged.
-                disabled={typeof content === 'object' && content !== null}
-                value={typeof content === 'string' ? content : (content?.base64 ?? '')}
-                onChange={(event) => edit(id, { value: event.currentTarget.value })}
-              />
+              <HeaderValue content={content} onChange={(next) => edit(id, { value: next })} />
               <ActionIcon
                 size="lg"
                 aria-label={`Remove header ${name}`}
@@ -160,4 +152,24 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
       </Form>
     </Modal>
   );
+}
+
+interface HeaderValueProps {
+  readonly content: Data;
+  readonly onChange: (text: string) => void;
+}
+
+function HeaderValue({ content, onChange }: HeaderValueProps) {
+  // A single-line input would remove the line breaks of a stack trace.
+  const [isMultiline] = useState(typeof content === 'string' && content.includes('\n'));
+  const input = {
+    className: 'grows',
+    'aria-label': 'Header value',
+    placeholder: 'Value',
+    // Binary header values cannot be edited, only resent unchanged.
+    disabled: typeof content === 'object' && content !== null,
+    value: typeof content === 'string' ? content : (content?.base64 ?? ''),
+    onChange: (event: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) => onChange(event.currentTarget.value),
+  };
+  return isMultiline ? <Textarea {...input} rows={4} resize="vertical" /> : <TextInput {...input} />;
 }

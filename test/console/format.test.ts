@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { timelineOf } from '../../console/cluster/timeline.ts';
 import { areBinary, asShown } from '../../console/format/binary.ts';
 import { csv } from '../../console/format/export.ts';
+import { headerNumber } from '../../console/format/header-numbers.ts';
 import { hexDump } from '../../console/format/hex.ts';
 import { escaped, splitHidden } from '../../console/format/hidden.ts';
 import { fieldsOf, indented, isJsonDocument } from '../../console/format/json-text.ts';
@@ -114,6 +115,17 @@ test('rejects an offset past the end and reports the valid range', () => {
 
 test('an excerpt highlights the search term in the field that was searched', () => {
   expect(excerpt('{"a":"error","level":"error"}', '-a level:error')).toMatchObject({ found: 'error', after: '"}' });
+});
+
+test('an excerpt ends with an ellipsis only if the text goes on', () => {
+  expect(excerpt(`{${' '.repeat(400)}}`, '').after).toBe('{ …');
+  expect(excerpt('{   }', '').after).toBe('{ }');
+});
+
+test("only integers in Spring's format are decoded in its origin headers", () => {
+  expect(headerNumber('kafka_original-partition', Uint8Array.of(0, 0, 0, 10))).toBe('10');
+  expect(headerNumber('kafka_dlt-original-partition', Uint8Array.of(0, 10))).toBeUndefined();
+  expect(headerNumber('kafka_dlt-original-partition', new TextEncoder().encode('1024'))).toBeUndefined();
 });
 
 test('binary values display as bytes even if they happen to be valid UTF-8', () => {
