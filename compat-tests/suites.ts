@@ -418,6 +418,11 @@ const features: Suites = {
     tier: 'gate',
     files: ['features/console/records.test.ts'],
   },
+  'console-dead-letters': {
+    does: "the console shows a Spring dead letter in full, explains a search's results, and follows a search live",
+    tier: 'gate',
+    files: ['features/console/dead-letters.test.ts'],
+  },
   'console-cluster': {
     does: "the console's cluster operations in Chromium, while nodes are killed",
     tier: 'nightly',

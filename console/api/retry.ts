@@ -6,7 +6,7 @@ const RETRY_TIMEOUT_MS = 120_000;
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1000;
 
-const browserClock = {
+export const browserClock = {
   after(delayMs: number, callback: () => void) {
     const handle = setTimeout(callback, delayMs);
     return { cancel: () => clearTimeout(handle) };

@@ -13,17 +13,20 @@ interface ListEndProps {
 
 /** The list footer, which shows search progress, a button to load more, or the reason the list is empty. */
 export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
-  const { messages, isLoading, isLive, more, searched, undecoded, failure, end, skipped } = state;
+  const { messages, isLoading, isLive, more, searched, undecoded, failure, end, skipped, endNote } = state;
   if (failure !== undefined || (skipped.length > 0 && end === undefined)) return null;
   if (view.search !== '') {
     const total = messagesToSearch(view, topic);
     const isDone = !isLoading && !more;
-    const progress = total === undefined ? count(searched) : `${count(searched)} of ${count(total)}`;
+    const isComplete = isDone && skipped.length === 0 && endNote === undefined;
+    const progress = isDone || total === undefined ? count(searched) : `${count(searched)} of ${count(total)}`;
     return (
       <div className="list-end">
         <span role={isLoading ? undefined : 'status'}>
-          {counted(messages.length, 'message')} found, {isDone ? 'all' : progress} searched
+          {counted(messages.length, 'message')} found, {isComplete ? 'all' : progress} searched
           {undecoded > 0 && `, but ${count(undecoded)} could not be decoded`}
+          {skipped.length > 0 && `, ${skipped.length === 1 ? 'partition' : 'partitions'} ${skipped.join(', ')} skipped`}
+          {isLive && '. Waiting for new matches.'}
         </span>
         {!isDone && <progress aria-label="Searched" max={Math.max(total ?? 0, 1)} value={total && searched} />}
         {isLoading && (

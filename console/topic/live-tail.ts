@@ -2,12 +2,16 @@
  * Streams a topic's new messages. No matter how fast they arrive, they are delivered to the caller in batches, only a
  * few times per second.
  */
-import type { Message } from '../api/messages.ts';
+import { sleep } from '../../src/common/async/sleep.ts';
+import { type Message, type Page, readMessages } from '../api/messages.ts';
 import { withQuery } from '../api/request.ts';
+import { browserClock, retrying } from '../api/retry.ts';
 import { pathOf } from '../api/topics.ts';
 import { formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
 
 const FLUSH_MS = 200;
+/** How often a search looks for new messages once it has reached the end of the topic. */
+const POLL_MS = 500;
 
 export interface NewMessages {
   /** The messages that arrived, newest first. */
@@ -61,4 +65,36 @@ export function followTopic({ topic, from, max, onArrived, onFailure }: LiveTail
     source.close();
   };
   return stop;
+}
+
+interface LiveSearchOptions extends Omit<LiveTailOptions, 'onArrived'> {
+  readonly search: string;
+  /** Receives each page of the search, with its oldest match first. */
+  readonly onPage: (page: Page) => void;
+}
+
+/**
+ * Starts searching a topic's new messages, and returns a function that stops it. It polls, because the event stream
+ * cannot search.
+ */
+export function followSearch({ topic, from, max, search, onPage, onFailure }: LiveSearchOptions): () => void {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const partitions = [...from.keys()].join(',');
+
+  const poll = async (): Promise<void> => {
+    let offset: Page['next']['offset'] = formatOffsets(from);
+    for (;;) {
+      const request = { offset, partitions, search, max };
+      const page: Page = await retrying(() => readMessages(topic, request, signal), { signal });
+      signal.throwIfAborted();
+      if (page.searched !== 0) onPage(page);
+      offset = page.next.offset;
+      await sleep(browserClock, page.more ? FLUSH_MS : POLL_MS, signal);
+    }
+  };
+  poll().catch((failure: Error) => {
+    if (!signal.aborted) onFailure(failure.message);
+  });
+  return () => controller.abort();
 }

@@ -1,8 +1,8 @@
 /** The model behind the message list: pagination, search and live tail. */
-import { headersOf, type Message, type Position, readMessages } from '../api/messages.ts';
+import { headersOf, type Message, type Page, type Position, readMessages } from '../api/messages.ts';
 import { describeTopic, type Partition } from '../api/topics.ts';
 import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
-import { followTopic, type NewMessages } from './live-tail.ts';
+import { followSearch, followTopic, type NewMessages } from './live-tail.ts';
 import { openTransactionNote } from './open-transactions.ts';
 
 const PAGE = 50;
@@ -31,6 +31,8 @@ export interface ListState {
   readonly searched: number;
   /** How many of them could not be decoded. */
   readonly undecoded: number;
+  /** Likely mistakes in the search. */
+  readonly hints: readonly string[];
   readonly failure: Error | undefined;
   /** The end offsets at the time the list was loaded. */
   readonly end: Offsets | undefined;
@@ -47,6 +49,7 @@ const EMPTY: ListState = {
   more: false,
   searched: 0,
   undecoded: 0,
+  hints: [],
   failure: undefined,
   end: undefined,
   skipped: [],
@@ -75,12 +78,21 @@ export class MessageList {
   };
 
   /** Loads or reloads the first page. The current messages stay visible until it arrives. */
-  async open(): Promise<void> {
+  open(): Promise<void> {
+    return this.#open(false);
+  }
+
+  /** Reloads the list and starts the live tail. With a search, only new messages that match it are added. */
+  follow(): Promise<void> {
+    return this.#open(true);
+  }
+
+  async #open(isLive: boolean): Promise<void> {
     this.close();
     this.#reading = new AbortController();
     const { signal } = this.#reading;
     const { partition, order } = this.#view;
-    this.#set({ isLoading: true, isLive: false, searched: 0, undecoded: 0, failure: undefined });
+    this.#set({ isLoading: true, isLive: false, searched: 0, undecoded: 0, hints: [], failure: undefined });
     try {
       const { partitions } = await describeTopic(this.#topic, signal);
       const shown = partitions.filter((each) => partition === undefined || each.partition === partition);
@@ -91,7 +103,7 @@ export class MessageList {
         return;
       }
       this.#next = { order, partition, ...this.#start(end, shown[0]) };
-      await this.#read(signal, { ...EMPTY, end, skipped, endNote: openTransactionNote('This list', shown) });
+      await this.#read(signal, { ...EMPTY, isLive, end, skipped, endNote: openTransactionNote('This list', shown) });
     } catch (failure) {
       this.#fail(failure, signal);
     }
@@ -115,23 +127,6 @@ export class MessageList {
     this.#set({ isLoading: false, more: true });
   }
 
-  /** Starts the live tail. */
-  async follow(): Promise<void> {
-    const opened = this.open();
-    const { signal } = this.#reading;
-    await opened;
-    const { end, failure } = this.#state;
-    if (signal.aborted || end === undefined || failure !== undefined) return;
-    this.#set({ isLive: true });
-    this.#unfollow = followTopic({
-      topic: this.#topic,
-      from: end,
-      max: MAX_LIVE_MESSAGES,
-      onArrived: (arrived) => this.#add(arrived),
-      onFailure: (sentence) => this.#set({ isLive: false, failure: new Error(sentence) }),
-    });
-  }
-
   unfollow(): void {
     this.#unfollow?.();
     this.#unfollow = undefined;
@@ -142,6 +137,22 @@ export class MessageList {
     this.#reading.abort();
     this.#unfollow?.();
     this.#unfollow = undefined;
+  }
+
+  #startTail(from: Offsets): void {
+    const { search } = this.#view;
+    const onFailure = (sentence: string): void => this.#set({ isLive: false, failure: new Error(sentence) });
+    const options = { topic: this.#topic, from, max: MAX_LIVE_MESSAGES, onFailure };
+    if (search === '') {
+      this.#unfollow = followTopic({ ...options, onArrived: (arrived) => this.#add(arrived) });
+      return;
+    }
+
+    const onPage = (page: Page): void => {
+      this.#set(progressAfter(this.#state, page));
+      this.#add({ messages: page.messages.toReversed(), skippedTo: undefined });
+    };
+    this.#unfollow = followSearch({ ...options, search, onPage });
   }
 
   #start(end: Offsets, shown: Partition | undefined): Pick<Position, 'offset' | 'since'> {
@@ -169,14 +180,15 @@ export class MessageList {
       this.#next = { order, ...page.next };
       // Read the current state again, because the live tail may have added messages while the page was loading.
       const before = replacement ?? this.#state;
+      // Start the tail after the first response, because a search may take long to fill the page.
+      if (replacement?.isLive && end !== undefined) this.#startTail(end);
       replacement = undefined;
       found += page.messages.length;
       isLoading = page.more && (search === '' ? found === 0 : found < PAGE);
       this.#set({
         ...before,
         messages: [...before.messages, ...page.messages],
-        searched: before.searched + (page.searched ?? 0),
-        undecoded: before.undecoded + (page.undecoded ?? 0),
+        ...progressAfter(before, page),
         more: page.more,
         isLoading,
       });
@@ -203,6 +215,9 @@ export class MessageList {
 
   /** Moves the pagination cursor, so that messages dropped from the list can be loaded again. */
   #resumeBefore(offsets: Offsets): void {
+    // A page that is still loading would move the cursor past the dropped messages again.
+    if (this.#state.isLoading) this.pause();
+
     const { partition, offset } = this.#next;
     const below = partition === undefined ? parseOffsets(String(offset)) : new Map([[partition, Number(offset)]]);
     for (const [of, end] of offsets) below.set(of, end);
@@ -217,6 +232,18 @@ export class MessageList {
     this.#state = { ...this.#state, ...changes };
     for (const listener of this.#listeners) listener();
   }
+}
+
+type Progress = Pick<ListState, 'searched' | 'undecoded' | 'hints'>;
+
+function progressAfter(before: Progress, { searched = 0, undecoded = 0, hints = [] }: Page): Progress {
+  // A hint describes one page, so it holds for the whole search only if every page that scanned messages has it.
+  const common = searched === 0 ? before.hints : before.hints.filter((hint) => hints.includes(hint));
+  return {
+    searched: before.searched + searched,
+    undecoded: before.undecoded + undecoded,
+    hints: before.searched === 0 ? hints : common,
+  };
 }
 
 function sizeOf(message: Message): number {

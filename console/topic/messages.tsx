@@ -30,9 +30,14 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   const state = useSyncExternalStore(list.subscribe, list.state);
   /** Whether to start the live tail as soon as the next message list is created. */
   const followsNext = useRef(false);
+  const previousList = useRef(list);
+  const showsNewest = view.order === 'newest' && (view.since ?? view.until) === undefined;
   // biome-ignore lint/correctness/useExhaustiveDependencies: reload to show a message sent from this page
   useLayoutEffect(() => {
-    void (followsNext.current || list.state().isLive ? list.follow() : list.open());
+    // The live tail continues when the search or the partition changes.
+    const isLive = followsNext.current || (showsNewest && previousList.current.state().isLive);
+    void (isLive ? list.follow() : list.open());
+    previousList.current = list;
     followsNext.current = false;
   }, [list, sent]);
   useLayoutEffect(() => () => list.close(), [list]);
@@ -44,14 +49,13 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
     [messages],
   );
   const binary = useMemo(() => ({ keys, values }), [keys, values]);
-  const showsNewest = view.order === 'newest' && view.search === '' && (view.since ?? view.until) === undefined;
-  const fresh = showsNewest && !state.isLive ? countSince(state.end, details) : 0;
+  const fresh = showsNewest && view.search === '' && !state.isLive ? countSince(state.end, details) : 0;
   const setLive = (isLive: boolean): void => {
     if (!isLive) list.unfollow();
     else if (showsNewest) void list.follow();
     else {
       followsNext.current = true;
-      choose({ from: 'newest', offset: '', time: '', until: '', search: '' });
+      choose({ from: 'newest', offset: '', time: '', until: '' });
     }
   };
   const at = selected === undefined ? -1 : messages.findIndex((message) => idOf(message) === idOf(selected));
@@ -73,6 +77,11 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
           {state.endNote}
         </p>
       )}
+      {state.hints.map((hint) => (
+        <p key={hint} className="alarm warning list-note" role="status">
+          {hint}
+        </p>
+      ))}
       <Skipped
         partitions={state.skipped}
         details={details}

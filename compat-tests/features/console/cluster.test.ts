@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { afterAll, beforeAll, test } from 'vitest';
+import { exec, samsaCommand } from '../../harness/commands.ts';
 import { type BodyOf, fetchJson, post } from '../../harness/http.ts';
 import { useCluster } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
@@ -29,6 +30,7 @@ interface Responses {
   'cluster/operation': BodyOf<'lastOperation'>;
   'cluster/throttles': BodyOf<'throttleList'>;
   quotas: BodyOf<'quotaList'>;
+  'topics/clicks': BodyOf<'topicDetails'>;
   'topics/drafts': BodyOf<'topicDetails'>;
 }
 
@@ -240,6 +242,33 @@ test('the message list shows the other partitions after a leader is killed', () 
     },
     narrow,
   ));
+
+test('a search names the partition without a leader that it skipped', async () => {
+  const { partitions } = await get('topics/clicks');
+  const { partition } = partitions.find(({ replicas }) => replicas.includes(killed))!;
+
+  await onPage(`${url}/#/topics/clicks?search=tea`, async (page) => {
+    await page.getByText(`2 messages found, 2 searched, partition ${partition} skipped`).waitFor();
+    await seriousOn(page, 'a search that skipped a partition');
+  });
+
+  // The HTTP API and the CLI skip nothing: they fail.
+  assert.equal((await fetch(`${url}/consume?topic=clicks&search=tea`)).status, 503);
+  const search = [
+    'consume',
+    'clicks',
+    '-e',
+    '--search',
+    'tea',
+    '-X',
+    'default.api.timeout.ms=3000',
+    '-b',
+    cluster.node(own).address,
+  ];
+  const { code, err } = await exec(samsaCommand(...search));
+  assert.equal(code, 1);
+  assert.match(err, /leader/i);
+});
 
 test('unhealthy topics are marked in every list, even in a narrow window in dark mode', () =>
   onPage(

@@ -240,6 +240,8 @@ test('the list, an export and a redrive say that they end at an open transaction
     await seriousOn(page, 'an open transaction');
     await openRedrive(page, 'pending');
     await page.getByText(/The redrive ends at offset 1 of partition 0, where a transaction/).waitFor();
+    await page.goto(`${pageOf('pending')}?search=open`);
+    await page.getByText('0 messages found, 1 searched').waitFor();
   });
 });
 
