@@ -94,6 +94,29 @@ describe('the form of the state', () => {
     }
   });
 
+  test('a field next to the entries of a map can be ignored without ignoring the totals', () => {
+    const rows = (ada: number, lastMs: number) => rowsOf(JSON.stringify({ ada, lastMs }), '(state)', input);
+    const reference = expecting(rows(700, 13), { ignored: ['state.lastMs'] });
+    expect(verdict([reference], [...input, ...rows(700, 21)], CRASH).status).toBe('passed');
+    expect(verdict([reference], [...input, ...rows(1100, 21)], CRASH).status).toBe('failed');
+  });
+
+  test('a key may have an ID among its parts', () => {
+    expect(rowsOf('{"user:ada:total":700,"user:bob:total":50}', '(state)', input)).toHaveLength(2);
+  });
+
+  test('the records are read once, however many objects a document has', () => {
+    let reads = 0;
+    const counted = new Proxy(input, {
+      get: (target, name) => {
+        if (name === '0') reads++;
+        return Reflect.get(target, name);
+      },
+    });
+    rowsOf('{"a":{"status":"paid"},"b":{"status":"paid"}}', '(state)', counted);
+    expect(reads).toBe(1);
+  });
+
   test.each(['{"account":1,"cents":100}', '{"id":1,"shares":{"ada":2}}'])('%s is one row, and not a map', (row) => {
     expect(rowsOf(row, '(state)', input).map(({ value }) => value)).toEqual([row]);
   });

@@ -79,7 +79,9 @@ export function rowsOf(text: string, topic = '(state)', records: readonly Item[]
     // The frame and footer of a table are not rows.
     return object === undefined ? (/^[-+\s]*$|^\(\d+ rows?\)/.test(line) ? [] : [line.trim()]) : elements(object);
   });
-  const rows = document === undefined ? lines : (entriesOf(document, records) ?? elements(document));
+  const isMap = document !== undefined && !hasList(document);
+  const entries = isMap ? entriesOf(document, valuesIn(records)) : undefined;
+  const rows = document === undefined ? lines : (entries ?? elements(document));
   return rows.map((row) => ({
     topic,
     key: null,
@@ -92,16 +94,22 @@ export function rowsOf(text: string, topic = '(state)', records: readonly Item[]
  * Turns a map such as `{"ada": 450}` into rows such as `{"id": "ada", "value": 450}`. Also accepts an object that holds
  * only maps. Returns undefined for anything else.
  */
-function entriesOf(map: unknown, records: readonly Item[], column = 'value'): object[] | undefined {
-  if (typeof map !== 'object' || map === null || hasList(map)) return undefined;
+function entriesOf(map: unknown, ids: ReadonlySet<string>, column = 'value'): object[] | undefined {
+  if (typeof map !== 'object' || map === null) return undefined;
   const entries = Object.entries(map);
-  // A key may have a prefix, as in total:ada.
-  const names = new Set(entries.flatMap(([name]) => [name, name.slice(name.lastIndexOf(':') + 1)]));
-  if (records.some((record) => fieldsOf(record).some(([, json]) => names.has(textOf(json))))) {
-    return entries.map(([id, value]) => ({ id, [column]: value }));
+  // A key may have several parts, as in user:ada:total.
+  const hasId = (name: string): boolean => [name, ...name.split(':')].some((part) => ids.has(part));
+  if (entries.some(([name]) => hasId(name))) {
+    // A field next to the entries, such as lastRunMs, keeps its name, so that `ignore` can select it alone.
+    const isField = (name: string): boolean => /^[a-z_]+$/i.test(name) && !hasId(name);
+    return entries.map(([name, value]) => (isField(name) ? { [name]: value } : { id: name, [column]: value }));
   }
-  const inner = entries.map(([name, value]) => entriesOf(value, records, name));
+  const inner = entries.map(([name, value]) => entriesOf(value, ids, name));
   return inner.every((rows) => rows !== undefined) ? inner.flat() : undefined;
+}
+
+function valuesIn(records: readonly Item[]): Set<string> {
+  return new Set(records.flatMap((record) => fieldsOf(record).map(([, json]) => textOf(json))));
 }
 
 /** Batch sizes differ between correct runs, so each element of a batch, or each line, counts as a call of its own. */

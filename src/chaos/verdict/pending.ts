@@ -8,7 +8,7 @@ import { withoutAccepted } from './policy.ts';
 import { partialEffects } from './requests.ts';
 import { changedNumbersIn, shiftOf } from './totals.ts';
 
-const SHORT_WAIT = 'it no longer uses its database (to wait for a later job, set --timeout)';
+const SHORT_WAIT = 'if a later job corrects the total, set --timeout to wait for it';
 
 /** Returns undefined if more time cannot improve the result. */
 export function pendingIn(all: OutputDiff[], evidence: Evidence, flags: ChaosFlags): PendingOutput | undefined {
@@ -26,7 +26,8 @@ export function pendingIn(all: OutputDiff[], evidence: Evidence, flags: ChaosFla
   const due = hasDatabase(flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
   if (missing.length > 0) {
     const what = `${countItems(missing)} of the reference`;
-    return { what, due, ...(due === 'late' && waitForTotals(missing, diffs, evidence, flags)) };
+    const isFinal = due === 'late' && hasFinalTotals(missing, diffs, evidence, flags);
+    return isFinal ? { what, due: 'soon', note: SHORT_WAIT } : { what, due };
   }
   if (isCheckPassed === false) {
     return { what: '--check to pass', due: isRepeated ? 'soon' : due };
@@ -35,31 +36,25 @@ export function pendingIn(all: OutputDiff[], evidence: Evidence, flags: ChaosFla
   return mayMatch ? { what: 'the output to match the reference', due: 'soon' } : undefined;
 }
 
-/** Shortens the wait if the missing items stem from wrong totals, and nothing suggests that they will be corrected. */
-function waitForTotals(
-  missing: Item[],
-  diffs: OutputDiff[],
-  evidence: Evidence,
-  flags: ChaosFlags,
-): Omit<PendingOutput, 'what'> | undefined {
+/** Whether the missing items stem from wrong totals, and nothing suggests that they will be corrected. */
+function hasFinalTotals(missing: Item[], diffs: OutputDiff[], evidence: Evidence, flags: ChaosFlags): boolean {
   const numbers = diffs.flatMap(changedNumbersIn);
   // An extra row may be pending work, such as a leased job. A user who expects late output sets the timeout.
   const hasExtraRows = diffs.some(({ extra }) => extra.some(isRow));
   const mayResume = hasExtraRows || evidence.isPolling || evidence.mayStillSend || flags.timeout !== undefined;
   if (numbers.length === 0 || mayResume) {
-    return undefined;
+    return false;
   }
 
-  // More work cannot correct a total that has too much already.
+  // Finishing pending work cannot correct a total that has too much already.
   const totals = new Set(numbers.map(({ item }) => item));
   if (missing.every((item) => totals.has(item)) && shiftOf(numbers, evidence)?.effect === 'doubled') {
-    return { due: 'soon' };
+    return true;
   }
 
   // A new instance has no retries in memory, so it can find unfinished work only in its database. The proxy shows that
   // it does not look there.
-  const isAbandoned = evidence.crash !== undefined && flags.proxy !== undefined && missing.every(isRow);
-  return isAbandoned ? { due: 'soon', note: SHORT_WAIT } : undefined;
+  return evidence.crash !== undefined && flags.proxy !== undefined && missing.every(isRow);
 }
 
 function hasRevocableDifference(diff: OutputDiff, { traits }: Evidence): boolean {
