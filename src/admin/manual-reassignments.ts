@@ -3,7 +3,7 @@ import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-log-dirs.ts';
 import { comparePartitions, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { throwIfFailed, unknownTopic } from '../client/errors.ts';
+import { MissingTopicError, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir, sizesIn } from '../client/resources/log-dirs.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
@@ -49,7 +49,7 @@ export async function planManualReassignments(
     const invalid = (why: string) => new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} cannot move: ${why}`);
 
     const now = present.get(name);
-    if (now === undefined && !partitions.some((each) => each.topic === topic)) throw unknownTopic(topic);
+    if (now === undefined && !partitions.some((each) => each.topic === topic)) throw new MissingTopicError(topic);
     if (now === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`);
     if (seen.has(name)) throw invalid('it is listed twice');
     seen.add(name);

@@ -2,7 +2,7 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
-import { throwIfTopicFailed, unknownTopic } from '../client/errors.ts';
+import { MissingTopicError, throwIfTopicFailed } from '../client/errors.ts';
 
 export type NamedTopic = TopicMetadata & { readonly name: string };
 export type ChosenPartition = TopicPartition & TopicMetadata['partitions'][number];
@@ -68,7 +68,7 @@ export async function matchTopics(cluster: Cluster, patterns: readonly string[])
 
 /** The error for a name or pattern that matches no topic. */
 export function noMatch(pattern: string): KafkaError {
-  if (!pattern.includes('*')) return unknownTopic(pattern);
+  if (!pattern.includes('*')) return new MissingTopicError(pattern);
   return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `no topic matches ${pattern}`);
 }
 

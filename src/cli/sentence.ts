@@ -22,7 +22,7 @@ const PORT_FLAGS: Readonly<Record<string, string>> = { listeners: '--port', 'htt
 export function sentence(failure: unknown, logDirs: readonly string[] = []): Sentence {
   if (!(failure instanceof Error)) return { text: String(failure), isOurBug: true };
   const code = 'code' in failure && typeof failure.code === 'string' ? failure.code : undefined;
-  const flag = PORT_FLAGS[/choose another in `([a-z.]+)`$/.exec(failure.message)?.[1] ?? ''];
+  const flag = 'takenPortKey' in failure ? PORT_FLAGS[String(failure.takenPortKey)] : undefined;
   if (flag !== undefined) return { text: `${failure.message} or with ${flag}`, isOurBug: false };
   const directory = logDirs.find((each) => 'path' in failure && String(failure.path).startsWith(join(each, sep)));
   const hint =

@@ -18,7 +18,7 @@ import { type BrokerLink, ConnectionPool } from './connection/connection-pool.ts
 import { PacedLink } from './connection/paced-link.ts';
 import { Throttles } from './connection/throttles.ts';
 import { hasUnknownOutcome } from './connection/unknown-outcome.ts';
-import { throwIfFailed, throwIfTopicFailed, unknownTopic } from './errors.ts';
+import { MissingTopicError, throwIfFailed, throwIfTopicFailed } from './errors.ts';
 
 /** The last FindCoordinator version that takes a single key. */
 const FIND_COORDINATOR_VERSION = 3;
@@ -433,8 +433,4 @@ export async function yieldInBroker({ ports }: Cluster): Promise<void> {
 }
 
 /** Thrown when a topic does not exist and will not be created automatically, so that there is no point in retrying. */
-class UnknownTopicError extends KafkaError {
-  constructor(name: string) {
-    super('UNKNOWN_TOPIC_OR_PARTITION', unknownTopic(name).message);
-  }
-}
+class UnknownTopicError extends MissingTopicError {}

@@ -1,5 +1,6 @@
 import { ErrorCode, errorName, KafkaError } from '../../protocol/errors.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
+import { hasUnknownOutcome, withUnknownOutcome } from './connection/unknown-outcome.ts';
 
 /** Explanations for errors that are caused by the user, and for which brokers return no error message. */
 const MEANINGS: Readonly<Record<string, string>> = {
@@ -26,7 +27,7 @@ export function errorOf(
   const error = new KafkaError(name, response.errorMessage || message);
   // Start the stack trace at the code that sent the request.
   Error.captureStackTrace(error, errorOf);
-  return error;
+  return hasUnknownOutcome(response) ? withUnknownOutcome(error) : error;
 }
 
 /** Throws the result of `errorOf`, if any. */
@@ -35,18 +36,11 @@ export function throwIfFailed(...args: Parameters<typeof errorOf>): void {
   if (error !== null) throw error;
 }
 
-const NO_TOPIC = 'there is no topic ';
-
-/**
- * Creates the error for a topic that does not exist. It has a fixed message, because brokers use different wording for
- * each API.
- */
-export function unknownTopic(name: string): KafkaError {
-  return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${NO_TOPIC}${name}`);
-}
-
-export function isUnknownTopic({ error, message }: KafkaError): boolean {
-  return error === 'UNKNOWN_TOPIC_OR_PARTITION' && message.startsWith(NO_TOPIC);
+/** A topic does not exist. The message is fixed, because brokers use different wording for each API. */
+export class MissingTopicError extends KafkaError {
+  constructor(name: string) {
+    super('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);
+  }
 }
 
 /** Like `errorOf`, for the part of a response that is about a whole topic. */
@@ -54,7 +48,7 @@ export function topicErrorOf(
   topic: Parameters<typeof errorOf>[0] & { readonly name: string | null },
 ): KafkaError | null {
   const isMissing = topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-  return isMissing ? unknownTopic(topic.name ?? '') : errorOf(topic, `topic ${topic.name}`);
+  return isMissing ? new MissingTopicError(topic.name ?? '') : errorOf(topic, `topic ${topic.name}`);
 }
 
 /** Throws the result of `topicErrorOf`, if any. */

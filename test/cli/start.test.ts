@@ -2,6 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import { ListenError } from '../../src/broker/network/server.ts';
 import { ExitCode } from '../../src/cli/exit-code.ts';
 import { type RunningBroker, type StartOptions, start } from '../../src/cli/start.ts';
 import type { Logger } from '../../src/common/platform/logging/logger.ts';
@@ -189,7 +190,7 @@ describe('samsa start', () => {
     ['listeners', '--port'],
     ['http.listeners', '--http-port'],
   ])('suggests the matching command-line flag if a port from %s is in use', async (key, flag) => {
-    const taken = new Error(`the port is in use; stop the process using it, or choose another in \`${key}\``);
+    const taken = new ListenError('the port is in use', { takenPortKey: key });
     const { lines, exitCode } = harness({ run: () => Promise.reject(taken) });
     await exitCode;
     expect(lines[0]!.message).toBe(`${taken.message} or with ${flag}`);

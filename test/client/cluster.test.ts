@@ -3,11 +3,14 @@ import { freePort } from '../../compat-tests/harness/ports.ts';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { produceRequest, type produceResponse } from '../../protocol/schema/00-produce.ts';
 import { metadataRequest, type metadataResponse } from '../../protocol/schema/03-metadata.ts';
+import { createTopicsRequest } from '../../protocol/schema/19-create-topics.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import { Cluster, type OpenBroker } from '../../src/client/cluster.ts';
 import { BrokerConnection } from '../../src/client/connection/broker-connection.ts';
 import { clientConfig } from '../../src/client/connection/client-config.ts';
+import { hasUnknownOutcome, notingUnknownOutcome } from '../../src/client/connection/unknown-outcome.ts';
 import { PartitionReader } from '../../src/client/consume/partition-reader.ts';
+import { errorOf } from '../../src/client/errors.ts';
 import { Producer } from '../../src/client/produce/producer.ts';
 import { createTopic } from '../../src/client/resources/topics.ts';
 import { scheduledCount } from '../../src/client/samsa/scheduling.ts';
@@ -67,6 +70,17 @@ describe('cluster client', () => {
       };
     });
     await expect(cluster.retrying(() => createTopic(cluster, { name: 't' }))).rejects.toThrow('outcome is unknown');
+  });
+
+  test("a broker's error message cannot mark an outcome as unknown", async () => {
+    const failureWith = async (errorCode: number, errorMessage: string) => {
+      const response = Promise.resolve({ errorCode, errorMessage });
+      return errorOf(await notingUnknownOutcome(createTopicsRequest, {}, response));
+    };
+    const timeout = await failureWith(ErrorCode.REQUEST_TIMED_OUT, 'no quorum');
+    expect(hasUnknownOutcome(timeout)).toBe(true);
+    expect(hasUnknownOutcome(new Error('reworded', { cause: timeout }))).toBe(true);
+    expect(hasUnknownOutcome(await failureWith(ErrorCode.INVALID_CONFIG, timeout!.message))).toBe(false);
   });
 
   test('topics that a broker adds to a Metadata response are not cached', async () => {

@@ -47,6 +47,13 @@ export interface SocketServerOptions {
 export class ListenError extends Error {
   override readonly name = 'ListenError';
   readonly code = 'LISTEN_FAILED';
+  /** If the port is in use, the config that sets it. */
+  readonly takenPortKey: string | undefined;
+
+  constructor(message: string, options?: ErrorOptions & { readonly takenPortKey?: string | undefined }) {
+    super(message, options);
+    this.takenPortKey = options?.takenPortKey;
+  }
 }
 
 /**
@@ -439,5 +446,9 @@ const LISTEN_ADVICE: Readonly<Record<string, string>> = {
 function listenError(listener: ListenerConfig, cause: unknown): ListenError {
   const advice = LISTEN_ADVICE[codeOf(cause) ?? ''];
   const reason = advice ?? `cannot listen: ${cause instanceof Error ? cause.message : String(cause)}`;
-  return new ListenError(`listener ${listener.name}://${listener.host ?? ''}:${listener.port}: ${reason}`, { cause });
+  const takenPortKey = codeOf(cause) === 'EADDRINUSE' ? 'listeners' : undefined;
+  return new ListenError(`listener ${listener.name}://${listener.host ?? ''}:${listener.port}: ${reason}`, {
+    cause,
+    takenPortKey,
+  });
 }

@@ -3,7 +3,7 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { unknownTopic } from '../../client/errors.ts';
+import { MissingTopicError } from '../../client/errors.ts';
 import {
   alterConfigs,
   type ConfigChange,
@@ -92,7 +92,7 @@ export function resource(typeText: string, nameText: string): ConfigResource {
 function rethrowFor({ name }: ConfigResource): (failure: unknown) => never {
   return (failure) => {
     throw failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION'
-      ? unknownTopic(name)
+      ? new MissingTopicError(name)
       : failure;
   };
 }

@@ -7,7 +7,7 @@ import { Cluster } from '../../client/cluster.ts';
 import { identifyProtocol, isCertificateError } from '../../client/connection/advice.ts';
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/connection/client-config.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/consume/offset-spec.ts';
-import { isUnknownTopic } from '../../client/errors.ts';
+import { MissingTopicError } from '../../client/errors.ts';
 import { programName } from '../../common/collections/advice.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { plainValue } from '../../common/config/units.ts';
@@ -168,7 +168,7 @@ function readBytes(path: string): Buffer {
 function likelyCause(failure: ConnectionError): string {
   if (isCertificateError(failure)) return "The broker's certificate was rejected.";
   // A listener with TLS or SASL may close a plaintext connection without a response.
-  if (failure.message.endsWith('closed the connection')) {
+  if (failure.isClosedByPeer) {
     return 'If it requires TLS or SASL, use -X or --command-config.';
   }
   return 'Is a broker running there?';
@@ -187,7 +187,7 @@ export function explain(failure: unknown, program = 'samsa'): { text: string; co
     return { text: 'interrupted before the command was complete', code: ExitCode.FAILED };
   }
   if (failure instanceof KafkaError) {
-    const hint = isUnknownTopic(failure) ? `. List the topics with \`${program} topic list\`.` : '';
+    const hint = failure instanceof MissingTopicError ? `. List the topics with \`${program} topic list\`.` : '';
     return { text: `${failure.error}: ${failure.message}${hint}`, code: ExitCode.FAILED };
   }
   if (failure instanceof ConnectionError) {

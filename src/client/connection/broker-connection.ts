@@ -8,6 +8,7 @@ import { type Decoded, type Encodable, type Message, versionRange } from '../../
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import { hostAndPort } from '../../common/net/address.ts';
 import { ClientSocket, ConnectionError, type ReceivingMemory } from '../../common/net/client-socket.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Network } from '../../common/platform/network/network.ts';
@@ -212,9 +213,8 @@ export class BrokerConnection {
     } catch (cause) {
       // Report the failed re-authentication as a connection error, so that the caller reconnects. If the credentials
       // are invalid, the new connection will fail with an authentication error.
-      const failure = new ConnectionError(`re-authentication with ${this.address.host}:${this.address.port} failed`, {
-        cause,
-      });
+      const peer = hostAndPort(this.address.host, this.address.port);
+      const failure = new ConnectionError(`re-authentication with ${peer} failed`, { cause, peer });
       this.#socket.close(failure);
       for (const { fail } of held) fail(failure);
     }
@@ -243,7 +243,7 @@ export class BrokerConnection {
     const { host, port } = this.address;
     const late = this.#clock.after(timeoutMs, () => {
       const reason = `${host}:${port} did not respond to ${request.name} within ${timeoutMs} ms`;
-      this.#socket.close(new ConnectionError(reason, { isWithoutResponse: true }));
+      this.#socket.close(new ConnectionError(reason, { peer: hostAndPort(host, port), timedOutRequest: request.name }));
     });
     try {
       const response = await this.#socket.request(frame);

@@ -1,6 +1,7 @@
 /**
  * A metadata change that times out or loses its connection has not necessarily failed. The controller may have appended
- * it, and then commits it as soon as it has a quorum again. The errors of such requests say so.
+ * it, and then commits it as soon as it has a quorum again. The errors of such requests say so, and have the
+ * field `isOutcomeUnknown`.
  */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
@@ -38,8 +39,14 @@ export function notingUnknownOutcome<T>(request: Message, body: unknown, respons
   );
 }
 
+/** Whether a result in a response, an error or one of its causes is about a change that may still be applied. */
 export function hasUnknownOutcome(failure: unknown): boolean {
-  return failure instanceof Error && failure.message.includes(UNKNOWN_OUTCOME);
+  if (typeof failure !== 'object' || failure === null) return false;
+  return 'isOutcomeUnknown' in failure || (failure instanceof Error && hasUnknownOutcome(failure.cause));
+}
+
+export function withUnknownOutcome<T extends object>(failure: T): T {
+  return Object.assign(failure, { isOutcomeUnknown: true });
 }
 
 /** Each API nests its results differently, so this visits the whole response. */
@@ -49,16 +56,18 @@ function noteTimeouts(part: unknown, apiName: string): void {
 
   if (!('errorCode' in part) || part.errorCode !== ErrorCode.REQUEST_TIMED_OUT) return;
   const reason = Object(part).errorMessage || `${apiName} timed out`;
-  Object.assign(part, { errorMessage: `${UNKNOWN_OUTCOME}: ${reason}` });
+  Object.assign(withUnknownOutcome(part), { errorMessage: `${UNKNOWN_OUTCOME}: ${reason}` });
 }
 
 function notedFailure(failure: unknown): unknown {
   if (failure instanceof ConnectionError) {
-    const { message, cause, isWithoutResponse } = failure;
-    return new ConnectionError(`${UNKNOWN_OUTCOME}: ${message}`, { cause, isWithoutResponse });
+    const { message, cause, peer, timedOutRequest, isClosedByPeer } = failure;
+    const details = { cause, peer, timedOutRequest, isClosedByPeer };
+    return withUnknownOutcome(new ConnectionError(`${UNKNOWN_OUTCOME}: ${message}`, details));
   }
   if (failure instanceof KafkaError && failure.error === 'NETWORK_EXCEPTION') {
-    return new KafkaError(failure.error, `${UNKNOWN_OUTCOME}: ${failure.message}`, { cause: failure.cause });
+    const { error, message, cause } = failure;
+    return withUnknownOutcome(new KafkaError(error, `${UNKNOWN_OUTCOME}: ${message}`, { cause }));
   }
   return failure;
 }

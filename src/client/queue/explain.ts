@@ -1,4 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
+import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { connectAdvice, isCertificateError, systemCode } from '../connection/advice.ts';
 import type { ClientConfig } from '../connection/client-config.ts';
@@ -44,7 +46,7 @@ function adviceFor(failure: ConnectionError, { bootstrapServers, tls, sasl }: Cl
   const code = systemCode(failure);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'Set brokers to a host name that the certificate covers.';
   if (isCertificateError(failure)) return "Set ssl: { ca } to the certificate of the broker's CA.";
-  const address = bootstrapServers.find(({ host, port }) => failure.message.includes(`${host}:${port}`));
+  const address = bootstrapServers.find(({ host, port }) => hostAndPort(host, port) === failure.peer);
   if (address === undefined) return 'This address comes from the advertised.listeners config of a broker.';
   if (code === 'ECONNREFUSED' || code === 'ENOTFOUND') return connectAdvice(failure, address);
   if (failure.received?.toString('latin1').startsWith('HTTP')) {
@@ -52,7 +54,7 @@ function adviceFor(failure: ConnectionError, { bootstrapServers, tls, sasl }: Cl
   }
   // ApiVersions is the first request on a connection. If a later request timed out, the connection worked, so a missing
   // `ssl` or `sasl` option cannot be the cause.
-  if (failure.isWithoutResponse && !failure.message.includes('ApiVersions')) return '';
+  if (failure.isWithoutResponse && failure.timedOutRequest !== apiVersionsRequest.name) return '';
   const missing = [...(tls === undefined ? ['ssl'] : []), ...(sasl === undefined ? ['sasl'] : [])];
   return missing.length === 0 ? '' : `The listener may need the option ${missing.join(' or ')}.`;
 }

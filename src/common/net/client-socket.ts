@@ -38,23 +38,36 @@ export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
   /** The first bytes that the server sent. Set only if the server does not speak the Kafka protocol. */
   readonly received: Buffer | undefined;
-  /** Whether the server accepted the connection but a request timed out. */
-  readonly isWithoutResponse: boolean;
+  /** The server's `host:port`, if the error is about one connection. */
+  readonly peer: string | undefined;
+  /** The name of the request that timed out after the server had accepted the connection. */
+  readonly timedOutRequest: string | undefined;
   /** Whether connection setup, including the TLS handshake, timed out. */
   readonly isConnectTimeout: boolean;
+  /** Whether the server closed the connection without a socket error. */
+  readonly isClosedByPeer: boolean;
 
   constructor(
     message: string,
     options?: ErrorOptions & {
       readonly received?: Buffer;
-      readonly isWithoutResponse?: boolean;
+      readonly peer?: string | undefined;
+      readonly timedOutRequest?: string | undefined;
       readonly isConnectTimeout?: boolean;
+      readonly isClosedByPeer?: boolean;
     },
   ) {
     super(message, options);
     this.received = options?.received;
-    this.isWithoutResponse = options?.isWithoutResponse ?? false;
+    this.peer = options?.peer;
+    this.timedOutRequest = options?.timedOutRequest;
     this.isConnectTimeout = options?.isConnectTimeout ?? false;
+    this.isClosedByPeer = options?.isClosedByPeer ?? false;
+  }
+
+  /** Whether the server accepted the connection but a request timed out. */
+  get isWithoutResponse(): boolean {
+    return this.timedOutRequest !== undefined;
   }
 
   /** Whether the connection was refused, which means that the host is up but no process is listening on the port. */
@@ -101,8 +114,12 @@ export class ClientSocket implements Receiver {
     this.#splitter = new FrameSplitter(maxFrameBytes, memory?.frames, memory !== undefined);
     this.#readBuffer = memory?.readBuffer ?? NO_BYTES;
     socket.on('data', (bytes: Buffer) => this.received(bytes.length, bytes));
-    socket.on('error', (cause) => this.#end(new ConnectionError(`the connection to ${peer} was lost`, { cause })));
-    socket.on('close', () => this.#end(new ConnectionError(`${peer} closed the connection`)));
+    socket.on('error', (cause) =>
+      this.#end(new ConnectionError(`the connection to ${peer} was lost`, { cause, peer })),
+    );
+    socket.on('close', () =>
+      this.#end(new ConnectionError(`${peer} closed the connection`, { peer, isClosedByPeer: true })),
+    );
   }
 
   /** Opens a connection. On failure, rejects with a `ConnectionError` that names the address. */
@@ -115,14 +132,17 @@ export class ClientSocket implements Receiver {
         settle();
         socket.destroy();
         reject(
-          new ConnectionError(`no connection to ${peer} within ${connectTimeoutMs} ms`, { isConnectTimeout: true }),
+          new ConnectionError(`no connection to ${peer} within ${connectTimeoutMs} ms`, {
+            peer,
+            isConnectTimeout: true,
+          }),
         );
       });
 
       const onError = (cause: Error): void => {
         settle();
         socket.destroy();
-        reject(new ConnectionError(`no connection to ${peer}`, { cause }));
+        reject(new ConnectionError(`no connection to ${peer}`, { cause, peer }));
       };
       // Treat an early close as an error, because a server that does not use TLS may simply close the connection during
       // the handshake.
@@ -183,7 +203,9 @@ export class ClientSocket implements Receiver {
   }
 
   /** Closes the connection immediately. Pending requests are rejected with `reason`. */
-  close(reason = new ConnectionError(`the connection to ${this.#peer} was closed locally`)): void {
+  close(
+    reason = new ConnectionError(`the connection to ${this.#peer} was closed locally`, { peer: this.#peer }),
+  ): void {
     this.#end(reason);
   }
 
@@ -214,12 +236,12 @@ export class ClientSocket implements Receiver {
       }
     } catch (cause) {
       if (this.#hasResponded) {
-        this.#end(new ConnectionError(`${this.#peer} sent an invalid response`, { cause }));
+        this.#end(new ConnectionError(`${this.#peer} sent an invalid response`, { cause, peer: this.#peer }));
         return;
       }
       const received = Buffer.from(buffer.subarray(0, Math.min(bytes, MAX_RECEIVED_BYTES)));
       const problem = isTlsRecord(received) ? 'expects TLS' : "does not speak Kafka's protocol";
-      this.#end(new ConnectionError(`${this.#peer} ${problem}`, { cause, received }));
+      this.#end(new ConnectionError(`${this.#peer} ${problem}`, { cause, received, peer: this.#peer }));
     }
   }
 

@@ -8,6 +8,13 @@ import { nodeNetwork } from '../../../common/platform/network/node-network.ts';
 export class HttpListenError extends Error {
   override readonly name = 'HttpListenError';
   readonly code = 'LISTEN_FAILED';
+  /** If the port is in use, the config that sets it. */
+  readonly takenPortKey: string | undefined;
+
+  constructor(message: string, options?: ErrorOptions & { readonly takenPortKey?: string | undefined }) {
+    super(message, options);
+    this.takenPortKey = options?.takenPortKey;
+  }
 }
 
 /**
@@ -57,10 +64,13 @@ export async function listen(
 
     return bound;
   } catch (cause) {
-    const why =
-      codeOf(cause) === 'EADDRINUSE'
-        ? `the port is in use; stop the process using it, or choose another in \`${key}\``
-        : String(cause);
-    throw new HttpListenError(`${scheme}://${host}:${port}: ${why}`, { cause });
+    const isTaken = codeOf(cause) === 'EADDRINUSE';
+    const why = isTaken
+      ? `the port is in use; stop the process using it, or choose another in \`${key}\``
+      : String(cause);
+    throw new HttpListenError(`${scheme}://${host}:${port}: ${why}`, {
+      cause,
+      takenPortKey: isTaken ? key : undefined,
+    });
   }
 }
