@@ -43,7 +43,7 @@ test('an init job waits for the broker, then creates, changes, describes and del
   // A compacted topic rejects records without a key.
   const produce = 'kafka-console-producer --topic orders --property parse.key=true --property key.separator=:';
   expect(await on(produce, 'a:1\n')).toMatchObject({ code: 0 });
-  expect(await on(produce, 'a:1\nb\n')).toMatchObject({ code: 1, stderr: expect.stringContaining('line number 2') });
+  expect(await on(produce, 'a:1\nb\n')).toMatchObject({ code: 1, stderr: expect.stringContaining('Line 2 has no') });
   await on('kafka-topics --delete --topic orders');
   expect(await on('kafka-topics --list --exclude-internal')).toMatchObject({ code: 0, stdout: '\n' });
 });
@@ -63,7 +63,7 @@ test('a group continues after the last printed message of each partition, until 
   );
   const first = await consume(1);
   const reset = 'kafka-consumer-groups --group g --reset-offsets --all-topics --to-earliest';
-  expect((await on(reset)).stderr).toContain('No action will be performed');
+  expect((await on(reset)).stderr).toContain('add --execute');
   expect([...first, ...(await consume(7))].sort()).toEqual(values);
   await on(`${reset} --execute`);
   expect((await consume(8)).sort()).toEqual(values);
@@ -88,6 +88,27 @@ test('a script writes dead letters with headers, and counts them', async () => {
   expect(await on('kafka-get-offsets --topic dlq')).toMatchObject({ code: 0, stdout: 'dlq:0:3\n' });
   const consume = 'kafka-console-consumer --topic dlq --partition 0 --offset 0 --max-messages 1';
   expect((await on(`${consume} --property print.headers=true`)).stdout).toBe('a:1,b:2\tx\n');
+});
+
+test('errors and warnings contain the words that scripts search for', async () => {
+  const { port } = await startTestBroker();
+  const outputOf = async (line: string) => {
+    const { stdout, stderr } = await run(`${line} --bootstrap-server 127.0.0.1:${port}`);
+    return stdout + stderr;
+  };
+
+  expect(await outputOf('kafka-topics --create --topic a.b')).toMatch(/^WARNING: Due to limitations in metric names,/);
+  expect(await outputOf('kafka-topics --describe --topic c')).toContain("Topic 'c' does not exist as expected");
+  expect(await outputOf('kafka-get-offsets --topic c')).toContain('Could not match any topic-partitions');
+  expect(await outputOf('kafka-console-consumer --topic a.b --partition 0 --timeout-ms 1')).toContain(
+    'Processed a total of 0 messages',
+  );
+  expect(await outputOf('kafka-consumer-groups --describe --group g')).toMatch(
+    /^Error: .*GroupIdNotFoundException: Group g not found/m,
+  );
+  expect(await outputOf('kafka-consumer-groups --delete --group g')).toMatch(
+    /^Error: Deletion of some consumer groups failed.*GroupIdNotFoundException.*does not exist/ms,
+  );
 });
 
 test.each([

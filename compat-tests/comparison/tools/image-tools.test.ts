@@ -176,6 +176,8 @@ const ON_ACTIVE_GROUP = [
   '--delete-offsets --topic lines --topic counts',
 ];
 
+const SEARCHED_FOR = /\w+Exception|Deletion of some consumer groups failed|does not exist/;
+
 // The bundle loads its native libraries from the project's node_modules.
 const scripts = join(root, '.cache', 'image-tools');
 let bundle: string;
@@ -242,7 +244,11 @@ function comparable(line: string, code: number | null, out: string) {
     .replace(/\b\d{13}\b/g, '<ms>')
     .replace(/(?<=HighWatermark: +|<id>\t)\d+ */g, '<offset>')
     .replace(/(?<=Configs: ).*/g, (configs) => configs.split(',').sort().join())
-    .replace(/console-consumer-\d+/g, '<group>');
+    .replace(/console-consumer-\d+/g, '<group>')
+    // Of an error or a warning, only the words that scripts match are the same.
+    .replace(/^(WARNING: Due to limitations in metric names,).*/m, '$1')
+    .replace(/^(The group|Group) '(.*)' does(n't| not) exist.* config.*/m, '<no group $2>')
+    .replace(/(Error:|^\* Group '[^']*').*/gm, (error, start) => `${start} ${error.match(SEARCHED_FOR)?.[0] ?? ''}`);
   const isUnordered = /^kafka-(acls|consumer-groups)/.test(line);
   return { succeeds: code === 0, lines: (isUnordered ? sortedParagraphs(text) : text).split('\n') };
 }

@@ -107,7 +107,7 @@ async function describe(session: Session, { type, name }: Entity, resource: Conf
   const entries = await describeConfigs(session.cluster, resource);
   if (type === 'group' && !isAll && !entries.some(({ configSource }) => configSource === own)) {
     const exists = (await listGroups(session.cluster)).some(({ groupId }) => groupId === name);
-    if (!exists) return print(session, `The group '${name}' doesn't exist and doesn't have dynamic config.`);
+    if (!exists) return print(session, `Group '${name}' does not exist, and no config is set for it.`);
   }
   const title = `${isAll ? 'All' : 'Dynamic'} configs for ${type} ${name}`;
   print(session, `${name === null ? 'Default configs for brokers in the cluster' : title} are:`);

@@ -44,6 +44,7 @@ export const consoleConsumer: Tool = (args, environment) => {
     const consumer = await openConsumer(session, options, properties);
     try {
       const count = await printMessages(session, options, consumer, formatter);
+      // Scripts read the count from this line.
       session.stderr.write(`Processed a total of ${count} messages\n`);
     } finally {
       if (consumer instanceof GroupConsumer) await consumer.close();

@@ -45,7 +45,7 @@ export const consoleProducer: Tool = (args, environment) => {
         number += 1;
         const { missing } = parseLine(line, format);
         if (missing !== undefined) {
-          session.stderr.write(`No ${missing} found on line number ${number}: '${line}'\n`);
+          session.stderr.write(`Line ${number} has no ${missing}: '${line}'\n`);
           exitCode = ExitCode.FAILED;
           return;
         }

@@ -1,4 +1,8 @@
-/** `kafka-consumer-groups`. Like the original, it prints an error but succeeds if a group is missing or still active. */
+/**
+ * `kafka-consumer-groups`. Like the original, it prints an error but succeeds if a group is missing or still active.
+ * Shell scripts therefore search its output for `Error:`, the names of Java's exceptions, `not found`, `does not exist`,
+ * `is not empty`, `has no active members` and the lines that report the outcome of a deletion.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { durationMs } from '../../../src/broker/config/share-group-config.ts';
@@ -40,12 +44,13 @@ const ACTIONS = {
 };
 const CONSUMER_TYPES = ['classic', 'consumer'];
 const ERRORS = 'org.apache.kafka.common.errors';
-/** How Java prints the errors that `--delete-offsets` reports in its table. Any other error fails the command. */
+/** The errors that `--delete-offsets` reports in its table. Any other error fails the command. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
-  GROUP_ID_NOT_FOUND: 'GroupIdNotFoundException: The group id does not exist.',
-  UNKNOWN_TOPIC_OR_PARTITION: 'UnknownTopicOrPartitionException: This server does not host this topic-partition.',
+  GROUP_ID_NOT_FOUND: 'GroupIdNotFoundException: This group does not exist; see --list.',
+  UNKNOWN_TOPIC_OR_PARTITION:
+    'UnknownTopicOrPartitionException: No such topic or partition; see kafka-topics --describe.',
   GROUP_SUBSCRIBED_TO_TOPIC:
-    'GroupSubscribedToTopicException: Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.',
+    'GroupSubscribedToTopicException: The group still reads this topic; stop its consumers first.',
 };
 /** The minimum width of each column, if it is not 15. */
 const WIDTHS: Readonly<Record<string, number>> = {
@@ -68,10 +73,7 @@ async function describe(session: Session, options: Options): Promise<void> {
   const { cluster } = session;
   for await (const [id, group] of selectedGroups(cluster, options)) {
     if (group === undefined) {
-      print(
-        session,
-        `\nError: Executing consumer group command failed due to ${ERRORS}.GroupIdNotFoundException: Group ${id} not found.`,
-      );
+      print(session, `\nError: ${ERRORS}.GroupIdNotFoundException: Group ${id} not found; see --list.`);
       continue;
     }
     const { state, members, assignor } = group;
@@ -105,9 +107,10 @@ async function describe(session: Session, options: Options): Promise<void> {
 
 async function remove(session: Session, options: Options): Promise<void> {
   for await (const [id, group] of selectedGroups(session.cluster, options)) {
-    const failed = `\nError: Deletion of some consumer groups failed:\n* Group '${id}' could not be deleted due to: ${ERRORS}`;
+    const failed = `\nError: Deletion of some consumer groups failed:\n* Group '${id}': ${ERRORS}`;
     if (group === undefined) print(session, `${failed}.${EXCEPTIONS.GROUP_ID_NOT_FOUND}`);
-    else if (group.members.length > 0) print(session, `${failed}.GroupNotEmptyException: The group is not empty.`);
+    else if (group.members.length > 0)
+      print(session, `${failed}.GroupNotEmptyException: It is not empty; stop its consumers first.`);
     else {
       await deleteGroup(session.cluster, id);
       print(session, `Deletion of requested consumer groups ('${id}') was successful.`);
@@ -128,13 +131,13 @@ async function removeOffsets(session: Session, options: Options): Promise<void> 
     }
   }
   const results = await deleteOffsets(session.cluster, id, selected).catch(ignoreGroupNotFound);
-  const missing = new KafkaError('GROUP_ID_NOT_FOUND', 'The group id does not exist.');
+  const missing = new KafkaError('GROUP_ID_NOT_FOUND', `Group ${id} does not exist; see --list.`);
   if (results === undefined) {
     print(session, `\nError: ${missing.message}`);
   } else if (results.every(({ error }) => !error)) {
     print(session, `Request succeeded for deleting offsets from group ${id}.`);
   } else {
-    print(session, '\nError: Encountered some partition-level error, see the follow-up details.');
+    print(session, '\nError: Some offsets were not deleted; the STATUS column has the reasons.');
   }
   for (const { topic, partition, error } of results ?? selected.map((each) => ({ ...each, error: missing }))) {
     rows.push([topic, partition, error === null ? 'Successful' : statusOf(error)]);
@@ -151,13 +154,13 @@ async function reset(session: Session, options: Options): Promise<void> {
   const { cluster } = session;
   const hasNamedTopics = options.oneOf(['topic', 'all-topics']) === 'topic';
   if (options.has('execute') || options.has('dry-run')) options.oneOf(['execute', 'dry-run']);
-  else session.stderr.write('WARN: No action will be performed as the --execute option is missing.\n');
+  else session.stderr.write('WARN: This is a dry run; add --execute to change the offsets.\n');
   const rows: Row[] = [];
   for await (const [id, group] of selectedGroups(cluster, options)) {
     if (group !== undefined && group.members.length > 0) {
       print(
         session,
-        `\nError: Assignments can only be reset if the group '${id}' is inactive, but the current state is ${group.state}.`,
+        `\nError: Group '${id}' has active members (state ${group.state}); stop them before you reset its offsets.`,
       );
       continue;
     }

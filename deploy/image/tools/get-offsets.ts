@@ -21,7 +21,8 @@ export const getOffsets: Tool = (args, environment) => {
       .flatMap(({ name, partitions }) => partitions.map((each) => ({ topic: name!, partition: each.partitionIndex })))
       .filter((each) => filters.some((matches) => matches(each)));
     if (selected.length === 0) {
-      const message = 'Could not match any topic-partitions with the specified filters';
+      // Scripts that count records match "Could not match any topic-partitions" to treat a missing topic as empty.
+      const message = 'Could not match any topic-partitions; check the names with kafka-topics --list';
       throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message);
     }
     const offsets = await listOffsets(session.cluster, selected, timestamp);

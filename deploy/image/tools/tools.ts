@@ -1,6 +1,7 @@
 /**
- * The parts of Kafka's command line tools that health checks, init jobs and tutorials use (ADR 0111). They print what
- * Kafka's tools print, and refuse every option that they do not implement. The suite `image-tools` compares the two.
+ * The parts of Kafka's command line tools that health checks, init jobs and tutorials use (ADR 0111). They print results
+ * as Kafka's tools do, and refuse every option that they do not implement. The suite `image-tools` compares the two.
+ * Errors and warnings have only those words in common that scripts match.
  */
 import { type ClientEnvironment, UsageError } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';

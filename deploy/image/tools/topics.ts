@@ -67,9 +67,10 @@ async function create(session: Session, options: Options): Promise<void> {
   const configs = Object.fromEntries(options.all('config').map(parseAssignment));
   const topic = { name, numPartitions: count('partitions'), replicationFactor: count('replication-factor'), configs };
   if (/[._]/.test(name)) {
+    // Init scripts drop this line with `grep -v "WARNING: Due to limitations in metric names,"`.
     print(
       session,
-      "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.",
+      `WARNING: Due to limitations in metric names, no other topic may differ from ${name} only in '.' and '_'.`,
     );
   }
   const created = await createTopic(session.cluster, topic);
@@ -137,5 +138,6 @@ async function matching(cluster: Cluster, options: Options): Promise<string[]> {
 async function existing(cluster: Cluster, options: Options): Promise<string[]> {
   const names = await matching(cluster, options);
   if (names.length > 0 || !options.has('topic') || options.has('if-exists')) return names;
+  // Scripts that wait for a topic match this whole message.
   throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${options.required('topic')}' does not exist as expected`);
 }
