@@ -227,7 +227,7 @@ export class Dispatcher<Context extends ServingContext> {
   async dispatchForwarded(frame: Buffer, envelope: RequestContext): Promise<readonly MessagePart[]> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
     if (isForwardable(apiKey, this.#broker.listenerType) === false) {
-      throw new KafkaError('INVALID_REQUEST', `API ${apiKey} is not enabled or is not eligible for forwarding`);
+      throw new KafkaError('INVALID_REQUEST', `an Envelope cannot carry API key ${apiKey}; send that request directly`);
     }
 
     const served = this.#byKey.get(apiKey);

@@ -8,6 +8,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import { createTopics as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
@@ -35,9 +36,14 @@ export const createTopics = handler({
     const configsOf = new Map(request.topics.map(({ name, configs }) => [name, configs]));
 
     const rejection = (name: string): KafkaError | undefined => {
-      if (times.get(name) !== 1) return new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
+      if (times.get(name) !== 1) {
+        return new KafkaError(
+          'INVALID_REQUEST',
+          `the request lists topic ${abridged(name)} more than once; list it once`,
+        );
+      }
       if (name === METADATA_TOPIC) {
-        return new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
+        return new KafkaError('INVALID_REQUEST', `${name} is reserved for the metadata log; choose another name`);
       }
 
       const isMirror = configsOf.get(name)!.some((config) => isMirrorKey(config.name));
@@ -51,7 +57,10 @@ export const createTopics = handler({
 
       if (mayCreateAll) return undefined;
       if (mayDoToTopic(broker, context, AclOperation.CREATE, name)) return undefined;
-      return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Authorization failed.');
+      return new KafkaError(
+        'TOPIC_AUTHORIZATION_FAILED',
+        `creating topic ${abridged(name)} needs an ACL that allows CREATE on it or on the cluster`,
+      );
     };
 
     const accepted = request.topics.filter(({ name }) => rejection(name) === undefined);

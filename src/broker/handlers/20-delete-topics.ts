@@ -6,6 +6,7 @@ import { DELETE_TOPICS, type deleteTopicsRequest } from '../../../protocol/schem
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { deleteTopics as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -40,14 +41,21 @@ function rejection(
   mayDeleteAll: boolean,
 ): KafkaError | undefined {
   if (reference.name !== null && reference.topicId !== ZERO_UUID) {
-    return new KafkaError('INVALID_REQUEST', 'You may not specify both topic name and topic id.');
+    return new KafkaError(
+      'INVALID_REQUEST',
+      `topic ${abridged(reference.name)} is given by name and by ID; send only one of them`,
+    );
   }
   const name = nameOf(reference, broker);
   if (name === undefined || mayDeleteAll) return undefined;
   if (mayDoToTopic(broker, context, AclOperation.DELETE, name)) return undefined;
   const isMissing = !broker.image().topicsByName.has(name);
   if (isMissing && mayDoToTopic(broker, context, AclOperation.DESCRIBE, name)) return undefined;
-  return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
+  // The message has no topic name, because a client that sent an ID may not be authorized to learn it.
+  return new KafkaError(
+    'TOPIC_AUTHORIZATION_FAILED',
+    'deleting this topic needs an ACL that allows DELETE on it or on the cluster',
+  );
 }
 
 /**
@@ -75,9 +83,10 @@ export const deleteTopics = handler({
   async handle(request, context, broker) {
     const { apiVersion } = context;
     if (!broker.config.deleteTopicEnable) {
-      throw apiVersion < 3
-        ? new KafkaError('INVALID_REQUEST', 'This version does not support topic deletion.')
-        : new KafkaError('TOPIC_DELETION_DISABLED', 'Topic deletion is disabled.');
+      throw new KafkaError(
+        apiVersion < 3 ? 'INVALID_REQUEST' : 'TOPIC_DELETION_DISABLED',
+        'the controller has delete.topic.enable=false; set it to true to delete topics',
+      );
     }
 
     const wanted = references(request, apiVersion);

@@ -10,7 +10,7 @@ export const describeAcls = handler({
   access: { cluster: 'DESCRIBE' },
 
   handle(request, _context, broker) {
-    checkSecurity(broker, ' on the broker');
+    checkSecurity(broker);
     const resources = byResource(matching(broker.image(), aclFilter(request)));
     return { errorCode: ErrorCode.NONE, resources };
   },

@@ -13,7 +13,7 @@ export const createAcls = handler({
   pieces: [{ entries: ['creations'], responses: ['results'] }],
 
   async handle({ creations }, { clientId }, broker) {
-    checkSecurity(broker, '.');
+    checkSecurity(broker);
     const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
     const created = await broker.controller.write((state, { random }) => decide(state, random, acls), clientId);
     return {

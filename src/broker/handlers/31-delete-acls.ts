@@ -13,7 +13,7 @@ export const deleteAcls = handler({
   pieces: [{ entries: ['filters'], responses: ['filterResults'] }],
 
   async handle({ filters }, { clientId }, broker) {
-    checkSecurity(broker, '.');
+    checkSecurity(broker);
     const deleted = await broker.controller.write((state) => decide(state, filters.map(aclFilter)), clientId);
     return {
       filterResults: deleted.map((outcome) =>

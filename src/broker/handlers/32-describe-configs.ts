@@ -7,6 +7,7 @@ import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { checkConfigAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 import { describeResources } from './shared/described-resources.ts';
@@ -21,8 +22,10 @@ export const describeConfigs = handler({
   async handle(request, context, broker) {
     const unknown = request.resources.find(({ resourceType }) => !TYPES.has(resourceType));
     if (unknown !== undefined) {
-      const { resourceType, resourceName } = unknown;
-      throw new KafkaError('INVALID_REQUEST', `Unexpected resource type ${resourceType} for resource ${resourceName}`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `${abridged(unknown.resourceName)} has resource type ${unknown.resourceType}; only types ${[...TYPES].join(', ')} have configs`,
+      );
     }
     const describe = (resourceType: number, resourceName: string) => {
       checkConfigAccess(broker, context, AclOperation.DESCRIBE_CONFIGS, resourceType, resourceName);

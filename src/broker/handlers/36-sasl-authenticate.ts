@@ -11,7 +11,10 @@ export const saslAuthenticate = handler({
   handle({ authBytes }, { apiVersion, session: { sasl } }) {
     const response = sasl?.authenticate(authBytes, apiVersion) ?? null;
     if (response !== null) return response;
-    throw new KafkaError('ILLEGAL_SASL_STATE', 'SaslAuthenticate request received after successful authentication');
+    throw new KafkaError(
+      'ILLEGAL_SASL_STATE',
+      'no SASL exchange is in progress on this connection; on a SASL listener, start one with SaslHandshake',
+    );
   },
 
   failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message, authBytes: Buffer.alloc(0) }),

@@ -40,7 +40,7 @@ export const createPartitions = handler({
     );
 
     const duplicated = [...times].filter(([, count]) => count > 1);
-    const duplicate = new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
+    const duplicate = new KafkaError('INVALID_REQUEST', 'the request lists this topic more than once; list it once');
     return {
       results: [
         ...duplicated.map(([name]) => ({ name, errorCode: duplicate.errorCode, errorMessage: duplicate.message })),

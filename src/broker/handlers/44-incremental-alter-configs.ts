@@ -2,9 +2,11 @@
  * IncrementalAlterConfigs (KIP-339): changes individual configs with the SET, DELETE, APPEND and SUBTRACT operations.
  * Log levels (KIP-412) can be changed only with SET and DELETE.
  */
+
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import {
   isLogLevel,
   LOG_LEVELS,
@@ -15,7 +17,7 @@ import {
 import { incrementalAlterConfigs as decide } from '../metadata/control/config-control.ts';
 import type { AlterConfigsResource } from '../metadata/controller-requests.ts';
 import { handler } from './handler.ts';
-import { alteredByController, alterResources, failedResources } from './shared/config-alterations.ts';
+import { alteredByController, alterResources, checkNodeId, failedResources } from './shared/config-alterations.ts';
 
 export const incrementalAlterConfigs = handler({
   api: INCREMENTAL_ALTER_CONFIGS,
@@ -50,12 +52,7 @@ function alterLoggers(
   { resourceName, configs }: AlterConfigsResource,
   validateOnly: boolean,
 ): void {
-  if (!/^[+-]?\d+$/.test(resourceName)) {
-    throw new KafkaError('INVALID_REQUEST', `Node id must be an integer, but it is: ${resourceName}`);
-  }
-  if (Number(resourceName) !== nodeId) {
-    throw new KafkaError('INVALID_REQUEST', `Unexpected node id. Expected ${nodeId}, but received ${resourceName}`);
-  }
+  checkNodeId(resourceName, nodeId);
   const levels = configs.map((config) => [config.name, newLevel(loggers, config)] as const);
   if (validateOnly) return;
   for (const [name, level] of levels) loggers.setLevel(name, level);
@@ -67,22 +64,27 @@ function newLevel(
 ): LogLevelName | null {
   const isSet = configOperation === AlterConfigOp.SET;
   if (!isSet && configOperation !== AlterConfigOp.DELETE) {
-    const operation = OPERATION_NAMES[configOperation] ?? `Unknown operation type ${configOperation}`;
-    throw new KafkaError('INVALID_REQUEST', `${operation} is not allowed for the BROKER_LOGGER resource`);
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `logger ${abridged(name)} got operation ${configOperation}; a log level takes only SET (0) or DELETE (1)`,
+    );
   }
-  if (!loggers.has(name)) throw new KafkaError('INVALID_CONFIG', `Logger ${name} does not exist!`);
+  if (!loggers.has(name)) {
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `this node has no logger ${abridged(name)}; describe its loggers to see their names`,
+    );
+  }
   if (!isSet) {
     if (name !== ROOT_LOGGER) return null;
-    throw new KafkaError('INVALID_REQUEST', `Removing the log level of the ${name} logger is not allowed`);
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `the ${name} logger has no parent to inherit a level from; set a level instead of deleting it`,
+    );
   }
   if (value !== null && isLogLevel(value)) return value;
   throw new KafkaError(
     'INVALID_CONFIG',
-    `Cannot set the log level of ${name} to ${value} as it is not a supported log level. Valid log levels are ${[...LOG_LEVELS].sort().join(', ')}`,
+    `logger ${name} got the level ${abridged(String(value))}; use one of ${LOG_LEVELS.join(', ')}`,
   );
 }
-
-const OPERATION_NAMES: Readonly<Record<number, string>> = {
-  [AlterConfigOp.APPEND]: 'APPEND operation',
-  [AlterConfigOp.SUBTRACT]: 'SUBTRACT operation',
-};

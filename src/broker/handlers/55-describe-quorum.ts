@@ -24,7 +24,7 @@ export const describeQuorum = handler({
           partitions: partitions.map(({ partitionIndex }) => ({
             partitionIndex,
             errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-            errorMessage: 'This server does not host this topic-partition.',
+            errorMessage: `only ${METADATA_TOPIC}-0 has a quorum; request that partition alone`,
           })),
         })),
       };

@@ -22,7 +22,7 @@ export const updateFeatures = handler({
       await broker.controller.updateFeatures({ updates, validateOnly });
     } catch (failure) {
       if (!(failure instanceof KafkaError) || failure.error !== 'INVALID_UPDATE_VERSION') throw failure;
-      const message = `The update failed for all features since the following feature had an error: ${failure.message}`;
+      const message = `no feature was changed: ${failure.message}`;
       throw new KafkaError(failure.error, message, { cause: failure });
     }
     const results = updates.map(({ feature }) => ({ feature, errorCode: ErrorCode.NONE, errorMessage: 'NONE' }));

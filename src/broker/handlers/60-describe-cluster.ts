@@ -48,12 +48,16 @@ function checkEndpointType(
   { listenerType }: Pick<BrokerContext, 'listenerType'>,
 ): void {
   const [name] = Object.entries(EndpointType).find(([, type]) => type === wanted) ?? [];
-  if (name === undefined) throw new KafkaError('UNSUPPORTED_ENDPOINT_TYPE', `Unsupported endpoint type ${wanted}`);
-  const ours = listenerType.toUpperCase();
-  if (name === ours) return;
+  if (name === undefined) {
+    throw new KafkaError(
+      'UNSUPPORTED_ENDPOINT_TYPE',
+      `EndpointType is ${wanted}; send 1 for brokers or 2 for controllers`,
+    );
+  }
+  if (name === listenerType.toUpperCase()) return;
   throw new KafkaError(
     apiVersion < FIRST_VERSION_WITH_TYPES ? 'INVALID_REQUEST' : 'MISMATCHED_ENDPOINT_TYPE',
-    `The request was sent to an endpoint of type ${ours}, but we wanted an endpoint of type ${name}`,
+    `this is a ${listenerType} listener, but the client asked for ${name.toLowerCase()}s; use bootstrap.servers for brokers and bootstrap.controllers for controllers`,
   );
 }
 

@@ -9,7 +9,10 @@ export const brokerRegistration = handler({
 
   async handle({ listeners, logDirs, isMigratingZkBroker, ...request }, _context, broker) {
     if (isMigratingZkBroker) {
-      throw new KafkaError('BROKER_ID_NOT_REGISTERED', 'Controller does not support registering ZK brokers.');
+      throw new KafkaError(
+        'BROKER_ID_NOT_REGISTERED',
+        `broker ${request.brokerId} runs in ZooKeeper mode; migrate it to KRaft before it joins this cluster`,
+      );
     }
     const registration = { ...request, endpoints: listeners, directories: logDirs };
     try {

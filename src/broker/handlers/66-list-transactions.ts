@@ -3,6 +3,7 @@
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { LIST_TRANSACTIONS } from '../../../protocol/schema/66-list-transactions.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
 import type { ListedTransaction } from '../coordinator/transaction/requests.ts';
 import { isAllowed, isAllowedSomewhere, wouldAllow } from './access/access.ts';
@@ -61,7 +62,7 @@ async function withMatchingId(transactions: readonly ListedTransaction[], patter
   } catch (cause) {
     if (!(cause instanceof PatternError)) throw cause;
     if (cause.code === 'BUSY') throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', cause.message, { cause });
-    const message = `Transaction ID pattern \`${pattern}\` is not a valid regular expression: ${cause.message}.`;
+    const message = `cannot filter transactional IDs by ${abridged(pattern)}: ${cause.description}; patterns use RE2 syntax`;
     throw new KafkaError('INVALID_REGULAR_EXPRESSION', message, { cause });
   }
 }

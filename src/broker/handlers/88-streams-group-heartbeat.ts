@@ -38,7 +38,7 @@ export const streamsGroupHeartbeat = handler({
     if (obstacle === null) return response;
     const status = response.status.map((each) =>
       isStatus(each, 'MISSING_INTERNAL_TOPICS')
-        ? { ...each, statusDetail: shortened(`${each.statusDetail}; ${obstacle}.`) }
+        ? { ...each, statusDetail: shortened(`${each.statusDetail}; ${obstacle}`) }
         : each,
     );
     // The missing internal topics cannot be created, so the group will not become stable soon. Use the longest
@@ -58,7 +58,9 @@ function createMissing(
   if (!mayDoToCluster(broker, context, AclOperation.CREATE)) {
     const names = missingTopics.map(({ name }) => name);
     const forbidden = names.filter((name) => !mayDoToTopic(broker, context, AclOperation.CREATE, name));
-    if (forbidden.length > 0) return `Unauthorized to CREATE on topics ${forbidden.join(', ')}`;
+    if (forbidden.length > 0) {
+      return `the application needs an ACL that allows CREATE on ${someOf(forbidden, MAX_NAMED)}`;
+    }
   }
   const topics = missingTopics.map(({ name, partitions, replicationFactor, topicConfigs }) => ({
     name,
@@ -70,5 +72,5 @@ function createMissing(
   const failures = broker.clientTopics.create(topics, context, 2 * longestIntervalMs);
   if (failures.length === 0) return null;
   const reasons = failures.map(({ name, message }) => `${name} (${message})`);
-  return `Creation failed: ${someOf(reasons, MAX_NAMED)}`;
+  return `the last attempt failed for ${someOf(reasons, MAX_NAMED)}`;
 }

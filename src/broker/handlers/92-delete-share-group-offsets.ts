@@ -3,6 +3,7 @@
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
@@ -33,11 +34,10 @@ export const deleteShareGroupOffsets = handler({
       }
       const error = errors.get(topicId ?? '');
       if (error !== undefined) return { topicName, topicId, errorCode: error?.errorCode, errorMessage: error?.message };
-      // Use Kafka's exact messages, because `kafka-share-groups` prints them.
       const errorMessage =
         topicId === undefined
-          ? 'This server does not host this topic-partition.'
-          : 'There is no offset information to delete.';
+          ? `there is no topic ${abridged(topicName)}`
+          : `the group has no offsets in topic ${topicName}`;
       return { topicName, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage };
     });
     return { responses };

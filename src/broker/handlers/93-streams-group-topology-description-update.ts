@@ -15,7 +15,7 @@ export const streamsGroupTopologyDescriptionUpdate = handler({
     checkStreamsProtocol(broker);
     throw new KafkaError(
       'UNSUPPORTED_VERSION',
-      'The broker has no streams group topology description plugin configured.',
+      'Samsa does not store topology descriptions; the group works without one',
     );
   },
 

@@ -15,7 +15,7 @@ export function checkRecordSizes(batch: BatchView, body: Buffer, maxRecordBytes:
     if (sizeInBytes <= maxRecordBytes) continue;
     throw new KafkaError(
       'INVALID_RECORD',
-      `Invalid record size: ${sizeInBytes} exceeds the configured maximum record size of ${maxRecordBytes}.`,
+      `a record has ${sizeInBytes} bytes after decompression, but max.decompressed.message.bytes is ${maxRecordBytes}; send smaller records, or raise the limit`,
     );
   }
 }

@@ -285,6 +285,7 @@ function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: R
     offset,
     group: group.id,
     'delivery.count': run.deliveryCount,
+    // Consumers of the dead-letter topic can tell the two causes apart only by these values, so they match Kafka's.
     message: isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.',
   }).map(([name, value]) => ({ key: DLQ_HEADER_PREFIX + name, value: Buffer.from(String(value)) }));
 }

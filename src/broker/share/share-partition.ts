@@ -365,7 +365,10 @@ export class SharePartition {
           return { ...run, nextState: ARCHIVED };
         default:
           if (mayRenew) return { ...run, dueMs };
-          throw new KafkaError('INVALID_RECORD_STATE', 'Renewing acquisition locks is not enabled for the group.');
+          throw new KafkaError(
+            'INVALID_RECORD_STATE',
+            'the group has share.renew.acknowledge.enable=false; set it to true to renew locks',
+          );
       }
     };
 

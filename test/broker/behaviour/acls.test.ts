@@ -67,11 +67,13 @@ describe('ACLs', () => {
   it('cannot be managed without an authorizer: such requests fail with SECURITY_DISABLED', async () => {
     const client = await (await startTestBroker()).connect();
     // Error codes and messages match Apache Kafka's.
-    expect(await create(client, {})).toEqual([[ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured.']]);
+    expect(await create(client, {})).toEqual([
+      [ErrorCode.SECURITY_DISABLED, expect.stringContaining('No Authorizer is configured')],
+    ]);
     const { errorCode, errorMessage } = await client.request(api.describeAcls, 3, anything);
     expect([errorCode, errorMessage]).toEqual([
       ErrorCode.SECURITY_DISABLED,
-      'No Authorizer is configured on the broker',
+      expect.stringMatching(/No Authorizer is configured.*authorizer\.class\.name/),
     ]);
   });
 

@@ -24,7 +24,7 @@ it('the broker assigns the member ID in ConsumerGroupHeartbeat v0, but later ver
   const client = await clientWithTopic();
   expect(await client.request(api.consumerGroupHeartbeat, 1, JOIN)).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
-    errorMessage: "MemberId can't be empty.",
+    errorMessage: expect.stringContaining('blank MemberId'),
   });
   const joined = await client.request(api.consumerGroupHeartbeat, 0, JOIN);
   expect(joined).toMatchObject({ errorCode: 0, assignment: { topicPartitions: [{ partitions: [0, 1] }] } });

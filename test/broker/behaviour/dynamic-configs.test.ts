@@ -40,7 +40,7 @@ describe('a non-list broker config', () => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '', ['log.retention.ms', operation, '1'])).toEqual([
       INVALID_CONFIG,
-      `Config value ${word} is not allowed for config key: log.retention.ms`,
+      expect.stringContaining(`${word}: log.retention.ms is not a list`),
     ]);
   });
 });
@@ -103,19 +103,14 @@ describe('loggers', () => {
     expect(lines.filter((line) => line.includes('max.connections.per.ip of 1'))).toHaveLength(1);
   });
 
-  // Error codes and messages match Apache Kafka's for the same requests.
-  it.each<[string, Change, number, string]>([
-    ['1', ['nosuch', SET, 'INFO'], INVALID_CONFIG, 'Logger nosuch does not exist!'],
-    [
-      '1',
-      ['root', SET, 'debug'],
-      INVALID_CONFIG,
-      'Cannot set the log level of root to debug as it is not a supported log level. Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN',
-    ],
-    ['1', ['root', DELETE, null], INVALID_REQUEST, 'Removing the log level of the root logger is not allowed'],
-    ['1', ['root', 2, 'INFO'], INVALID_REQUEST, 'APPEND operation is not allowed for the BROKER_LOGGER resource'],
-    ['2', ['root', SET, 'INFO'], INVALID_REQUEST, 'Unexpected node id. Expected 1, but received 2'],
-    ['x', ['root', SET, 'INFO'], INVALID_REQUEST, 'Node id must be an integer, but it is: x'],
+  // Error codes match Apache Kafka's for the same requests.
+  it.each<[string, Change, number, RegExp]>([
+    ['1', ['nosuch', SET, 'INFO'], INVALID_CONFIG, /no logger nosuch/],
+    ['1', ['root', SET, 'debug'], INVALID_CONFIG, /root .* debug; .*DEBUG/],
+    ['1', ['root', DELETE, null], INVALID_REQUEST, /root logger .* set a level/],
+    ['1', ['root', 2, 'INFO'], INVALID_REQUEST, /operation 2; .*SET/],
+    ['2', ['root', SET, 'INFO'], INVALID_REQUEST, /node 1; .* node 2/],
+    ['x', ['root', SET, 'INFO'], INVALID_REQUEST, /'x' is not a node ID/],
   ])('reject an invalid change for node %s: %j', async (node, change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, LOGGER, node, change)).toEqual([errorCode, expect.stringMatching(message)]);

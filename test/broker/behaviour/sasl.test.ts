@@ -219,10 +219,7 @@ test('a handshake is rejected with ILLEGAL_SASL_STATE after authentication and o
   for (const client of [await login(ALICE)]) {
     expect(await client.send(api.saslHandshake, { mechanism: 'PLAIN' })).toEqual({ errorCode: 34, mechanisms: [] });
     const { errorCode, errorMessage } = await client.send(api.saslAuthenticate, plain('alice', "alice's"));
-    expect([errorCode, errorMessage]).toEqual([
-      34,
-      'SaslAuthenticate request received after successful authentication',
-    ]);
+    expect([errorCode, errorMessage]).toEqual([34, expect.stringContaining('no SASL exchange is in progress')]);
     await client.send(api.metadata, { topics: [] });
   }
   const open = await connect('PLAINTEXT');

@@ -46,5 +46,5 @@ it('unset string fields in responses are null or empty, matching Apache Kafka', 
 
   const nothing = [{ topicName: 't', partitions: [{ partitionIndex: 0 }] }];
   const quorum = await client.request([describeQuorumRequest, describeQuorumResponse], 2, { topics: nothing });
-  expect(quorum.topics[0]?.partitions[0]?.errorMessage).toBe('This server does not host this topic-partition.');
+  expect(quorum.topics[0]?.partitions[0]?.errorMessage).toContain('__cluster_metadata-0');
 });

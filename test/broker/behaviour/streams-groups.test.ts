@@ -48,7 +48,7 @@ it("the broker creates a streams group's internal topics and assigns tasks, even
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   expect(await join()).toMatchObject({
     activeTasks: [],
-    status: [{ statusCode: 3, statusDetail: 'Internal topics are missing: store' }],
+    status: [{ statusCode: 3, statusDetail: expect.stringMatching(/internal topics.*: store$/) }],
   });
   await eventually(async () =>
     expect(await join(0)).toMatchObject({ activeTasks: [{ partitions: [0, 1] }], status: [] }),
@@ -90,7 +90,7 @@ it('a heartbeat that is too large to store is rejected with INVALID_REQUEST', as
 
 it('members receive a status that explains why an internal topic cannot be created', async () => {
   const { join } = await start({}, 3);
-  const statusDetail = expect.stringMatching(/^Internal topics are missing: store; Creation failed: store \(.*replica/);
+  const statusDetail = expect.stringMatching(/internal topics.*: store; .*failed for store \(.*replica/i);
   await eventually(async () =>
     expect(await join()).toMatchObject({ status: [{ statusDetail }], heartbeatIntervalMs: 5000 }),
   );
@@ -100,7 +100,7 @@ it('clients need permissions for the group and for all its topics', async () => 
   const { join, deny, describe } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   await deny(AclOperation.CREATE, ResourceType.TOPIC, 'store');
-  const statusDetail = 'Internal topics are missing: store; Unauthorized to CREATE on topics store.';
+  const statusDetail = expect.stringMatching(/internal topics.*: store; .*ACL .* CREATE on store$/);
   expect(await join()).toMatchObject({ status: [{ statusCode: 3, statusDetail }] });
   await deny(AclOperation.DESCRIBE, ResourceType.TOPIC, 'store');
   expect(await join()).toMatchObject({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED });
@@ -126,7 +126,7 @@ it('error and status messages that list many topics are short enough to fit in t
     return { subtopologies: [{ subtopologyId: '0', sourceTopics: ['orders'], stateChangelogTopics }] };
   };
   expect(await join(1, withStores('s'))).toMatchObject({
-    status: [{ statusDetail: expect.stringContaining('Unauthorized to CREATE on topics sss') }],
+    status: [{ statusDetail: expect.stringContaining('CREATE on sss') }],
   });
   expect(await join(1, withStores('€'))).toMatchObject({ errorCode: ErrorCode.STREAMS_INVALID_TOPOLOGY });
 });

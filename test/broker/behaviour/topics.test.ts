@@ -134,7 +134,7 @@ describe('topics', () => {
     });
     // Error messages match Kafka's ControllerApis.
     expect(responses.map(({ name, errorCode, errorMessage }) => [name, errorCode, errorMessage])).toEqual([
-      ['c', ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.'],
+      ['c', ErrorCode.INVALID_REQUEST, expect.stringMatching(/topic c .* by name and by ID/)],
       ['b', ErrorCode.INVALID_REQUEST, expect.stringMatching(/'b' more than once/)],
       [null, ErrorCode.INVALID_REQUEST, expect.stringMatching(/its name or its ID/)],
       ['a', ErrorCode.NONE, null],

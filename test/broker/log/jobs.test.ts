@@ -46,7 +46,7 @@ describe('the built worker', () => {
     await expect(converted(batch(values('v', 50)), 'lz4', 100)).rejects.toMatchObject({
       name: 'KafkaError',
       error: 'MESSAGE_TOO_LARGE',
-      message: expect.stringContaining('exceeds the maximum configured size of 100'),
+      message: expect.stringContaining('max.message.bytes is 100'),
     });
     const torn = batch(values('v', 50), { compression: 'gzip' });
     torn.fill(0, 100);

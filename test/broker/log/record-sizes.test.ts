@@ -15,7 +15,7 @@ function withLarge(options: BatchOptions = { compression: 'gzip' }): Buffer {
 
 const tooLarge = {
   error: 'INVALID_RECORD',
-  message: 'Invalid record size: 118 exceeds the configured maximum record size of 117.',
+  message: expect.stringMatching(/118 bytes .* max\.decompressed\.message\.bytes is 117/),
 };
 
 describe('a record above max.decompressed.message.bytes', () => {

@@ -119,7 +119,7 @@ describe('the first batch of a transaction', () => {
     verification?.end();
     // The marker has a newer epoch.
     await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
-    expect(() => begin(log, 0)).toThrow('smaller than the last seen epoch 1');
+    expect(() => begin(log, 0)).toThrow('epoch 1 has fenced it');
   });
 
   it('is rejected if a marker with the same epoch arrived before the coordinator responded to the verification request (transaction.version 0)', async () => {

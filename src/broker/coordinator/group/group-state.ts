@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { abridged } from '../../../common/collections/wording.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -133,8 +134,10 @@ export class GroupState {
 
   /** The error for a group that does not exist or has the wrong type for the request. */
   notFound(groupId: string, type: GroupType, at: Offset = LATEST): KafkaError {
-    const reason = this.groups.has(groupId, at) ? `is not a ${type} group` : 'not found';
-    return new KafkaError('GROUP_ID_NOT_FOUND', `Group ${groupId} ${reason}.`);
+    const found = this.groups.get(groupId, at);
+    const reason =
+      found === undefined ? 'not found' : `has the type ${found.type}, but the request is for a ${type} group`;
+    return new KafkaError('GROUP_ID_NOT_FOUND', `group ${abridged(groupId)} ${reason}`);
   }
 
   /**

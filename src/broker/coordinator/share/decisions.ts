@@ -57,7 +57,7 @@ export function initializeState(situation: Situation, stateEpoch: number, startO
  */
 export function readState(situation: Situation, leaderEpoch: number): ShareDecision<ReadState> {
   checkNotNegative('leader epoch', leaderEpoch);
-  const stored = stateForLeader(situation, leaderEpoch, 'Read');
+  const stored = stateForLeader(situation, leaderEpoch);
   checkExists(situation);
   const { stateEpoch, snapshotEpoch, startOffset, deliveryCompleteCount, stateBatches } = stored.state;
   const response = { stateEpoch, startOffset, stateBatches };
@@ -69,7 +69,7 @@ export function readState(situation: Situation, leaderEpoch: number): ShareDecis
 export function writeState(situation: Situation, write: StateWrite): ShareDecision<void> {
   checkNotNegative('leader epoch', write.leaderEpoch);
   checkNotNegative('state epoch', write.stateEpoch);
-  const stored = stateForLeader(situation, write.leaderEpoch, 'Write');
+  const stored = stateForLeader(situation, write.leaderEpoch);
   checkStateEpoch(stored, write.stateEpoch);
   checkExists(situation);
   const { snapshotEpoch, leaderEpoch } = stored.state;
@@ -103,9 +103,12 @@ function recordOf(
   return { kind: 'snapshot', key, value };
 }
 
-function stateForLeader({ stored }: Situation, leaderEpoch: number, operation: 'Read' | 'Write'): StoredState {
+function stateForLeader({ key, stored }: Situation, leaderEpoch: number): StoredState {
   if (stored === undefined) {
-    throw new KafkaError('INVALID_REQUEST', `${operation} operation on uninitialized share partition not allowed.`);
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `partition ${key.partition} of topic ${key.topicId} has no share state for this group yet; InitializeShareGroupState must come first`,
+    );
   }
   if (leaderEpoch >= stored.highestLeaderEpoch) return stored;
   const message = `The leader epoch ${leaderEpoch} is older than ${stored.highestLeaderEpoch}.`;
@@ -124,5 +127,5 @@ function checkExists({ key: { topicId, partition }, image }: Situation): void {
 
 /** @throws INVALID_REQUEST */
 export function checkNotNegative(name: string, value: number): void {
-  if (value < 0) throw new KafkaError('INVALID_REQUEST', `The ${name} cannot be a negative number.`);
+  if (value < 0) throw new KafkaError('INVALID_REQUEST', `the ${name} is ${value}, but must be 0 or more`);
 }

@@ -1,11 +1,9 @@
 import type { Advice } from '../../../../protocol/samsa/advice.ts';
 import { suggest } from '../../../common/collections/advice.ts';
 import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { WRONG_OFFSETS } from '../../log/appends/invalid-record-error.ts';
 import { nameOf, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
-
-/** Kafka's messages for wrong offset deltas, in the records or in the batch header. */
-const WRONG_OFFSETS = /does not have incremental offsets|Inconsistent batch offset range/;
 
 /** The broker has rejected a batch for good. A producer that ignores its delivery reports never notices. */
 export const recordRejected: Detector = (evidence) =>
@@ -48,7 +46,7 @@ function adviceFor(incident: IncidentOf<'rejected'>): Advice {
         'sleeps. If both are right, correct the timestamp, which is in milliseconds.',
     };
   }
-  if (records > 1 && WRONG_OFFSETS.test(message)) {
+  if (records > 1 && message.includes(WRONG_OFFSETS)) {
     return {
       advice:
         'The client library numbers the records of a batch incorrectly, so consumers would skip some of them. ' +

@@ -171,7 +171,10 @@ export function checkSubscriptionAccess(
   if (topics === null || broker.authorizer === null) return undefined;
   const end = from + TOPICS_PER_TURN;
   if (!topics.slice(from, end).every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
-    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
+    throw new KafkaError(
+      'TOPIC_AUTHORIZATION_FAILED',
+      'the request needs an ACL that allows DESCRIBE on each of its topics',
+    );
   }
   if (end >= topics.length) return undefined;
   const nextTurn = broker.timeBudget.slices().pause();

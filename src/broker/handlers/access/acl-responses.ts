@@ -39,6 +39,8 @@ export function byResource(acls: readonly Acl[]) {
 }
 
 /** @throws SECURITY_DISABLED if no authorizer is configured */
-export function checkSecurity({ authorizer }: { readonly authorizer: object | null }, where = ''): void {
-  if (authorizer === null) throw new KafkaError('SECURITY_DISABLED', `No Authorizer is configured${where}`);
+export function checkSecurity({ authorizer }: { readonly authorizer: object | null }): void {
+  if (authorizer !== null) return;
+  // Security scanners and test suites match "No Authorizer is configured" to detect a cluster without ACLs.
+  throw new KafkaError('SECURITY_DISABLED', 'No Authorizer is configured; set authorizer.class.name to use ACLs');
 }

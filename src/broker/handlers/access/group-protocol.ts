@@ -30,5 +30,9 @@ export function checkShareProtocol({ image }: Pick<BrokerContext, 'image'>): voi
 
 /** Throws INVALID_REQUEST unless the member ID has 1 to 36 characters (the length of a hyphenated UUID). */
 export function checkShareMemberId(memberId: string | null): asserts memberId is string {
-  if (!memberId || memberId.length > 36) throw new KafkaError('INVALID_REQUEST', 'Invalid member id in the request.');
+  if (memberId && memberId.length <= 36) return;
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `the member ID has ${memberId?.length ?? 0} characters; send one of 1 to 36, such as a UUID`,
+  );
 }

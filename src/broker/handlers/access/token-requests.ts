@@ -11,9 +11,10 @@ export function checkTokenRequest({ principal, securityProtocol, isForwarded }: 
   const isUnknown =
     !isForwarded && (securityProtocol === 'PLAINTEXT' || (securityProtocol === 'SSL' && isAnonymous(principal)));
   if (!isUnknown && !principal.tokenAuthenticated) return;
+  const problem = isUnknown ? 'is not authenticated' : 'authenticated with a delegation token';
   throw new KafkaError(
     'DELEGATION_TOKEN_REQUEST_NOT_ALLOWED',
-    'Delegation Token requests are not allowed on PLAINTEXT/1-way SSL channels and on delegation token authenticated channels.',
+    `this connection ${problem}; to manage tokens, connect as a user with SASL or a client certificate`,
   );
 }
 

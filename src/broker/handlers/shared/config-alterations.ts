@@ -6,6 +6,7 @@
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { abridged, someOf } from '../../../common/collections/wording.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
 import { isPortableConfig } from '../../../common/config/topic-keys.ts';
@@ -184,15 +185,21 @@ function preprocess<R extends Resource>(
 
   try {
     if (listenerType === 'broker') {
-      if (isDuplicate) throw invalid('Each resource must appear at most once.');
+      if (isDuplicate) {
+        throw invalid(`the request lists resource ${abridged(resourceName)} more than once; merge its changes`);
+      }
       if (new Set(configs.map(({ name }) => name)).size < configs.length) {
-        throw invalid('Error due to duplicate config keys');
+        throw invalid(
+          `the request changes a config of ${abridged(resourceName)} more than once; send one change per config`,
+        );
       }
       const missing = configs.filter((each) => each.value === null && !mayBeNull(each)).map(({ name }) => name);
-      if (missing.length > 0) throw invalid(`Null value not supported for : ${missing.join(', ')}`);
+      if (missing.length > 0) {
+        throw invalid(`no value was given for ${abridged(someOf(missing))}; give one, or delete the config`);
+      }
     }
     if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers === undefined) {
-      throw invalid(`Unknown resource type ${resourceType}`);
+      throw invalid('AlterConfigs cannot change log levels; use IncrementalAlterConfigs');
     }
 
     // Changing a controller's log levels requires the CLUSTER_ACTION permission, as in Kafka's
@@ -228,8 +235,10 @@ function preprocess<R extends Resource>(
     }
 
     if (KEPT_TYPES.has(resourceType)) return undefined;
-    if (listenerType === 'broker') throw invalid(`Unknown resource type ${resourceType}`);
-    throw new KafkaError('UNSUPPORTED_VERSION', `Unknown resource type ${resourceType}.`);
+    throw new KafkaError(
+      listenerType === 'broker' ? 'INVALID_REQUEST' : 'UNSUPPORTED_VERSION',
+      `resource type ${resourceType} has no configs; use a topic, broker, logger, group or client metrics resource`,
+    );
   } catch (failure) {
     return toKafkaError(failure);
   }
@@ -260,9 +269,10 @@ function checkDeadLetterTopic(
  * Checks that the request targets this broker or the cluster-wide defaults. A broker cannot validate changes to another
  * broker's configs.
  */
-function checkNodeId(name: string, nodeId: number): void {
-  if (!/^[+-]?\d+$/.test(name)) throw invalid(`Node id must be an integer, but it is: ${name}`);
-  if (Number(name) !== nodeId) throw invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`);
+export function checkNodeId(name: string, nodeId: number): void {
+  if (!/^[+-]?\d+$/.test(name)) throw invalid(`'${abridged(name)}' is not a node ID; use a number, such as ${nodeId}`);
+  if (Number(name) === nodeId) return;
+  throw invalid(`this is node ${nodeId}; send changes for node ${abridged(name)} to that node`);
 }
 
 /** Checks that APPEND and SUBTRACT are applied only to configs whose value is a list. */
@@ -272,7 +282,10 @@ function checkIsList({ name, configOperation }: Resource['configs'][number]): vo
   const type = findBrokerKey(name)?.type;
   if (type === undefined || type === 'LIST') return;
   const operation = isAppend ? 'append' : 'subtract';
-  throw new KafkaError('INVALID_CONFIG', `Config value ${operation} is not allowed for config key: ${name}`);
+  throw new KafkaError(
+    'INVALID_CONFIG',
+    `cannot ${operation}: ${abridged(name)} is not a list; set its whole value instead`,
+  );
 }
 
 function key({ resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string }): string {

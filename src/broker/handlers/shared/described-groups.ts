@@ -26,7 +26,7 @@ export async function describeEach<G extends object>(
     try {
       const group = await describe(groupId);
       if (!topicsOf(group).every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
-        const errorMessage = 'The group has described topic(s) that the client is not authorized to describe.';
+        const errorMessage = 'describing this group needs an ACL that allows DESCRIBE on each topic that it uses';
         return { groupId, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage };
       }
       if (!request.includeAuthorizedOperations) return group;

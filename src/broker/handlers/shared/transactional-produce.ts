@@ -54,7 +54,7 @@ export function checkTransaction(
       } else if (batch.producerId !== first.producerId || batch.producerEpoch !== first.producerEpoch) {
         throw new KafkaError(
           'INVALID_PRODUCER_ID_MAPPING',
-          'Transactional records contained more than one producer ID',
+          `the request mixes batches of producer ${first.producerId} (epoch ${first.producerEpoch}) and producer ${batch.producerId} (epoch ${batch.producerEpoch}); send them separately`,
         );
       }
     }

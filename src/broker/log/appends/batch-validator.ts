@@ -2,9 +2,11 @@
  * Validates batch headers and checksums before an append, like Kafka's `UnifiedLog.analyzeAndValidateRecords` and
  * `LogValidator.validateBatch`. `prepare.ts` validates the individual records.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, BATCH_HEADER_BYTES, type BatchView, batches } from '../../../../protocol/records/batch.ts';
 import type { LogConfig } from '../log-config.ts';
+import { WRONG_OFFSETS } from './invalid-record-error.ts';
 import type { BatchOrigin } from './producer-checks.ts';
 
 /**
@@ -21,7 +23,10 @@ export function validateForLeader(
   const found = allBatches(buffer);
   const last = found.at(-1);
   if (last === undefined) {
-    throw new KafkaError('INVALID_RECORD', `Produce requests must have at least one record batch for ${name}`);
+    throw new KafkaError(
+      'INVALID_RECORD',
+      `the request has no complete batch for ${name}; send one, or omit the partition`,
+    );
   }
   if (last.start + last.sizeInBytes !== buffer.length) {
     throw new KafkaError(
@@ -82,7 +87,7 @@ function checkFrame(batch: BatchView, config: LogConfig, name: string): void {
   if (sizeInBytes > config.maxMessageBytes) {
     throw new KafkaError(
       'MESSAGE_TOO_LARGE',
-      `The record batch size in the append to ${name} is ${sizeInBytes} bytes which exceeds the maximum configured value of ${config.maxMessageBytes}.`,
+      `a batch for ${name} has ${sizeInBytes} bytes, but max.message.bytes is ${config.maxMessageBytes}; send less at once, or raise the limit`,
     );
   }
   if (sizeInBytes < BATCH_HEADER_BYTES || !batch.isValid()) throw corrupt(batch, name);
@@ -91,7 +96,7 @@ function checkFrame(batch: BatchView, config: LogConfig, name: string): void {
 function corrupt(batch: BatchView, name: string): KafkaError {
   return new KafkaError(
     'CORRUPT_MESSAGE',
-    `Record is corrupt (stored crc = ${batch.checksum}) in topic partition ${name}.`,
+    `a batch for ${name} does not match its checksum ${batch.checksum}; it was damaged or encoded incorrectly`,
   );
 }
 
@@ -100,16 +105,16 @@ function checkClientBatch(batch: BatchView, name: string): void {
     throw invalid(`a client batch for ${name} must have base offset 0, not ${batch.baseOffset}`);
   }
   const { count, lastOffsetDelta } = batch;
-  if (count <= 0) throw invalid(`Invalid reported count for record batch: ${count} in topic partition ${name}`);
+  if (count <= 0) throw invalid(`a batch for ${name} declares ${count} records; it needs at least one`);
   if (count !== lastOffsetDelta + 1) {
     throw invalid(
-      `Inconsistent batch offset range [0, ${lastOffsetDelta}] and count of records ${count} in topic partition ${name}`,
+      `a batch for ${name} has ${count} records, so its last offset delta must be ${count - 1}, not ${lastOffsetDelta}: ${WRONG_OFFSETS}`,
     );
   }
-  if (batch.isControl) throw invalid(`Clients are not allowed to write control records in topic partition ${name}`);
+  if (batch.isControl) throw invalid(`a batch for ${name} has the control flag, which only brokers may set`);
   if (batch.producerId >= 0 && batch.baseSequence < 0) {
     throw invalid(
-      `Invalid sequence number ${batch.baseSequence} in record batch with producerId ${batch.producerId} in topic partition ${name}`,
+      `a batch for ${name} has producer ID ${batch.producerId} and sequence ${batch.baseSequence}; an idempotent producer counts from 0`,
     );
   }
   // Read the property only to validate it: the getter throws if the codec is unknown.

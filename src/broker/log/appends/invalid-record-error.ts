@@ -1,5 +1,8 @@
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 
+/** Part of each message about a batch whose records are misnumbered. Diagnostics look for it in Produce responses. */
+export const WRONG_OFFSETS = 'the client numbered the records incorrectly';
+
 /** A rejected record and the reason, for the Produce response (KIP-467). */
 export interface RecordError {
   readonly batchIndex: number;
@@ -11,13 +14,12 @@ export class InvalidRecordError extends KafkaError {
   readonly recordErrors: readonly RecordError[];
 
   constructor(error: Extract<ErrorName, 'INVALID_RECORD' | 'INVALID_TIMESTAMP'>, recordErrors: readonly RecordError[]) {
-    super(error, summary(error, recordErrors));
+    super(error, summary(recordErrors));
     this.recordErrors = recordErrors;
   }
 }
 
-function summary(error: ErrorName, recordErrors: readonly RecordError[]): string {
-  if (error === 'INVALID_TIMESTAMP') return 'One or more records have been rejected due to invalid timestamp';
+function summary(recordErrors: readonly RecordError[]): string {
   const shown = recordErrors.slice(0, 3).map(({ batchIndex, message }) => `record ${batchIndex}: ${message}`);
   return `${recordErrors.length} record(s) rejected, starting with ${shown.join('; ')}`;
 }

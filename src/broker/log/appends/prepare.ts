@@ -149,7 +149,7 @@ function convert(batch: BatchView, target: CompressionType, body: Buffer, { conf
   if (sizeInBytes > config.maxMessageBytes) {
     throw new KafkaError(
       'MESSAGE_TOO_LARGE',
-      `Message batch size is ${sizeInBytes} bytes in append to partition ${name} which exceeds the maximum configured size of ${config.maxMessageBytes}.`,
+      `a batch for ${name} has ${sizeInBytes} bytes once converted to the topic's compression.type (${target}), but max.message.bytes is ${config.maxMessageBytes}; send less at once, or raise the limit`,
     );
   }
   return withCodec(batch, target, stored);

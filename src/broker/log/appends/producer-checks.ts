@@ -77,7 +77,7 @@ export class ProducerChecks {
         return undefined;
       }
       if (batch.producerEpoch < entry.producerEpoch) {
-        throw this.#oldEpoch(batch, offset, `smaller than the last seen epoch ${entry.producerEpoch}`);
+        throw this.#oldEpoch(batch, offset, `epoch ${entry.producerEpoch} has fenced it`);
       }
     }
 
@@ -90,7 +90,7 @@ export class ProducerChecks {
     if (entry.currentTransactionFirstOffset >= 0 && !batch.isTransactional) {
       throw new KafkaError(
         'INVALID_TXN_STATE',
-        `Expected transactional write from producer ${entry.producerId} at offset ${offset} in partition ${this.#name}`,
+        `producer ${entry.producerId} sent a non-transactional batch to ${this.#name} at offset ${offset}; commit or abort its open transaction first`,
       );
     }
     return undefined;
@@ -104,7 +104,10 @@ export class ProducerChecks {
     const { producerId, baseSequence } = batch;
     const verification = this.verifications.get(batch);
     if (source.mustBeVerified === true && verification?.isVerified !== true) {
-      throw new KafkaError('INVALID_TXN_STATE', 'Record was not part of an ongoing transaction');
+      throw new KafkaError(
+        'INVALID_TXN_STATE',
+        `${this.#name} is not in an open transaction of producer ${producerId}; the transaction may have ended or timed out`,
+      );
     }
     if (verification === undefined || source.origin !== 'client') return;
     const isNewEpoch = verification.addsPartition && (entry === undefined || entry.batches.length === 0);
@@ -112,7 +115,7 @@ export class ProducerChecks {
     if (baseSequence <= highest) return;
     throw new KafkaError(
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
-      `Out of order sequence number for producer ${producerId} at offset ${offset} in partition ${this.#name}: ${baseSequence} (incoming seq. number), ${highest} (first seq. number of the transaction)`,
+      `producer ${producerId} sent sequence ${baseSequence} to ${this.#name} at offset ${offset}, but its transaction starts at sequence ${highest}; resend the earlier batches first`,
     );
   }
 
@@ -122,14 +125,14 @@ export class ProducerChecks {
       if (baseSequence === 0 || entry.producerEpoch === NO_EPOCH) return;
       throw new KafkaError(
         'OUT_OF_ORDER_SEQUENCE_NUMBER',
-        `Invalid sequence number for new epoch of producer ${producerId} at offset ${offset} in partition ${this.#name}: ${producerEpoch} (request epoch), ${baseSequence} (seq. number), ${entry.producerEpoch} (current producer epoch)`,
+        `producer ${producerId} sent sequence ${baseSequence} to ${this.#name} at offset ${offset}, but must restart at 0, because its epoch changed from ${entry.producerEpoch} to ${producerEpoch}`,
       );
     }
     const last = entry.batches.at(-1)?.lastSequence ?? NO_SEQUENCE;
     if (baseSequence === last + 1 || (baseSequence === 0 && last === MAX_SEQUENCE)) return;
     throw new KafkaError(
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
-      `Out of order sequence number for producer ${producerId} at offset ${offset} in partition ${this.#name}: ${baseSequence} (incoming seq. number), ${last} (current end sequence number)`,
+      `producer ${producerId} sent sequence ${baseSequence} to ${this.#name} at offset ${offset}, but the last one written is ${last}; a batch is missing or was reordered`,
     );
   }
 
@@ -140,23 +143,23 @@ export class ProducerChecks {
   #checkMarker(entry: ProducerEntry, batch: BatchView, transactionVersion: number, offset: number): void {
     const { producerEpoch } = batch;
     const { producerEpoch: lastSeen, currentTransactionFirstOffset } = entry;
-    if (producerEpoch < lastSeen) throw this.#oldEpoch(batch, offset, `smaller than the last seen epoch ${lastSeen}`);
+    if (producerEpoch < lastSeen) throw this.#oldEpoch(batch, offset, `epoch ${lastSeen} has fenced it`);
     const isRepeated = currentTransactionFirstOffset < 0 || producerEpoch === MAX_EPOCH;
     if (transactionVersion >= 2 && producerEpoch === lastSeen && !isRepeated) {
-      throw this.#oldEpoch(batch, offset, 'the epoch of the open transaction; its marker must have a higher one');
+      throw this.#oldEpoch(batch, offset, 'a marker needs a higher epoch than its transaction');
     }
     const marker = readMarker(batch);
     if (marker === undefined || marker.coordinatorEpoch >= entry.coordinatorEpoch) return;
     throw new KafkaError(
       'TRANSACTION_COORDINATOR_FENCED',
-      `Invalid coordinator epoch for producerId ${entry.producerId} at offset ${offset} in partition ${this.#name}: ${marker.coordinatorEpoch} (zombie), ${entry.coordinatorEpoch} (current)`,
+      `a marker for producer ${entry.producerId} in ${this.#name} at offset ${offset} comes from coordinator epoch ${marker.coordinatorEpoch}, but epoch ${entry.coordinatorEpoch} has taken over`,
     );
   }
 
-  #oldEpoch({ producerId, producerEpoch }: BatchView, offset: number, comparison: string): KafkaError {
+  #oldEpoch({ producerId, producerEpoch }: BatchView, offset: number, reason: string): KafkaError {
     return new KafkaError(
       'INVALID_PRODUCER_EPOCH',
-      `Epoch of producer ${producerId} at offset ${offset} in ${this.#name} is ${producerEpoch}, which is ${comparison}`,
+      `producer ${producerId} wrote to ${this.#name} at offset ${offset} with epoch ${producerEpoch}, but ${reason}`,
     );
   }
 

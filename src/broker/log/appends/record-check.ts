@@ -6,7 +6,7 @@ import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { NO_TIMESTAMP } from '../../../../protocol/records/record.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { LogConfig } from '../log-config.ts';
-import { InvalidRecordError, type RecordError } from './invalid-record-error.ts';
+import { InvalidRecordError, type RecordError, WRONG_OFFSETS } from './invalid-record-error.ts';
 import { SCHEDULE_HEADER_KEYS } from './scheduled-records.ts';
 
 export interface RecordRules {
@@ -87,7 +87,7 @@ function checkEach(batch: BatchView, rules: RecordRules, body: Buffer | undefine
   while (errors.length < MAX_RECORD_ERRORS && cursor.next()) {
     const isKeyMissing = needsKeys && !cursor.hasKey;
     const message = isKeyMissing
-      ? `Compacted topic cannot accept message without key in topic partition ${rules.name}.`
+      ? `the record has no key, which ${rules.name} requires because its cleanup.policy includes compact`
       : timestampFault(batch, cursor, rules);
     if (message === undefined) continue;
     hasBadTimestamps ||= !isKeyMissing;
@@ -98,23 +98,27 @@ function checkEach(batch: BatchView, rules: RecordRules, body: Buffer | undefine
   }
 }
 
-function timestampFault(batch: BatchView, { timestamp: sent, index }: RecordCursor, rules: RecordRules) {
+function timestampFault(batch: BatchView, { timestamp: sent }: RecordCursor, rules: RecordRules) {
   const { nowMs, config } = rules;
   const { messageTimestampType, messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = config;
   const isStamped = batch.timestampType === 'LogAppendTime';
   const timestamp = isStamped ? batch.exactMaxTimestamp : sent;
   if (messageTimestampType === 'LogAppendTime' || Number(timestamp) === NO_TIMESTAMP) {
     if (!isStamped) return undefined;
-    return 'Invalid timestamp type. Producer should not set timestamp type to LogAppendTime.';
+    return 'the batch is marked LogAppendTime, which only brokers may set; send it as CreateTime';
   }
   const earliest = nowMs - beforeMs;
   const latest = nowMs + afterMs;
   if (timestamp >= earliest && timestamp <= latest) return undefined;
-  return `Timestamp ${timestamp} of message with offset ${index} is out of range. The timestamp should be within [${earliest}, ${latest}]`;
+  const limit =
+    timestamp < earliest
+      ? `message.timestamp.before.max.ms (${beforeMs})`
+      : `message.timestamp.after.max.ms (${afterMs})`;
+  return `timestamp ${timestamp} is further from the broker's time ${nowMs} than ${limit} allows; check both clocks`;
 }
 
 /** The error for a record whose offset is out of sequence. Consumers and compaction rely on consecutive offsets. */
 function outOfOrder({ offsetDelta, index }: RecordCursor, { name }: RecordRules): InvalidRecordError {
-  const message = `Inner record with offset delta ${offsetDelta} inside the record batch does not have incremental offsets, expected ${index} in topic partition ${name}.`;
+  const message = `a record for ${name} has offset delta ${offsetDelta} instead of ${index}: ${WRONG_OFFSETS}`;
   return new InvalidRecordError('INVALID_RECORD', [{ batchIndex: index, message }]);
 }

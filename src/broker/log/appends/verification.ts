@@ -146,6 +146,6 @@ export class Verifications {
 export function staleEpoch({ producerId, producerEpoch }: TransactionalBatch, lastSeen: number): KafkaError {
   return new KafkaError(
     'INVALID_PRODUCER_EPOCH',
-    `Epoch of producer ${producerId} is ${producerEpoch}, which is smaller than the last seen epoch ${lastSeen}`,
+    `producer ${producerId} sent epoch ${producerEpoch}, but epoch ${lastSeen} has fenced it; its transaction timed out, or another producer uses its transactional.id`,
   );
 }

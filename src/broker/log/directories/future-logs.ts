@@ -71,7 +71,10 @@ export class FutureLogs {
   check(tp: TopicPartition, path: string): void {
     this.#homeAt(tp, path);
     if (!this.#options.directories.isCordoned(path)) return;
-    throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `Log directory ${path} is cordoned`);
+    throw new KafkaError(
+      'INVALID_REPLICA_ASSIGNMENT',
+      `${path} is in cordoned.log.dirs, so it accepts no new replicas; choose another log directory`,
+    );
   }
 
   #homeAt(tp: TopicPartition, path: string): LogDirectory {

@@ -21,17 +21,19 @@ async function response(pattern: string): Promise<string> {
  * Patterns for which Samsa's error differs from Kafka's: RE2J reports an unmatched `)` as an internal error, and has
  * higher limits.
  */
-const described = {
+const described: Readonly<Record<string, string>> = {
   ')': 'unexpected )',
   'a)': 'unexpected )',
   '(a{500}){3}': 'invalid repeat count',
   '((a{100}){100}){100}': 'invalid repeat count',
 };
 
-test('patterns match the same topics as in Apache Kafka, and invalid ones get the same message', async () => {
-  const expected = { ...golden.patterns };
-  for (const [pattern, fault] of Object.entries(described)) {
-    expected[pattern] = `SubscribedTopicRegex \`${pattern}\` is not a valid regular expression: ${fault}.`;
+test('patterns match the same topics as in Apache Kafka, and invalid ones are rejected for the same reason', async () => {
+  const expected: Record<string, unknown> = {};
+  for (const [pattern, result] of Object.entries(golden.patterns)) {
+    // Kafka's message ends with the reason that RE2 gives.
+    const fault = described[pattern] ?? /expression: (.*)\.$/.exec(result)?.[1];
+    expected[pattern] = fault === undefined ? result : expect.stringContaining(`${pattern}: ${fault};`);
   }
   const responses = await Promise.all(Object.keys(expected).map(async (pattern) => [pattern, await response(pattern)]));
   expect(Object.fromEntries(responses)).toEqual(expected);

@@ -3,8 +3,10 @@
  * generation ID. The broker computes these members' assignments. For each reconciliation step, it returns an error to a
  * member's heartbeat to make that member rejoin.
  */
+
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import { randomUuid } from '../../../../common/platform/random.ts';
 import type { Join, Reply } from '../classic/member.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/protocols.ts';
@@ -123,7 +125,9 @@ export function syncConsumerGroup(
   const { name, metadata } = subscription.classicMemberMetadata!.supportedProtocols[0]!;
   const { protocolType, protocolName } = request;
   if ((protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE || (protocolName ?? name) !== name) {
-    throw inconsistent(`The request does not match protocol ${name} of member ${memberId}.`);
+    throw inconsistent(
+      `member ${abridged(memberId)} joined with protocol ${abridged(name)}; sync with the same protocol name and type`,
+    );
   }
   if (group.epochs().assignmentEpoch > current.epoch && current.state !== MemberState.UNREVOKED_PARTITIONS) {
     throw rejoinRequired(state, groupId, memberId, subscription);
@@ -193,7 +197,10 @@ function classicMember(
 ): ConsumerMember {
   const member = groupInstanceId === null ? group.member(memberId) : staticMember(group, groupInstanceId, memberId);
   if (member.subscription.classicMemberMetadata === null) {
-    throw new KafkaError('UNKNOWN_MEMBER_ID', `Member ${memberId} does not use the classic protocol.`);
+    throw new KafkaError(
+      'UNKNOWN_MEMBER_ID',
+      `member ${abridged(memberId)} joined with group.protocol=consumer, so it must send ConsumerGroupHeartbeat requests`,
+    );
   }
   if (generationId === member.current.epoch) return member;
   const message = `Member ${memberId} is in epoch ${member.current.epoch}, not ${generationId}.`;

@@ -2,8 +2,10 @@
  * Online protocol migration (KIP-848). A classic group is upgraded when the first consumer protocol member joins, and
  * downgraded when the last one leaves.
  */
+
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import { ClassicGroup } from '../classic/group.ts';
 import { groupRecord } from '../classic/group-record.ts';
 import { ClassicMember, EMPTY_ASSIGNMENT } from '../classic/member.ts';
@@ -43,12 +45,20 @@ export function upgraded(
 ): { readonly group: ConsumerGroup; readonly records: readonly GroupRecord[] } {
   const classic = state.classic.get(groupId)!;
   const { consumerMigrationPolicy: policy, consumerMaxSize } = state.config;
-  if (policy !== 'bidirectional' && policy !== 'upgrade') throw upgradeError(groupId, 'online upgrade is disabled');
+  if (policy !== 'bidirectional' && policy !== 'upgrade') {
+    throw upgradeError(
+      groupId,
+      `group.consumer.migration.policy is ${policy}; set it to upgrade, or stop the classic members first`,
+    );
+  }
   if (!classic.usesConsumerProtocol) {
-    throw upgradeError(groupId, 'the group does not use the consumer embedded protocol');
+    throw upgradeError(groupId, 'its members are not consumers; use another group ID');
   }
   if (classic.size > consumerMaxSize) {
-    throw upgradeError(groupId, 'the group size exceeds the consumer group maximum size');
+    throw upgradeError(
+      groupId,
+      `it has ${classic.size} members, and group.consumer.max.size is ${consumerMaxSize}; raise that limit`,
+    );
   }
   const records = recordsOfMembers(state, classic);
   const group = new ConsumerGroup(groupId, state.registry);
@@ -61,7 +71,7 @@ export function upgraded(
     member.respondToJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: member.memberId });
     member.respondToSync({ error: 'REBALANCE_IN_PROGRESS' });
   }
-  state.logger.info({ groupId, members: classic.size }, 'upgrading classic group to consumer group');
+  state.logger.info({ groupId, members: classic.size }, 'group switches to the consumer protocol');
   return { group, records: [...state.group(groupId)!.tombstones(), ...records, epoch] };
 }
 
@@ -117,7 +127,12 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
         currentRecord(groupId, memberId, current),
       ];
     } catch (failure) {
-      if (failure instanceof DecodeError) throw upgradeError(groupId, 'the embedded consumer protocol is malformed');
+      if (failure instanceof DecodeError) {
+        throw upgradeError(
+          groupId,
+          `the subscription or assignment of member ${abridged(memberId)} cannot be decoded; stop the classic members first`,
+        );
+      }
       throw failure;
     }
   });
@@ -128,7 +143,7 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
 const NO_PARTITIONS = { assignedPartitions: [], userData: null };
 
 function upgradeError(groupId: string, reason: string): KafkaError {
-  const message = `Cannot upgrade classic group ${groupId} to consumer group because ${reason}.`;
+  const message = `classic group ${abridged(groupId)} cannot accept a member with group.protocol=consumer: ${reason}`;
   return new KafkaError('GROUP_ID_NOT_FOUND', message);
 }
 
@@ -181,7 +196,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
   const epochs = Array.from(group.members.values(), ({ memberId, current }) => [memberId, current.epoch] as const);
   state.classic.formerEpochs.set(groupId, new Map(epochs));
 
-  state.logger.info({ groupId, members: members.length }, 'downgrading consumer group to classic group');
+  state.logger.info({ groupId, members: members.length }, 'group switches back to the classic protocol');
   return {
     records: [...group.tombstones(), groupRecord(classic, new Map(assignments))],
     response: undefined,

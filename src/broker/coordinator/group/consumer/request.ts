@@ -10,9 +10,10 @@ import {
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { consumerGroupHeartbeatRequest } from '../../../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import type { PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
-import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
+import { checkNotEmpty, invalidEpoch, invalidJoin, missingInstanceId } from '../modern/members.ts';
 
 export type Heartbeat = Decoded<typeof consumerGroupHeartbeatRequest>;
 
@@ -54,19 +55,19 @@ export function checkHeartbeat(
   if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
     checkJoining(request);
   } else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null) {
-    throw invalidRequest("InstanceId can't be null.");
+    throw missingInstanceId();
   } else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
-    throw invalidRequest('MemberEpoch is invalid.');
+    throw invalidEpoch(memberEpoch, LEAVE_GROUP_STATIC_MEMBER_EPOCH);
   }
   if (serverAssignor === null || assignors.includes(serverAssignor)) return;
-  const message = `ServerAssignor ${serverAssignor} is not supported. Supported assignors: ${assignors.join(', ')}.`;
+  const message = `this broker has no assignor named ${abridged(serverAssignor)}; set group.remote.assignor to one of ${assignors.join(', ')}`;
   throw new KafkaError('UNSUPPORTED_ASSIGNOR', message);
 }
 
 function checkJoining(request: Heartbeat): void {
-  if (request.rebalanceTimeoutMs === -1) throw invalidRequest('RebalanceTimeoutMs must be provided in first request.');
-  if (request.topicPartitions?.length !== 0) throw invalidRequest('TopicPartitions must be empty when (re-)joining.');
+  if (request.rebalanceTimeoutMs === -1) throw invalidJoin('a RebalanceTimeoutMs other than -1');
+  if (request.topicPartitions?.length !== 0) throw invalidJoin('an empty list in TopicPartitions');
   if (request.subscribedTopicNames === null && request.subscribedTopicRegex === null) {
-    throw invalidRequest('Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.');
+    throw invalidJoin('a subscription, in SubscribedTopicNames or SubscribedTopicRegex');
   }
 }

@@ -1,5 +1,7 @@
 /** Regular expression subscriptions. Patterns use RE2 syntax and must match the whole topic name. */
+
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import { PatternError, type PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 
 /** Returns the error for a heartbeat that adds this pattern to a group, or null if the pattern is valid. */
@@ -12,7 +14,7 @@ export async function validatePattern(match: PatternMatcher, pattern: string): P
     if (cause.code === 'BUSY') return new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', cause.message, { cause });
     return new KafkaError(
       'INVALID_REGULAR_EXPRESSION',
-      `SubscribedTopicRegex \`${pattern}\` is not a valid regular expression: ${cause.description}.`,
+      `cannot subscribe to the pattern ${abridged(pattern)}: ${cause.description}; patterns use RE2 syntax`,
       { cause },
     );
   }

@@ -2,6 +2,7 @@
 
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { OwnedPartitions, ReportedPartitions } from './current-assignment.ts';
 import type { ModernGroup } from './modern-group.ts';
@@ -44,7 +45,7 @@ export function senderOf<M extends ModernMember>(
     return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
   }
   if (!group.usesClassicProtocol(existing) && existing.current.epoch !== LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
-    const message = `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${existing.memberId} member.`;
+    const message = `group.instance.id ${abridged(String(instanceId))} is in use by member ${abridged(existing.memberId)}; give each instance its own ID, or wait until that member leaves or its session expires`;
     throw new KafkaError('UNRELEASED_INSTANCE_ID', message);
   }
   return replaceStatic(group, existing, memberId, records);
@@ -102,7 +103,7 @@ export function staticLeaveRecord<M extends ModernMember>(
 export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender: Sender<M>, maxSize: number): void {
   const { memberId } = sender.replaced ?? sender.member;
   if (group.members.has(memberId) || group.roster().numMembers < maxSize) return;
-  const message = `The ${group.type} group has reached its maximum capacity of ${maxSize} members.`;
+  const message = `group ${abridged(group.groupId)} is full: group.${group.type}.max.size allows ${maxSize} members; stop a member, or raise the limit`;
   throw new KafkaError('GROUP_MAX_SIZE_REACHED', message);
 }
 
@@ -138,9 +139,12 @@ export function checkMissingTopics<
 /** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
 export function staticMember<M extends ModernMember>(group: ModernGroup<M>, instanceId: string, memberId: string): M {
   const member = group.instance(instanceId);
-  if (member === undefined) throw new KafkaError('UNKNOWN_MEMBER_ID', `Instance id ${instanceId} is unknown.`);
+  if (member === undefined) {
+    const message = `group ${abridged(group.groupId)} has no member with group.instance.id ${abridged(instanceId)}; join the group again`;
+    throw new KafkaError('UNKNOWN_MEMBER_ID', message);
+  }
   if (member.memberId === memberId) return member;
-  const message = `Static member ${memberId} with instance id ${instanceId} was fenced by member ${member.memberId}.`;
+  const message = `group.instance.id ${abridged(instanceId)} now belongs to member ${abridged(member.memberId)}, not ${abridged(memberId)}; check that no two instances share this ID`;
   throw new KafkaError('FENCED_INSTANCE_ID', message);
 }
 
@@ -149,18 +153,17 @@ export function staticMember<M extends ModernMember>(group: ModernGroup<M>, inst
  * only partitions that are assigned to it.
  */
 function checkEpoch(
-  { type }: Pick<ModernGroup<ModernMember>, 'type'>,
-  { current }: ModernMember,
+  { groupId }: Pick<ModernGroup<ModernMember>, 'groupId'>,
+  { memberId, current }: ModernMember,
   epoch: number,
   reported: ReportedPartitions | null,
 ): void {
   if (epoch === current.epoch) return;
   const isPrevious = epoch === current.previousEpoch && epoch < current.epoch;
   if (isPrevious && isAssigned(current.assigned, reported)) return;
-  const size = epoch > current.epoch ? 'greater' : 'smaller';
   throw new KafkaError(
     'FENCED_MEMBER_EPOCH',
-    `The ${type} group member has a ${size} member epoch (${epoch}) than the one known by the group coordinator (${current.epoch}). The member must abandon all its partitions and rejoin.`,
+    `member ${abridged(memberId)} of group ${abridged(groupId)} sent epoch ${epoch}, but is in epoch ${current.epoch}; release the assignment and join again with epoch 0`,
   );
 }
 
@@ -174,7 +177,26 @@ function isAssigned(assigned: OwnedPartitions, reported: ReportedPartitions | nu
 
 /** @throws INVALID_REQUEST if the heartbeat field is blank */
 export function checkNotEmpty(name: string, value: string | null): void {
-  if (value?.trim() === '') throw invalidRequest(`${name} can't be empty.`);
+  if (value?.trim() === '') {
+    throw invalidRequest(`the heartbeat has a blank ${name}; send a value with at least one visible character`);
+  }
+}
+
+/** The error for a joining member's heartbeat that lacks something. */
+export function invalidJoin(needed: string): KafkaError {
+  return invalidRequest(`a heartbeat that joins a group (member epoch 0) needs ${needed}`);
+}
+
+export function invalidEpoch(epoch: number, lowest: number): KafkaError {
+  return invalidRequest(
+    `the heartbeat has member epoch ${epoch}, but the lowest is ${lowest}; send 0 to join or -1 to leave`,
+  );
+}
+
+export function missingInstanceId(): KafkaError {
+  return invalidRequest(
+    'only a static member can leave with member epoch -2; send its InstanceId, or leave with epoch -1',
+  );
 }
 
 export function invalidRequest(message: string): KafkaError {

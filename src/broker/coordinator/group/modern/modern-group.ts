@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineMap, TimelineValue } from '../../runtime/timeline.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import { type Committer, isAnonymous, type PartitionCheck } from '../group.ts';
@@ -173,7 +174,10 @@ export abstract class ModernGroup<M extends ModernMember> {
   member(memberId: string, at?: Offset): M {
     const member = this.members.get(memberId, at);
     if (member !== undefined) return member;
-    throw new KafkaError('UNKNOWN_MEMBER_ID', `Member ${memberId} is not a member of group ${this.groupId}.`);
+    throw new KafkaError(
+      'UNKNOWN_MEMBER_ID',
+      `group ${abridged(this.groupId)} has no member ${abridged(memberId)}; its session may have expired, so join the group again`,
+    );
   }
 
   instance(instanceId: string): M | undefined {
@@ -214,7 +218,7 @@ export abstract class ModernGroup<M extends ModernMember> {
     if (isTransactional && isAnonymous(committer)) return null;
     const member = this.member(memberId);
     if (!isTransactional && !knowsMemberEpochs && !this.usesClassicProtocol(member)) {
-      const message = `OffsetCommit version 9 or above must be used by members using the ${this.type} group protocol`;
+      const message = `member ${abridged(memberId)} joined with the ${this.type} protocol, but OffsetCommit has no member epoch before version 9; upgrade the client`;
       throw new KafkaError('UNSUPPORTED_VERSION', message);
     }
     return this.#checkEpoch(member, epoch);

@@ -11,7 +11,14 @@ import { type ShareGroupSpec, simpleAssignor } from '../assignors/simple.ts';
 import type { HeartbeatClient, HeartbeatResult } from '../consumer/request.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { areSamePartitions, type CurrentAssignment } from '../modern/current-assignment.ts';
-import { checkMissingTopics, checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
+import {
+  checkMissingTopics,
+  checkNotEmpty,
+  checkSize,
+  invalidEpoch,
+  invalidJoin,
+  senderOf,
+} from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
 import { type NextGroup, nextMembers, type Target, type TargetAssigner, updatedTarget } from '../modern/targets.ts';
@@ -58,9 +65,9 @@ export function checkShareHeartbeat({
   checkNotEmpty('GroupId', groupId);
   checkShareGroupId(groupId);
   checkNotEmpty('RackId', rackId);
-  if (memberEpoch < LEAVE_GROUP_MEMBER_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
+  if (memberEpoch < LEAVE_GROUP_MEMBER_EPOCH) throw invalidEpoch(memberEpoch, LEAVE_GROUP_MEMBER_EPOCH);
   if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH && !subscribedTopicNames?.length) {
-    throw invalidRequest('SubscribedTopicNames must be set in first request.');
+    throw invalidJoin('at least one topic in SubscribedTopicNames');
   }
 }
 

@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import { type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
 import { toAssignment } from '../assignors/assignor.ts';
 import type { Group } from '../group.ts';
@@ -101,7 +102,10 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
   }
 
   override checkOffsetDeletion(): never {
-    throw new KafkaError('GROUP_ID_NOT_FOUND', `Group ${this.groupId} is not a consumer group.`);
+    throw new KafkaError(
+      'GROUP_ID_NOT_FOUND',
+      `${abridged(this.groupId)} is a share group, which has no committed offsets; use another group ID for consumers`,
+    );
   }
 
   /** This check never fails, because fetching the committed offsets of a share group simply returns no offsets. */

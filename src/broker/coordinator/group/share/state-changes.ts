@@ -1,6 +1,7 @@
 /** The records that a share group writes before and after initializing or deleting share state. */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import { UNINITIALIZED } from '../../share/persister.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
@@ -148,5 +149,6 @@ function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePa
 }
 
 function checkEmpty(group: ShareGroup): void {
-  if (!group.isEmpty()) throw new KafkaError('NON_EMPTY_GROUP', 'The group is not empty.');
+  if (group.isEmpty()) return;
+  throw new KafkaError('NON_EMPTY_GROUP', `share group ${abridged(group.groupId)} still has members; stop them first`);
 }

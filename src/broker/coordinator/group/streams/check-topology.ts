@@ -23,7 +23,9 @@ export function topologyOf(group: StreamsGroup, joining: Topology | null, record
     return sent;
   }
   if (sent === null || sent.epoch < stored.epoch || isSameTopology(sent, stored)) return stored;
-  throw invalidRequest('Topology updates are not supported yet.');
+  throw invalidRequest(
+    `the topology differs from the one that the group has stored (epoch ${stored.epoch}), which cannot be changed; stop the application and delete the group, or use another application.id`,
+  );
 }
 
 /** @throws STREAMS_INVALID_TOPOLOGY */

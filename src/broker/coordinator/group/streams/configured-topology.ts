@@ -2,7 +2,9 @@
  * Resolves a topology against the cluster's topics to determine its tasks or, if it cannot run yet, the reason.
  * Equivalent to Kafka's `InternalTopicManager`.
  */
+
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
+import { someOf } from '../../../../common/collections/wording.ts';
 import { type ExistingCount, IncorrectPartitions, internalPartitionCounts, largest } from './partition-counts.ts';
 import { type Status, status } from './status.ts';
 import {
@@ -45,7 +47,9 @@ export function configureTopology(topology: Topology, existing: ExistingCount): 
   const sources = new Set(topology.subtopologies.flatMap(({ sourceTopics }) => sourceTopics));
   const missing = [...sources].filter((topic) => existing(topic) === undefined).sort();
   if (missing.length > 0) {
-    return notReady(status('MISSING_SOURCE_TOPICS', `Source topics ${named(missing)} are missing.`));
+    return notReady(
+      status('MISSING_SOURCE_TOPICS', `create the topics that the topology reads: ${someOf(missing, MAX_NAMED)}`),
+    );
   }
   try {
     return withInternalTopics(topology, existing);
@@ -71,11 +75,12 @@ function withInternalTopics(topology: Topology, existing: ExistingCount): Config
     const found = existing(name);
     if (found === undefined || found === partitions) return found === undefined;
     throw new IncorrectPartitions(
-      `Existing topic ${name} has different number of partitions: expected ${partitions}, found ${found}`,
+      `internal topic ${name} has ${found} partitions, but the topology needs ${partitions}; reset the application to recreate it`,
     );
   });
   if (missingTopics.length > 0) {
-    const detail = `Internal topics are missing: ${named(missingTopics.map(({ name }) => name))}`;
+    const names = missingTopics.map(({ name }) => name);
+    const detail = `waiting for internal topics to be created: ${someOf(names, MAX_NAMED)}`;
     return notReady(status('MISSING_INTERNAL_TOPICS', detail), missingTopics);
   }
   if (subtopologies.reduce((sum, { numTasks }) => sum + numTasks, 0) > MAX_TASKS) {
@@ -87,9 +92,4 @@ function withInternalTopics(topology: Topology, existing: ExistingCount): Config
 
 function notReady(problem: Status, missingTopics: readonly InternalTopic[] = []): ConfiguredTopology {
   return { problem, subtopologies: new Map(), missingTopics };
-}
-
-function named(topics: readonly string[]): string {
-  const more = topics.length > MAX_NAMED ? ` and ${topics.length - MAX_NAMED} additional topics` : '';
-  return topics.slice(0, MAX_NAMED).join(', ') + more;
 }

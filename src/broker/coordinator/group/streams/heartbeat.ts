@@ -9,7 +9,7 @@ import {
   LEAVE_GROUP_MEMBER_EPOCH,
   LEAVE_GROUP_STATIC_MEMBER_EPOCH,
 } from '../../../../../protocol/constants.ts';
-import { KafkaError } from '../../../../../protocol/errors.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { areSamePartitions, type CurrentAssignment, MemberState } from '../modern/current-assignment.ts';
@@ -107,8 +107,7 @@ function groupFor(
   if (isFree && memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
     return { group: new StreamsGroup(groupId, state.registry), records: group?.tombstones() ?? [] };
   }
-  if (group !== undefined) throw state.notFound(groupId, 'streams');
-  throw new KafkaError('GROUP_ID_NOT_FOUND', `Streams group ${groupId} not found.`);
+  throw state.notFound(groupId, 'streams');
 }
 
 /** Validates the heartbeat against the group and stores its task offsets. */
@@ -150,18 +149,18 @@ function statusesOf(
 ): Status[] {
   const statuses: Status[] = [];
   if (topologyEpoch < topology.epoch) {
-    const detail = `The member's topology epoch ${topologyEpoch} is behind the group's topology epoch ${topology.epoch}.`;
+    const detail = `this instance runs topology epoch ${topologyEpoch}, but the group is on ${topology.epoch}; deploy the current version of the application`;
     statuses.push(status('STALE_TOPOLOGY', detail));
   }
   if (delay !== null) statuses.push(delay);
   if (problem !== null) statuses.push(problem);
   if (shutdownRequestedBy !== null) {
-    const detail = `Streams group member ${shutdownRequestedBy} encountered a fatal error and requested a shutdown for the entire application.`;
+    const detail = `member ${abridged(shutdownRequestedBy)} asked all instances to shut down; see its log for the failure`;
     statuses.push(status('SHUTDOWN_APPLICATION', detail));
   }
   const missing = config.rackAwareTags(groupId).filter((tag) => !clientTags.some(({ key }) => key === tag));
   if (knowsMissingTags && missing.length > 0) {
-    const detail = `Missing required client tags for rack-aware standby assignment: [${missing.join(', ')}]. Configure them via 'client.tag.<tagKey>' in your Streams config.`;
+    const detail = `standby tasks are placed by tags that this instance lacks; set ${missing.map((tag) => `client.tag.${tag}`).join(', ')}`;
     statuses.push(status('MISSING_CLIENT_TAGS', detail));
   }
   return statuses;

@@ -3,7 +3,9 @@
  * `CopartitionedTopicsEnforcer` and `ChangelogTopics`. Applications may migrate between Samsa and Apache Kafka, so the
  * results must match, even where they depend on Java's `HashMap` iteration order.
  */
+
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import { inputsOf, invalidTopology, type Subtopology, type Topology } from './topology.ts';
 
 /**
@@ -44,7 +46,7 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
     for (const topic of internal) {
       if (kinds.fixed.has(topic) && countOf(topic) !== count) {
         throw new IncorrectPartitions(
-          `Number of partitions [${countOf(topic)}] of repartition topic [${topic}] doesn't match number of partitions [${count}] of the source topic.`,
+          `repartition topic ${topic} is set to ${countOf(topic)} partitions, but is joined with topics that have ${count}; change its partition count in the topology`,
         );
       }
       counts.set(topic, count);
@@ -55,7 +57,7 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
   const changelogs = subtopologies.flatMap((subtopology) => {
     const count = largest(inputsOf(subtopology).map(countOf));
     if (count === undefined) {
-      throw invalidTopology(`No source topics found for subtopology ${subtopology.subtopologyId}`);
+      throw invalidTopology(`subtopology ${abridged(subtopology.subtopologyId)} reads no topic; give it a source`);
     }
     return subtopology.stateChangelogTopics.map(({ name }): [string, number] => [name, count]);
   });
@@ -75,7 +77,7 @@ function repartitionCounts(subtopologies: readonly Subtopology[], existing: Exis
   let numPasses = 0;
   for (let open = subtopologies.filter(isOpen); open.length > 0; open = open.filter(isOpen)) {
     if (++numPasses > MAX_PASSES) {
-      throw undecided(`, because there is a chain of more than ${MAX_PASSES} repartition topics.`);
+      throw undecided(`more than ${MAX_PASSES} of them form a chain`);
     }
     const numKnown = counts.size;
     for (const { sourceTopics, repartitionSourceTopics, repartitionSinkTopics } of open) {
@@ -86,14 +88,14 @@ function repartitionCounts(subtopologies: readonly Subtopology[], existing: Exis
       if (count === undefined) continue;
       for (const name of repartitionSinkTopics) if (!counts.has(name)) counts.set(name, count);
     }
-    if (counts.size === numKnown) throw undecided('. There may be loops in the topology that cannot be resolved.');
+    if (counts.size === numKnown) throw undecided('some depend only on each other');
   }
   if (sources.every(({ name }) => counts.has(name))) return counts;
-  throw undecided(', because a repartition source topic is never used as a sink topic.');
+  throw undecided('the topology reads one that it never writes to');
 }
 
 function undecided(reason: string): Error {
-  return invalidTopology(`Failed to compute number of partitions for all repartition topics${reason}`);
+  return invalidTopology(`repartition topics cannot be sized: ${reason}; set their partition counts in the topology`);
 }
 
 /**
@@ -123,7 +125,9 @@ function commonCount(
   if (deciding.every((count) => count === deciding[0])) return deciding[0] ?? largest(topics.map(countOf))!;
   const named = [...new Set(external.length > 0 ? external : topics)].sort();
   const list = named.map((topic) => `${topic}=${countOf(topic)}`).join(', ');
-  throw new IncorrectPartitions(`Following topics do not have the same number of partitions: [{${list}}]`);
+  throw new IncorrectPartitions(
+    `joined topics need equal partition counts, but have ${list}; add partitions, or repartition before the join`,
+  );
 }
 
 export function largest(counts: readonly (number | undefined)[]): number | undefined {

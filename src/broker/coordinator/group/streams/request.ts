@@ -1,4 +1,5 @@
 /** StreamsGroupHeartbeat types and request validation. */
+
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { MAX_REPEATED_ID_LENGTH } from '../../../../../protocol/request-limits.ts';
 import type {
@@ -6,7 +7,8 @@ import type {
   streamsGroupHeartbeatResponse,
 } from '../../../../../protocol/schema/88-streams-group-heartbeat.ts';
 import type { Decoded, Encodable } from '../../../../../protocol/schema/table.ts';
-import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
+import { checkNotEmpty, invalidEpoch, invalidJoin, invalidRequest, missingInstanceId } from '../modern/members.ts';
 import { type ConfiguredTopology, MAX_TASKS } from './configured-topology.ts';
 import type { Status } from './status.ts';
 import type { MemberOffsets, TaskOffsets } from './streams-group.ts';
@@ -45,37 +47,45 @@ export interface StreamsOutcome {
 export function checkHeartbeat(request: StreamsHeartbeat): void {
   const { groupId, memberId, memberEpoch, instanceId, rackId, topology } = request;
   if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0)) {
-    throw invalidRequest('Regular expressions for source topics are not supported yet.');
+    throw invalidRequest(
+      'the topology subscribes to a pattern, which streams groups cannot resolve; list the topics by name, or set group.protocol=classic',
+    );
   }
   checkNotEmpty('MemberId', memberId);
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('InstanceId', instanceId);
   checkNotEmpty('RackId', rackId);
   if ((request.processId?.length ?? 0) > MAX_REPEATED_ID_LENGTH) {
-    throw invalidRequest(`ProcessId can't be longer than ${MAX_REPEATED_ID_LENGTH} characters.`);
+    throw invalidRequest(
+      `the heartbeat has a ProcessId of ${request.processId?.length} characters; the limit is ${MAX_REPEATED_ID_LENGTH}`,
+    );
   }
   if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
     checkJoining(request);
   } else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null) {
-    throw invalidRequest("InstanceId can't be null.");
+    throw missingInstanceId();
   } else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
-    throw invalidRequest(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`);
+    throw invalidEpoch(memberEpoch, LEAVE_GROUP_STATIC_MEMBER_EPOCH);
   }
   if (ROLES.some((role) => (request[role] === null) !== (request.activeTasks === null))) {
-    throw invalidRequest('If one task-type is non-null, all must be non-null.');
+    throw invalidRequest(
+      'the heartbeat has only some of ActiveTasks, StandbyTasks and WarmupTasks; send all three or none',
+    );
   }
   if (memberEpoch !== JOIN_GROUP_MEMBER_EPOCH && topology !== null) {
-    throw invalidRequest('Topology can only be provided when (re-)joining.');
+    throw invalidRequest(
+      `the heartbeat has a Topology and member epoch ${memberEpoch}; send the topology only with epoch 0`,
+    );
   }
 }
 
 function checkJoining(request: StreamsHeartbeat): void {
-  if (request.rebalanceTimeoutMs === -1) throw invalidRequest('RebalanceTimeoutMs must be provided in first request.');
+  if (request.rebalanceTimeoutMs === -1) throw invalidJoin('a RebalanceTimeoutMs other than -1');
   for (const role of ROLES) {
     if (request[role]?.length === 0) continue;
-    throw invalidRequest(`${role[0]!.toUpperCase()}${role.slice(1)} must be empty when (re-)joining.`);
+    throw invalidJoin(`an empty list in ${role[0]!.toUpperCase()}${role.slice(1)}`);
   }
-  if (request.topology === null) throw invalidRequest('Topology must be non-null when (re-)joining.');
+  if (request.topology === null) throw invalidJoin('a Topology');
   checkTopology(request.topology);
 }
 
@@ -84,11 +94,15 @@ export function checkReportedTasks(request: StreamsHeartbeat, { problem, subtopo
   if (problem !== null) return;
   for (const { subtopologyId, partitions } of ROLES.flatMap((role) => request[role] ?? [])) {
     const numTasks = subtopologies.get(subtopologyId)?.numTasks;
-    if (numTasks === undefined) throw invalidRequest(`Subtopology ${subtopologyId} does not exist in the topology.`);
+    if (numTasks === undefined) {
+      throw invalidRequest(
+        `the heartbeat reports tasks of an unknown subtopology ${abridged(subtopologyId)}; report only assigned tasks`,
+      );
+    }
     const invalid = partitions.find((partition) => partition < 0 || partition >= numTasks);
     if (invalid === undefined) continue;
     throw invalidRequest(
-      `Task ${invalid} for subtopology ${subtopologyId} is invalid. Number of tasks for this subtopology: ${numTasks}`,
+      `the heartbeat reports task ${abridged(subtopologyId)}_${invalid}, but that subtopology has tasks 0 to ${numTasks - 1}; report only assigned tasks`,
     );
   }
 }
@@ -124,7 +138,7 @@ function byTask(reported: StreamsHeartbeat['taskOffsets'], old: TaskOffsets | un
     const ofSubtopology = offsets.get(subtopologyId) ?? new Map<number, number>();
     if (ofSubtopology.has(partition)) {
       throw invalidRequest(
-        `Task offsets contain a duplicate entry for subtopology ${subtopologyId} and partition ${partition}.`,
+        `the heartbeat has two offsets for task ${abridged(subtopologyId)}_${partition}; send one per task`,
       );
     }
     offsets.set(subtopologyId, ofSubtopology.set(partition, offset));

@@ -49,10 +49,10 @@ export function updatedTaskTarget(
   const { group } = next;
   if (waitsForMembers(state, group)) {
     const waiting = Math.max(1, group.epochs().assignmentEpoch);
-    return { epoch: waiting, assignment: new Map(), delay: delayedBy('initial rebalance delay') };
+    return { epoch: waiting, assignment: new Map(), delay: delayedBy('streams.initial.rebalance.delay.ms') };
   }
   const target = updatedTarget(state, next, epoch, assigning(state, group, topology), records);
-  return { ...target, delay: target.isDelayed ? delayedBy('assignment interval') : null };
+  return { ...target, delay: target.isDelayed ? delayedBy('streams.assignment.interval.ms') : null };
 }
 
 /**
@@ -68,7 +68,7 @@ function waitsForMembers({ config, timers }: GroupState, group: StreamsGroup): b
 }
 
 function delayedBy(config: string): Status {
-  return status('ASSIGNMENT_DELAYED', `Assignment delayed due to the configured ${config}.`);
+  return status('ASSIGNMENT_DELAYED', `tasks will be assigned once ${config} has elapsed`);
 }
 
 /**

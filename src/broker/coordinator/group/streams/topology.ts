@@ -2,8 +2,10 @@
  * The topology of a streams group: its subtopologies, and the topics that they read and write. The first member sends it, and it
  * cannot be changed afterwards.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { abridged, someOf } from '../../../../common/collections/wording.ts';
 import { isInternalTopic } from '../../../../common/config/system-topics.ts';
 import { invalidTopicName } from '../../../metadata/control/topic-names.ts';
 import type { ValueOf } from '../modern/modern-records.ts';
@@ -85,10 +87,14 @@ export function checkedTopics({ subtopologies }: Topology): string[] {
   const names = [...new Set(mentioned)];
   const internal = names.filter(isInternalTopic);
   if (internal.length > 0) {
-    throw invalidTopology(`Use of Kafka internal topics ${internal} in a Kafka Streams topology is prohibited.`);
+    throw invalidTopology(`the topology uses ${someOf(internal)}, which only brokers may use; choose other topics`);
   }
   const invalid = names.filter((name) => invalidTopicName(name) !== undefined);
-  if (invalid.length > 0) throw invalidTopology(`Topic names ${invalid} are not valid topic names.`);
+  if (invalid.length > 0) {
+    throw invalidTopology(
+      `the topology has illegal topic names: ${someOf(invalid.map(abridged))}; use up to 249 letters, digits, dots, underscores and hyphens`,
+    );
+  }
   return names;
 }
 
@@ -113,7 +119,7 @@ function checkSubtopology(subtopology: Subtopology): void {
   for (const { name, partitions } of stateChangelogTopics) {
     if (partitions === 0) continue;
     throw invalidTopology(
-      `Changelog topic ${name} must have an undefined partition count, but it is set to ${partitions}.`,
+      `the topology sets ${partitions} partitions for changelog ${name}; send 0, because a changelog gets one partition per task`,
     );
   }
   for (const { name, partitions } of repartitionSourceTopics) {

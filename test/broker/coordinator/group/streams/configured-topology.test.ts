@@ -34,12 +34,8 @@ it('a repartition topic gets the partition count of the topic that it is joined 
   const sources = { clicks: 2, views: 8, users: 3 };
   expect(configured(joined(0), sources).missing).toEqual({ 'by-user': 3, store: 3 });
   expect(configured(joined(0), { ...sources, 'by-user': 3, store: 3 })).toEqual({ missing: {}, tasks: [8, 3] });
-  expect(configured(joined(0), { ...sources, store: 4 }).problem).toBe(
-    'Existing topic store has different number of partitions: expected 3, found 4',
-  );
-  expect(configured(joined(5), sources).problem).toBe(
-    "Number of partitions [5] of repartition topic [by-user] doesn't match number of partitions [3] of the source topic.",
-  );
+  expect(configured(joined(0), { ...sources, store: 4 }).problem).toMatch(/store has 4 partitions.* needs 3/);
+  expect(configured(joined(5), sources).problem).toMatch(/by-user is set to 5 partitions.* have 3/);
 });
 
 it('a repartition topic that is not part of a join gets the partition count of its largest upstream input, regardless of subtopology order', () => {
@@ -54,10 +50,8 @@ it('a repartition topic that is not part of a join gets the partition count of i
 it('the external topics in a stream join must exist and have the same number of partitions', () => {
   const copartitionGroups = [{ sourceTopics: [0, 1], sourceTopicRegex: [], repartitionSourceTopics: [] }];
   const topology = topologyOf({ sourceTopics: ['b', 'a', 'e', 'd', 'c'], copartitionGroups });
-  expect(configured(topology, {}).problem).toBe('Source topics a, b, c and 2 additional topics are missing.');
-  expect(configured(topology, { a: 1, b: 2, c: 1, d: 1, e: 1 }).problem).toBe(
-    'Following topics do not have the same number of partitions: [{a=1, b=2}]',
-  );
+  expect(configured(topology, {}).problem).toMatch(/^create .*: a, b, c and 2 more$/);
+  expect(configured(topology, { a: 1, b: 2, c: 1, d: 1, e: 1 }).problem).toMatch(/equal partition counts.* a=1, b=2;/);
 });
 
 it('the time to resolve a topology does not grow quadratically with the number of joins and topics', () => {
@@ -79,15 +73,15 @@ const LONG_CHAIN = topologyOf(
 );
 
 it.each<[string, Topology]>([
-  ['a chain of more than 200 repartition topics', LONG_CHAIN],
-  ['loops in the topology', topologyOf({ repartitionSourceTopics: [internal('r')], repartitionSinkTopics: ['r'] })],
-  ['never used as a sink', topologyOf({ repartitionSourceTopics: [internal('r')] })],
-  ['No source topics found', topologyOf({})],
-  ['must have an undefined partition count', topologyOf({ stateChangelogTopics: [internal('store', 3)] })],
+  ['more than 200 of them form a chain', LONG_CHAIN],
+  ['depend only on each other', topologyOf({ repartitionSourceTopics: [internal('r')], repartitionSinkTopics: ['r'] })],
+  ['never writes to', topologyOf({ repartitionSourceTopics: [internal('r')] })],
+  ['subtopology 0 reads no topic', topologyOf({})],
+  ['3 partitions for changelog store', topologyOf({ stateChangelogTopics: [internal('store', 3)] })],
   ['Duplicate subtopology ID 0', topologyOf({}, { subtopologyId: '0' })],
   ['references a topic that it does not read', topologyOf({ sourceTopics: ['a'], copartitionGroups: JOIN_OF_FIRSTS })],
-  ['internal topics __consumer_offsets', topologyOf({ sourceTopics: ['__consumer_offsets'] })],
-  ['a b are not valid', topologyOf({ repartitionSinkTopics: ['a b'] })],
+  ['uses __consumer_offsets', topologyOf({ sourceTopics: ['__consumer_offsets'] })],
+  ['illegal topic names: a b', topologyOf({ repartitionSinkTopics: ['a b'] })],
   ['more than 100000 tasks', topologyOf({ sourceTopics: ['huge'] }, { sourceTopics: ['huge'] })],
   ['more than 20000 subtopologies and topics', topologyOf({ sourceTopics: new Array<string>(20_000).fill('a') })],
 ])('rejects an invalid topology with an error containing "%s"', (message, topology) => {
