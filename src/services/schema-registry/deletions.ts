@@ -19,20 +19,20 @@ import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
 import { qualified, scopeMatcher } from './subjects.ts';
 
+/** `rpk registry` matches "was soft deleted" before it goes on to a permanent deletion. */
+const ALREADY_DELETED = 'was soft deleted earlier; add permanent=true to remove it for good';
+
 /** Deletes a subject and returns the deleted version numbers. */
 export function* deleteSubject(state: RegistryState, subject: string, isPermanent: boolean): Scan<Decision<number[]>> {
   const all = versionsOf(state, subject, true);
   const live = state.versions(subject);
   if (!isPermanent && live.length === 0) {
-    throw new RegistryError(
-      'SUBJECT_SOFT_DELETED',
-      `Subject '${subject}' was soft deleted. Set permanent=true to delete permanently`,
-    );
+    throw new RegistryError('SUBJECT_SOFT_DELETED', `Subject '${subject}' ${ALREADY_DELETED}`);
   }
   if (isPermanent && live.length > 0) {
     throw new RegistryError(
       'SUBJECT_NOT_SOFT_DELETED',
-      `Subject '${subject}' was not deleted first before being permanently deleted`,
+      `Subject '${subject}' still has live versions; delete it without permanent=true first`,
     );
   }
   checkWritable(state, subject);
@@ -53,17 +53,14 @@ export function* deleteVersion(
   isPermanent: boolean,
 ): Scan<Decision<number>> {
   const stored = versionOf(state, subject, number, isPermanent || number !== LATEST);
-  const name = `Subject '${subject}' Version ${stored.version}`;
+  const name = `Version ${stored.version} of subject '${subject}'`;
   if (!isPermanent && stored.deleted) {
-    throw new RegistryError(
-      'VERSION_SOFT_DELETED',
-      `${name} was soft deleted. Set permanent=true to delete permanently`,
-    );
+    throw new RegistryError('VERSION_SOFT_DELETED', `${name} ${ALREADY_DELETED}`);
   }
   if (isPermanent && !stored.deleted) {
     throw new RegistryError(
       'VERSION_NOT_SOFT_DELETED',
-      `${name} was not deleted first before being permanently deleted`,
+      `${name} is still live; delete it without permanent=true first`,
     );
   }
   checkWritable(state, subject);

@@ -46,7 +46,7 @@ export async function incompatibilities(
     const messages =
       old.schemaType === candidate.schemaType
         ? await messagesOf(parser, level, candidate.parsed.source, sourceOf(state, old))
-        : ['Incompatible because of different schema type'];
+        : [`The new schema is ${candidate.schemaType ?? 'AVRO'}, but the old one is ${old.schemaType ?? 'AVRO'}`];
     if (messages.length === 0) continue;
     const schema = old.schema.length > MAX_SHOWN_LENGTH ? [] : [`{oldSchema: '${old.schema}'}`];
     return [...messages, `{oldSchemaVersion: ${old.version}}`, ...schema, `{compatibility: '${level}'}`];

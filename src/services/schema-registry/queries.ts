@@ -1,7 +1,9 @@
 /** Version lookups that throw the same not-found errors as Confluent's registry. */
+
 import { highestIdsRecord } from '../../client/schemas/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { OBJECT_BYTES } from '../../common/records/scan-budget.ts';
 import { RegistryError } from './errors.ts';
 import { type SchemaVersion, type StoreRecord, schemaKey } from './store/records.ts';
@@ -51,11 +53,12 @@ export const LATEST = -1;
 export function parseVersion(text: string): number {
   if (text === 'latest' || text === '-1') return LATEST;
   if (/^\d{1,10}$/.test(text) && Number(text) > 0 && Number(text) < 2 ** 31) return Number(text);
-  const why = `The specified version '${text}' is not a valid version id. Allowed values are between [1, 2^31-1] and the string "latest"`;
+  const why = `'${abridged(text)}' is not a version; use latest, or a number from 1 to ${2 ** 31 - 1}`;
   throw new RegistryError('INVALID_VERSION', why);
 }
 
 export function subjectNotFound(subject: string): RegistryError {
+  // `rpk registry` matches "Subject" and "not found".
   return new RegistryError('SUBJECT_NOT_FOUND', `Subject '${subject}' not found.`);
 }
 
@@ -69,7 +72,9 @@ export function versionsOf(state: RegistryState, subject: string, withDeleted: b
 export function versionOf(state: RegistryState, subject: string, version: number, withDeleted: boolean): SchemaVersion {
   const versions = versionsOf(state, subject, withDeleted);
   const found = version === LATEST ? versions.at(-1) : versions.find((each) => each.version === version);
-  if (found === undefined) throw new RegistryError('VERSION_NOT_FOUND', `Version ${version} not found.`);
+  if (found === undefined) {
+    throw new RegistryError('VERSION_NOT_FOUND', `Version ${version} not found in subject '${subject}'`);
+  }
   return found;
 }
 
@@ -109,7 +114,10 @@ export function* checkUnreferenced(
     const referrer = state.referrersOf(each).find((other) => !deleting.has(other) && (isPermanent || !other.deleted));
     if (referrer === undefined) continue;
     const why = `version ${referrer.version} of ${referrer.subject} refers to version ${each.version} of ${each.subject}`;
-    throw new RegistryError('REFERENCE_EXISTS', `One or more references exist to the schema: ${why}`);
+    throw new RegistryError(
+      'REFERENCE_EXISTS',
+      `The schema is still in use: ${why}; delete the referring version first`,
+    );
   }
 }
 

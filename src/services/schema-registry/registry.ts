@@ -113,7 +113,8 @@ export class SchemaRegistry {
         (await this.#find(state, prepared, versions)) ?? (await this.#find(state, inherit(state, prepared), versions));
       if (found !== undefined) return found;
     }
-    throw existing.length === 0 ? subjectNotFound(subject) : new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
+    if (existing.length === 0) throw subjectNotFound(subject);
+    throw new RegistryError('SCHEMA_NOT_FOUND', `Schema not found in subject '${subject}'; register it first`);
   }
 
   /**
@@ -157,9 +158,10 @@ export class SchemaRegistry {
     const prepared = isImport ? given : numbered(inherit(state, given), version);
     if (!isImport && !request.force) {
       const reasons = await incompatibilities(this.parser(request), state, prepared, state.versions(subject));
-      const why = `Schema being registered is incompatible with an earlier schema for subject "${subject}"`;
+      // Kafka UI matches "incompatible with an earlier schema".
+      const why = `The schema is incompatible with an earlier schema of '${subject}'; change it, or the compatibility level`;
       if (reasons.length > 0) {
-        throw new RegistryError('INCOMPATIBLE_SCHEMA', `${why}, details: [${reasons.join(', ')}]`);
+        throw new RegistryError('INCOMPATIBLE_SCHEMA', `${why}: [${reasons.join(', ')}]`);
       }
     }
 
@@ -199,13 +201,16 @@ export class SchemaRegistry {
       return same ?? { ...prepared, guid, id: nextId(state, context, guid) };
     }
     const reject = (what: string) =>
-      new RegistryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with ${what} is not permitted.`);
+      new RegistryError(
+        'OPERATION_NOT_PERMITTED',
+        `Another schema already has ${what}; import this one with a different one, or into another context`,
+      );
     const withId = state.withId(context, id);
     if (await first(withId, (each) => !isSame(each) || (prepared.guid ?? each.guid) !== each.guid)) {
-      throw reject(`id ${id}`);
+      throw reject(`the ID ${id}`);
     }
     if (guid !== guidOf(prepared) && (await first(state.withGuid(guid), (each) => !isSame(each)))) {
-      throw reject(`GUID ${guid}`);
+      throw reject(`the GUID ${guid}`);
     }
     return withId[0] ?? { ...prepared, id, guid };
   }

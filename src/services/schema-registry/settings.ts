@@ -4,6 +4,7 @@
  */
 
 import type { JsonObject } from '../../common/collections/json-objects.ts';
+import { abridged } from '../../common/collections/wording.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
 import { checkUnreferenced, filtered, permanentDeletion, type Scan, subjectNotFound, tombstones } from './queries.ts';
@@ -37,7 +38,7 @@ function only(supported: unknown): Check {
 function checkedLevel(value: unknown): string {
   const level = typeof value === 'string' ? value.toUpperCase() : '';
   if (LEVELS.includes(level)) return level;
-  const why = `Invalid compatibility level. Valid values are ${LEVELS.join(', ')}`;
+  const why = `${abridged(String(JSON.stringify(value)))} is not a compatibility level; use one of ${LEVELS.join(', ')}`;
   throw new RegistryError('INVALID_COMPATIBILITY_LEVEL', why);
 }
 
@@ -77,7 +78,11 @@ export function modeIn(state: RegistryState, scope: string): string {
 
 export function checkWritable(state: RegistryState, scope: string): void {
   if (!modeIn(state, scope).startsWith('READONLY')) return;
-  throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${scope || null} is in read-only mode`);
+  const what = scope === '' ? 'the registry' : `'${scope}'`;
+  throw new RegistryError(
+    'OPERATION_NOT_PERMITTED',
+    `The mode of ${what} is ${modeIn(state, scope)}; set it to READWRITE to make changes`,
+  );
 }
 
 /**
@@ -89,16 +94,21 @@ export function configOf(state: RegistryState, scope: string, isInherited: boole
   if (isInherited || scope === '') return configIn(state, scope);
   const own = state.configs.get(scope);
   if (own !== undefined) return { compatibilityLevel: configIn(state, scope).compatibilityLevel, ...own };
+  // Setup scripts match "does not have subject-level compatibility configured" to decide whether to set a level.
   throw new RegistryError(
     'NO_SUBJECT_CONFIG',
-    `Subject '${scope}' does not have subject-level compatibility configured`,
+    `'${scope}' does not have subject-level compatibility configured; add defaultToGlobal=true to read the inherited level`,
   );
 }
 
 export function modeOf(state: RegistryState, scope: string, isInherited: boolean): string {
   const mode = isInherited || scope === '' ? modeIn(state, scope) : state.modes.get(scope);
   if (mode !== undefined) return mode;
-  throw new RegistryError('NO_SUBJECT_MODE', `Subject '${scope}' does not have subject-level mode configured`);
+  // Redpanda Connect's migrator matches "does not have subject-level mode configured".
+  throw new RegistryError(
+    'NO_SUBJECT_MODE',
+    `'${scope}' does not have subject-level mode configured; add defaultToGlobal=true to read the inherited mode`,
+  );
 }
 
 /**
@@ -146,13 +156,19 @@ export function* updateMode(
   if (given === undefined || given === null) return { records: modeDeletion(state, [scope]), result: undefined };
   const mode = typeof given === 'string' ? given.toUpperCase() : '';
   if (!MODES.includes(mode)) {
-    throw new RegistryError('INVALID_MODE', `Invalid mode. Valid values are ${MODES.join(', ')}`);
+    throw new RegistryError(
+      'INVALID_MODE',
+      `${abridged(JSON.stringify(given))} is not a mode; use one of ${MODES.join(', ')}`,
+    );
   }
   const beginsImport = mode === 'IMPORT' && modeIn(state, scope) !== 'IMPORT' && !isForced;
   const versions: SchemaVersion[] = [];
   for (const subject of beginsImport ? yield* filtered(state.subjects(), scopeMatcher(scope)) : []) {
     if (state.versions(subject).length > 0) {
-      throw new RegistryError('OPERATION_NOT_PERMITTED', 'Cannot import since found existing subjects; add force=true');
+      throw new RegistryError(
+        'OPERATION_NOT_PERMITTED',
+        `IMPORT mode needs an empty scope, but subject '${subject}' has schemas; delete them, or add force=true`,
+      );
     }
     for (const each of state.versions(subject, true)) versions.push(each);
     yield;

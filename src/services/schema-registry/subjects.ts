@@ -2,6 +2,7 @@
  * Subject names. `:.staging:orders-value` is a subject in the context `.staging`, which has its own ID space. Names
  * without such a prefix belong to the default context.
  */
+import { abridged } from '../../common/collections/wording.ts';
 import { RegistryError } from './errors.ts';
 
 export const DEFAULT_CONTEXT = '.';
@@ -54,6 +55,9 @@ export function checkSubject(subject: string): void {
   // Also reject an explicit prefix for the default context, because `:.:orders` and `orders` would be two names for the
   // same subject.
   if (isReserved || qualified(subject) !== subject || /\p{Cc}/u.test(subject)) {
-    throw new RegistryError('INVALID_SUBJECT', `The specified subject '${subject}' is not valid.`);
+    throw new RegistryError(
+      'INVALID_SUBJECT',
+      `'${abridged(subject)}' cannot be a subject; choose a name that is not empty or reserved, and has no control character or :.: prefix`,
+    );
   }
 }

@@ -96,8 +96,14 @@ describe('REST Proxy v2: topics and producing', () => {
   });
 
   test.each([
-    ['GET', '/topics/nothing', {}, 404, { error_code: 40_401, message: 'Topic not found.' }],
-    ['GET', '/topics/t/partitions/7', {}, 404, { error_code: 40_402, message: 'Partition not found.' }],
+    ['GET', '/topics/nothing', {}, 404, { error_code: 40_401, message: expect.stringContaining('no topic nothing') }],
+    [
+      'GET',
+      '/topics/t/partitions/7',
+      {},
+      404,
+      { error_code: 40_402, message: expect.stringContaining('no partition 7') },
+    ],
     ['POST', '/topics/t', json([]), 422, { error_code: 422 }],
     ['POST', '/topics/t', { type: BINARY_V2, body: { records: [{ value: 'no base64' }] } }, 422, { error_code: 422 }],
     ['POST', '/topics/t', json([{ value: 1, partition: -1 }]), 422, { error_code: 422 }],
@@ -113,7 +119,7 @@ describe('REST Proxy v2: topics and producing', () => {
       '/consumers/g/instances/i/records',
       {},
       404,
-      { error_code: 40_403, message: 'Consumer instance not found.' },
+      { error_code: 40_403, message: expect.stringContaining('no such consumer instance') },
     ],
   ])('%s %s %j is rejected with the expected REST Proxy error code', async (method, path, options, status, body) => {
     const http = await startHttp();

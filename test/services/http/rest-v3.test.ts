@@ -33,7 +33,7 @@ describe('REST Proxy v3', () => {
     }
     expect(await http.call('GET', '/v3/clusters/other/topics')).toMatchObject({
       status: 404,
-      body: { error_code: 404, message: 'Cluster other cannot be found.' },
+      body: { error_code: 404, message: expect.stringContaining('no cluster other') },
     });
   });
 
@@ -284,13 +284,16 @@ describe('REST Proxy v3: producing', () => {
   });
 
   test.each([
-    ['Empty batch.', []],
-    ['Too many entries in batch.', Array.from({ length: 11 }, (_, id) => ({ id: `${id}` }))],
-    ['Batch entry IDs are not distinct.', [{ id: 'a' }, { id: 'a' }]],
+    ['at least one record', []],
+    ['11 entries; send at most 10', Array.from({ length: 11 }, (_, id) => ({ id: `${id}` }))],
+    ['the same id', [{ id: 'a' }, { id: 'a' }]],
   ])('an invalid batch is rejected with "%s"', async (message, entries) => {
     const http = await startHttp();
     const response = await http.call('POST', `${await clusterOf(http)}/topics/t/records:batch`, { entries });
-    expect(response).toMatchObject({ status: 422, body: { error_code: 42_208, message } });
+    expect(response).toMatchObject({
+      status: 422,
+      body: { error_code: 42_208, message: expect.stringContaining(message) },
+    });
   });
 
   test('the response to a batch lists successful and failed records separately', async () => {

@@ -80,6 +80,23 @@ describe('subjects', () => {
     expect(await ask(route, body)).toEqual({ status, body: { error_code: errorCode, message: expect.any(String) } });
   });
 
+  test('error messages contain the words that Kafka UI, rpk, Redpanda Connect and setup scripts match', async () => {
+    const message = async (route: string, body?: unknown) => (await response(route, body)).message;
+    for (const each of [V1, V2]) await register('a', each);
+
+    expect(await message('POST /subjects/a/versions', avro(['other']))).toContain(
+      'incompatible with an earlier schema',
+    );
+    expect(await message('GET /subjects/b/versions')).toMatch(/Subject .* not found/);
+    expect(await message('GET /mode/a')).toContain('does not have subject-level mode configured');
+    expect(await message('GET /config/a')).toContain('does not have subject-level compatibility configured');
+
+    for (const route of ['DELETE /subjects/a/versions/2', 'DELETE /subjects/a']) {
+      await response(route);
+      expect(await message(route)).toContain('was soft deleted');
+    }
+  });
+
   test('schemas that differ only in property order are treated as identical when normalize is set', async () => {
     const one = jsonSchema({ type: 'string', title: 'A' });
     const other = jsonSchema({ title: 'A', type: 'string' });

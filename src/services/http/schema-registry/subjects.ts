@@ -46,7 +46,9 @@ export function subjectRoutes(routes: Routes): void {
 
     const versions = versionsOf(state, call.subjectIn(state), call.flag('deleted'));
     const [found] = await call.run(filtered(newestFirst(versions), matches, 1));
-    if (found === undefined) throw new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
+    if (found === undefined) {
+      throw new RegistryError('SCHEMA_NOT_FOUND', 'No version of the subject has these metadata properties');
+    }
     return call.shown(state, found);
   });
 

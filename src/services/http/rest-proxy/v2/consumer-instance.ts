@@ -65,7 +65,7 @@ export class ConsumerInstance {
   subscribe(topics: WantedTopics): Promise<void> {
     return this.#mutex.run(async () => {
       if (this.#reader !== undefined) {
-        throw illegal('Subscription to topics and manual assignment are mutually exclusive');
+        throw illegal('this consumer has assigned partitions; delete its subscription before you subscribe to topics');
       }
       this.#seekBack();
       await this.#member?.close();
@@ -86,7 +86,7 @@ export class ConsumerInstance {
   assign(partitions: readonly TopicPartition[]): Promise<void> {
     return this.#mutex.run(async () => {
       if (this.#member !== undefined) {
-        throw illegal('Subscription to topics and manual assignment are mutually exclusive');
+        throw illegal('this consumer subscribes to topics; delete its subscription before you assign partitions');
       }
 
       const { groupId, offsetReset } = this.settings;
@@ -239,13 +239,17 @@ export class ConsumerInstance {
   #poll(): Promise<ReadBatch[]> {
     if (this.#member !== undefined) return this.#member.poll();
     if (this.#reader !== undefined) return this.#reader.poll();
-    throw illegal('Consumer is not subscribed to any topics or assigned any partitions');
+    throw illegal('this consumer has nothing to read; POST to its subscription or assignments first');
   }
 
   #seek(offsets: readonly TopicPartitionOffset[]): void {
     const mine = new Set(this.assignment().map(partitionName));
     const foreign = offsets.find((each) => !mine.has(partitionName(each)));
-    if (foreign !== undefined) throw illegal(`No current assignment for partition ${partitionName(foreign)}`);
+    if (foreign !== undefined) {
+      throw illegal(
+        `cannot seek in ${partitionName(foreign)}, which this consumer does not own; assign it, or fetch records until the group does`,
+      );
+    }
     for (const each of offsets) {
       this.#member?.seek(each, each.offset);
       this.#reader?.seek(each, each.offset);

@@ -79,7 +79,7 @@ export class ConsumerInstances {
     if (this.#kept.has(key)) {
       throw new RestError(
         RestCode.CONSUMER_ALREADY_EXISTS,
-        'Consumer with specified consumer ID already exists in the group.',
+        `group ${settings.groupId} already has a consumer ${instanceId}; delete it, or choose another name`,
       );
     }
     const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
@@ -98,7 +98,12 @@ export class ConsumerInstances {
   find(wanted: InstanceLookup): ConsumerInstance {
     const key = keyOf(wanted);
     const kept = this.#kept.get(key);
-    if (kept === undefined) throw new RestError(RestCode.CONSUMER_INSTANCE_NOT_FOUND, 'Consumer instance not found.');
+    if (kept === undefined) {
+      throw new RestError(
+        RestCode.CONSUMER_INSTANCE_NOT_FOUND,
+        'this broker has no such consumer instance; it may have expired, so create it again',
+      );
+    }
     wanted.checkAddress(kept.address);
     kept.login = wanted.login;
     kept.endsMs = this.#idleEndMs();

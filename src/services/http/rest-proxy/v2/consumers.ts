@@ -180,8 +180,7 @@ function recordsRoute(app: FastifyInstance, { context, instanceOf, queued }: Rou
       const { format, requestTimeoutMs } = instance.settings;
       const { accept } = request.headers;
       if (accept?.includes('vnd.kafka.') && !accept.includes(`.${format}.`) && !accept.includes('kafka.v2')) {
-        const sentence =
-          'The requested embedded data format does not match the deserializer for this consumer instance';
+        const sentence = `this consumer has the format ${format}; send Accept: application/vnd.kafka.${format}.v2+json`;
         throw new RestError(RestCode.CONSUMER_FORMAT_MISMATCH, sentence);
       }
 

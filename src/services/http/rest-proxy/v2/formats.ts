@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../../client/messages.ts';
+import { abridged } from '../../../../common/collections/wording.ts';
 import type { IsKept } from '../../json/json-text.ts';
 import { type JsonValue, shownJson } from '../../json/json-values.ts';
 import { conversion } from '../../messages/message-texts.ts';
@@ -19,7 +20,12 @@ const CONTENT_TYPE = /^application\/vnd\.kafka\.(?:([a-z]+)\.)?v[12]\+json$|^app
 export function formatOf(contentType: string | undefined): Format {
   const bare = (contentType ?? '').split(';')[0]!.trim().toLowerCase();
   const match = CONTENT_TYPE.exec(bare);
-  if (match === null) throw new RestError(RestCode.UNSUPPORTED_MEDIA_TYPE, `HTTP 415 Unsupported Media Type: ${bare}`);
+  if (match === null) {
+    throw new RestError(
+      RestCode.UNSUPPORTED_MEDIA_TYPE,
+      `cannot read Content-Type ${abridged(bare)}; use application/vnd.kafka.json.v2+json or application/vnd.kafka.binary.v2+json`,
+    );
+  }
   return toFormat(match[1] ?? 'binary');
 }
 

@@ -102,14 +102,18 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
 async function topicNamed(client: LocalClient, topic: string): Promise<TopicMetadata> {
   return client.topicMetadata(topic, { allowAutoTopicCreation: false }).catch((failure: unknown) => {
     const error = restError(failure);
-    throw error.errorCode === RestCode.TOPIC_NOT_FOUND ? new RestError(error.errorCode, 'Topic not found.') : error;
+    throw error.errorCode === RestCode.TOPIC_NOT_FOUND
+      ? new RestError(error.errorCode, `there is no topic ${topic}`)
+      : error;
   });
 }
 
 async function partitionOf(client: LocalClient, { name: topic, partition }: TopicParams) {
   const { partitions } = await topicNamed(client, topic);
   const found = partitions.find(({ partitionIndex }) => String(partitionIndex) === partition);
-  if (found === undefined) throw new RestError(RestCode.PARTITION_NOT_FOUND, 'Partition not found.');
+  if (found === undefined) {
+    throw new RestError(RestCode.PARTITION_NOT_FOUND, `topic ${topic} has no partition ${partition}`);
+  }
   return found;
 }
 

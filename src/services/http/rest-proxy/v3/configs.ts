@@ -109,7 +109,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
     app.get<{ Params: Params }>(`${owner.route}/:config`, async (request) => {
       const { data } = await read(request);
       const found = data.find(({ name }: Json) => name === request.params.config);
-      if (found === undefined) throw new RestError(404, `Config ${request.params.config} cannot be found.`);
+      if (found === undefined) throw new RestError(404, `this resource has no config ${request.params.config}`);
       return found;
     });
     app.put<Change>(`${owner.route}/:config`, { schema: { body: change } }, async (request, reply) => {

@@ -143,7 +143,7 @@ function consumerResource(scope: Scope, groupId: string, { memberId, instanceId,
 
 function memberNamed(members: readonly Member[], consumer: string): Member {
   const found = members.find(({ memberId }) => memberId === consumer);
-  if (found === undefined) throw new RestError(404, `Consumer ${consumer} cannot be found.`);
+  if (found === undefined) throw new RestError(404, `the group has no member ${consumer}`);
   return found;
 }
 

@@ -82,10 +82,14 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
     const { client, clusterId } = await Scope.of(context, request);
     const target = { client, clusterId, topic: request.params.topic };
     const entries = request.body?.entries;
-    if (!Array.isArray(entries) || entries.length === 0) throw new RestError(BATCH_ERROR, 'Empty batch.');
-    if (entries.length > MAX_BATCH_ENTRIES) throw new RestError(BATCH_ERROR, 'Too many entries in batch.');
+    if (!Array.isArray(entries) || entries.length === 0) {
+      throw new RestError(BATCH_ERROR, 'entries must be an array of at least one record');
+    }
+    if (entries.length > MAX_BATCH_ENTRIES) {
+      throw new RestError(BATCH_ERROR, `the batch has ${entries.length} entries; send at most ${MAX_BATCH_ENTRIES}`);
+    }
     if (new Set(entries.map(idOf)).size < entries.length) {
-      throw new RestError(BATCH_ERROR, 'Batch entry IDs are not distinct.');
+      throw new RestError(BATCH_ERROR, 'two entries have the same id; give each its own');
     }
     const reports = await holdingShare(request, context, async () =>
       produce(target, await mapInSlices(entries, parsed, context.timeBudget)),

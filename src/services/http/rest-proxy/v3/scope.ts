@@ -39,9 +39,11 @@ export class Scope {
     const { cluster = scope.clusterId, broker } = request.params as Partial<
       ClusterParams & { readonly broker: string }
     >;
-    if (!sameClusterId(cluster ?? '', scope.clusterId)) throw new RestError(404, `Cluster ${cluster} cannot be found.`);
+    if (!sameClusterId(cluster ?? '', scope.clusterId)) {
+      throw new RestError(404, `there is no cluster ${cluster} here; GET /v3/clusters shows this cluster's ID`);
+    }
     if (broker !== undefined && !metadata.brokers.some(({ nodeId }) => String(nodeId) === broker)) {
-      throw new RestError(404, `Broker ${broker} cannot be found.`);
+      throw new RestError(404, `the cluster has no live broker ${broker}`);
     }
     return scope;
   }

@@ -105,7 +105,9 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     const scope = await Scope.of(context, request);
     const partition = await partitionNamed(scope.client, request.params);
     const broker = partition.replicaNodes.find((id) => String(id) === request.params.broker);
-    if (broker === undefined) throw new RestError(404, `Replica ${request.params.broker} cannot be found.`);
+    if (broker === undefined) {
+      throw new RestError(404, `broker ${request.params.broker} has no replica of this partition`);
+    }
     return replicaResource(scope, request.params.topic, partition, broker);
   });
 }
@@ -117,7 +119,7 @@ function topicNamed(client: LocalClient, topic: string): Promise<TopicMetadata> 
 async function partitionNamed(client: LocalClient, { topic, partition }: PartitionParams): Promise<Partition> {
   const { partitions } = await topicNamed(client, topic);
   const found = partitions.find(({ partitionIndex }) => String(partitionIndex) === partition);
-  if (found === undefined) throw new RestError(404, `Partition ${partition} of topic ${topic} cannot be found.`);
+  if (found === undefined) throw new RestError(404, `topic ${topic} has no partition ${partition}`);
   return found;
 }
 

@@ -99,7 +99,7 @@ function rejectUnknown(name: string, level: Level): void {
   if (level === 'topic') {
     rejectUnknownTopicConfigs({ [name]: '' });
   } else if ((findBrokerKey(name) ?? findThrottleKey(name) ?? listenerBaseName(name) ?? null) === null) {
-    throw new KafkaError('INVALID_CONFIG', `Unknown broker config name: ${name}.${didYouMean(name, brokerKeyNames())}`);
+    throw new KafkaError('INVALID_CONFIG', `Brokers have no config '${name}'.${didYouMean(name, brokerKeyNames())}`);
   }
 }
 

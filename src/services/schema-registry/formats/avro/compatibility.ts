@@ -78,7 +78,7 @@ function compareFields(types: Types, reader: RecordType, writer: RecordType): In
       problems.push(problem('NAME_MISMATCH', `/fields/${at}`, why));
     } else if (written !== undefined) problems.push(...types.of(type, written.type, `/fields/${at}/type`));
     else if (!json.has('default')) {
-      const why = `The field ${name} of {reader} has no default value and is missing in {writer}`;
+      const why = `The field ${name} needs a default in {reader}, because {writer} lacks it`;
       problems.push(problem('READER_FIELD_MISSING_DEFAULT_VALUE', `/fields/${at}`, why));
     }
   }
