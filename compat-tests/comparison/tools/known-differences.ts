@@ -35,9 +35,20 @@ export const knownDifferences: KnownDifference[] = [
   sentence(
     /kafka-console-producer --topic (configured|by-default)/,
     'The request included a message larger than the max message size the server will accept.',
-    'The record batch size in the append to <…> bytes which exceeds the maximum configured value of <…>.',
+    'a batch for <…> bytes, but max.message.bytes is <…>; send less at once, or raise the limit',
     'Kafka only logs the numbers; Samsa returns them.',
   ),
+  {
+    command: /kafka-share-groups .*--delete-offsets/,
+    samsa: (block) =>
+      block.map((line) =>
+        line
+          .replace('The group is not empty.', 'share group crew still has members; stop them first')
+          .replace('There is no offset information to delete.', 'the group has no offsets in topic jobs')
+          .replace('This server does not host this topic-partition.', 'there is no topic missing'),
+      ),
+    why: 'The tool prints these error messages without their exceptions.',
+  },
   {
     command: /--group readers --describe --all/,
     samsa: (block) => block.map(withoutAssignmentInterval),

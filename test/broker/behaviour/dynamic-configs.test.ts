@@ -195,7 +195,7 @@ describe('broker configs', () => {
     ]);
     expect(await alter(client, BROKER, '2', ['log.cleaner.threads', SET, '2'])).toEqual([
       INVALID_REQUEST,
-      'Unexpected broker id, expected 1, but received 2',
+      expect.stringMatching(/node 1; .* node 2/),
     ]);
   });
 

@@ -134,7 +134,7 @@ it('error and status messages that list many topics are short enough to fit in t
 it('group configs override broker configs', async () => {
   const { client, join } = await start({ 'group.streams.rack.aware.assignment.tags': 'zone' });
   const missingTags = async (version = 1) => (await join(version)).status?.find(({ statusCode }) => statusCode === 6);
-  expect((await missingTags())?.statusDetail).toContain('[zone]');
+  expect((await missingTags())?.statusDetail).toContain('client.tag.zone');
   expect(await missingTags(0)).toBeUndefined();
   const configs = [
     { name: 'streams.rack.aware.assignment.tags', value: 'row, shelf' },
@@ -142,7 +142,7 @@ it('group configs override broker configs', async () => {
   ];
   const resources = [{ resourceType: ConfigResourceType.GROUP, resourceName: 'g', configs }];
   await client.request(api.incrementalAlterConfigs, 1, { resources });
-  expect((await missingTags())?.statusDetail).toContain('[row, shelf]');
+  expect((await missingTags())?.statusDetail).toContain('client.tag.row, client.tag.shelf');
   expect(await join()).toMatchObject({ taskOffsetIntervalMs: 20_000, acceptableRecoveryLag: 10_000 });
 });
 

@@ -226,7 +226,9 @@ describe('compatibility levels', () => {
   test('a subject can have its own compatibility level, and incompatibility messages name the offending field', async () => {
     await register('a', V1);
     const check = () => response('POST /compatibility/subjects/a/versions/1?verbose=true', avro(['id', 'note']));
-    expect((await check()).messages[0]).toMatch(/READER_FIELD_MISSING_DEFAULT_VALUE.*note of the new schema/);
+    expect((await check()).messages[0]).toMatch(
+      /READER_FIELD_MISSING_DEFAULT_VALUE.*note needs a default in the new schema/,
+    );
     await response('PUT /config/a', { compatibility: 'forward' });
     expect(await check()).toEqual({ is_compatible: true, messages: [] });
     expect(await response('GET /config')).toEqual({ compatibilityLevel: 'BACKWARD' });

@@ -4,8 +4,8 @@ import { test } from 'vitest';
 import type { Hidden } from '../../../harness/java/toolbox.ts';
 import { file, run } from '../transcripts.ts';
 
-const isTooLarge = /larger than the max message size|exceeds the maximum configured value/;
-const tooLarge = [/(?<=append to ).*(?= bytes)/g, /(?<=configured value of )\d+/g];
+const isTooLarge = /larger than the max message size|but max\.message\.bytes is/;
+const tooLarge = [/(?<=a batch for ).*(?= bytes)/g, /(?<=max\.message\.bytes is )\d+/g];
 
 export function configScenarios(): void {
   test('kafka-configs: topics', async () => {

@@ -46,7 +46,7 @@ describe('group records written by Apache Kafka', () => {
     const fixture = await onKafkasDirectory();
     await expect(fixture.describe('modern-group')).rejects.toMatchObject({
       error: 'GROUP_ID_NOT_FOUND',
-      message: 'Group modern-group is not a classic group.',
+      message: expect.stringMatching(/modern-group has the type consumer.* classic/),
     });
     expect(await fixture.commit({ 'orders-0': 5 }, { groupId: 'modern-group' })).toEqual({ 'orders-0': 'NONE' });
     expect(await fixture.list({ types: ['Consumer'] })).toHaveLength(1);

@@ -241,7 +241,7 @@ describe('a streams group', () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ store: 2 });
-    const status = [{ statusCode: 1, statusDetail: 'Source topics orders are missing.' }];
+    const status = [{ statusCode: 1, statusDetail: expect.stringMatching(/^create .*: orders$/) }];
     expect(await group.beat('a', 2)).toMatchObject({ tasks: '', status, heartbeatIntervalMs: 5000 });
     expect(await group.describe()).toMatchObject({ groupState: 'NotReady' });
     expect(await fixture.list({ states: ['NotReady'] })).toMatchObject([{ groupType: 'streams' }]);
