@@ -109,9 +109,9 @@ async function remove(session: Session, options: Options): Promise<void> {
   for await (const [id, group] of selectedGroups(session.cluster, options)) {
     const failed = `\nError: Deletion of some consumer groups failed:\n* Group '${id}': ${ERRORS}`;
     if (group === undefined) print(session, `${failed}.${EXCEPTIONS.GROUP_ID_NOT_FOUND}`);
-    else if (group.members.length > 0)
+    else if (group.members.length > 0) {
       print(session, `${failed}.GroupNotEmptyException: It is not empty; stop its consumers first.`);
-    else {
+    } else {
       await deleteGroup(session.cluster, id);
       print(session, `Deletion of requested consumer groups ('${id}') was successful.`);
     }

@@ -24,7 +24,7 @@ export const describeTransactions = handler({
   }),
 });
 
-/** Describes one transaction, omitting any topics that the client is not authorized to describe. */
+/** Describes one transaction, omitting the topics for which the client lacks DESCRIBE. */
 async function describe(transactionalId: string, context: RequestContext, broker: BrokerContext) {
   try {
     checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, transactionalId);

@@ -29,7 +29,7 @@ interface ProducerStamp extends ProducerIdentity {
  * unknown is retried with the same sequence number.
  */
 export class IdempotentProducer {
-  /** The producer's transactional ID, or null if the producer is not transactional. */
+  /** Null for a producer without transactions. */
   readonly transactionalId: string | null;
   #identity: ProducerIdentity;
   readonly #sequences = new Map<string, number>();

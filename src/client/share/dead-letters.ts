@@ -48,7 +48,7 @@ const MAX_SCAN_MS = 5000;
  */
 const RESOLVED_TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': 1024 * 1024, 'segment.ms': 3_600_000 };
 /**
- * The errors that a transaction fails with when its producer has been fenced by another producer with the same
+ * The errors that a transaction fails with once its producer is fenced by a newer one that has the same
  * transactional ID.
  */
 const FENCED = ['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH', 'INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE'];

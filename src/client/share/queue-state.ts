@@ -79,7 +79,7 @@ export interface QueueState extends QueueCounts {
   readonly deliveredOften: readonly RetryingMessage[];
 }
 
-/** Describes a queue. Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group. */
+/** Describes a queue. Rejects with GROUP_ID_NOT_FOUND unless the ID belongs to a share group. */
 export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);

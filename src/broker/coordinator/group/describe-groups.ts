@@ -40,7 +40,7 @@ function passes(filter: ReadonlySet<string>, value: string): boolean {
   return filter.size === 0 || filter.has(value.toLowerCase());
 }
 
-/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a classic group */
+/** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a classic group */
 export function describeGroup(state: GroupState, groupId: string, committed: Offset): DescribedGroup {
   const group = state.groups.get(groupId, committed);
   if (group?.type === 'classic') return describedGroup(state.classic.peek(groupId, group.metadata));

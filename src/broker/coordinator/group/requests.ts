@@ -97,7 +97,7 @@ export interface LeavingMember {
 
 export interface OffsetToCommit extends TopicIdPartition {
   readonly offset: number;
-  /** The leader epoch of the last consumed record, or −1 if the client sent none. */
+  /** The leader epoch that the consumer saw at this position, or −1 if it sent none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
 }

@@ -9,7 +9,7 @@ export type DescribedConsumerGroup = ReturnType<typeof describeConsumerGroup>;
 
 const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const;
 
-/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a consumer group */
+/** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a consumer group */
 export function describeConsumerGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = state.consumerGroup(groupId, committed);
   if (group === undefined) throw state.notFound(groupId, 'consumer', committed);

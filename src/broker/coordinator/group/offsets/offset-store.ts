@@ -7,7 +7,7 @@ import type { OffsetCommitRecord } from '../group-records.ts';
 /** A group's position in a partition. */
 export interface CommittedOffset {
   readonly offset: number;
-  /** The leader epoch of the last consumed record, or −1 if the client sent none. */
+  /** The leader epoch that the consumer saw at this position, or −1 if it sent none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
   readonly commitTimestampMs: number;

@@ -2,7 +2,7 @@ import type { Offset } from '../../runtime/timeline.ts';
 import type { GroupState } from '../group-state.ts';
 import { ShareGroup } from './share-group.ts';
 
-/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a share group */
+/** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a share group */
 export function existingShareGroup(state: GroupState, groupId: string, at?: Offset): ShareGroup {
   const group = state.groups.get(groupId, at);
   if (group instanceof ShareGroup) return group;

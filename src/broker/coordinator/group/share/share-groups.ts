@@ -216,7 +216,7 @@ type DescribedShareGroup = ReturnType<typeof describeShareGroup>;
 
 /**
  * Describes the group from committed state.
- * @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a share group
+ * @throws GROUP_ID_NOT_FOUND unless the ID belongs to a share group
  */
 function describeShareGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = existingShareGroup(state, groupId, committed);

@@ -10,7 +10,7 @@ import { bySubtopologyId, type InternalTopic, type Subtopology, type Topology, w
 
 export type DescribedStreamsGroup = ReturnType<typeof describeStreamsGroup>;
 
-/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a streams group */
+/** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a streams group */
 export function describeStreamsGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = state.streamsGroup(groupId, committed);
   if (group === undefined) throw state.notFound(groupId, 'streams', committed);
