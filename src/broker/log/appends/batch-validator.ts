@@ -108,7 +108,7 @@ function checkClientBatch(batch: BatchView, name: string): void {
   if (count <= 0) throw invalid(`a batch for ${name} declares ${count} records; it needs at least one`);
   if (count !== lastOffsetDelta + 1) {
     throw invalid(
-      `a batch for ${name} has ${count} records, so its last offset delta must be ${count - 1}, not ${lastOffsetDelta}: ${WRONG_OFFSETS}`,
+      `${WRONG_OFFSETS}: a batch for ${name} has ${count} records, so its last offset delta must be ${count - 1}, not ${lastOffsetDelta}`,
     );
   }
   if (batch.isControl) throw invalid(`a batch for ${name} has the control flag, which only brokers may set`);

@@ -119,6 +119,6 @@ function timestampFault(batch: BatchView, { timestamp: sent }: RecordCursor, rul
 
 /** The error for a record whose offset is out of sequence. Consumers and compaction rely on consecutive offsets. */
 function outOfOrder({ offsetDelta, index }: RecordCursor, { name }: RecordRules): InvalidRecordError {
-  const message = `a record for ${name} has offset delta ${offsetDelta} instead of ${index}: ${WRONG_OFFSETS}`;
+  const message = `${WRONG_OFFSETS}: a record for ${name} has offset delta ${offsetDelta} instead of ${index}`;
   return new InvalidRecordError('INVALID_RECORD', [{ batchIndex: index, message }]);
 }
