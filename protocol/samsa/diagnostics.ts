@@ -210,3 +210,6 @@ export function mergeClients(clients: readonly ConnectedClient[]): ConnectedClie
   }
   return [...merged].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, client]) => client);
 }
+
+/** Starts each message about a batch whose records are misnumbered. Diagnostics look for it in Produce responses. */
+export const WRONG_OFFSETS = 'the client numbered the records incorrectly';

@@ -1,8 +1,5 @@
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 
-/** Part of each message about a batch whose records are misnumbered. Diagnostics look for it in Produce responses. */
-export const WRONG_OFFSETS = 'the client numbered the records incorrectly';
-
 /** A rejected record and the reason, for the Produce response (KIP-467). */
 export interface RecordError {
   readonly batchIndex: number;

@@ -2,11 +2,13 @@
  * Validates the records of a client batch: the per-record part of Kafka's `LogValidator`. Also rejects offsets and
  * sizes that Kafka accepts but that would mislead consumers (ADR 0032).
  */
+
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { NO_TIMESTAMP } from '../../../../protocol/records/record.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
+import { WRONG_OFFSETS } from '../../../../protocol/samsa/diagnostics.ts';
 import type { LogConfig } from '../log-config.ts';
-import { InvalidRecordError, type RecordError, WRONG_OFFSETS } from './invalid-record-error.ts';
+import { InvalidRecordError, type RecordError } from './invalid-record-error.ts';
 import { SCHEDULE_HEADER_KEYS } from './scheduled-records.ts';
 
 export interface RecordRules {
