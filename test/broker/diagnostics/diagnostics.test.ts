@@ -550,7 +550,11 @@ describe('a failed request', () => {
     }));
     await client.request(apis.createTopics, 7, { topics });
     expect(await broker.diagnostics.findings()).toMatchObject([
-      { status: 'warning', topics: ['wide'], text: expect.stringMatching(/INVALID_REPLICATION_FACTOR.*only 1 broker/) },
+      {
+        status: 'warning',
+        topics: ['wide'],
+        text: expect.stringMatching(/INVALID_REPLICATION_FACTOR.*but only 1 can/),
+      },
     ]);
   });
 
