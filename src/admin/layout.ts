@@ -4,7 +4,7 @@ import { comparePartitions, partitionName } from '../../protocol/topic-partition
 import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir, sizesIn } from '../client/resources/log-dirs.ts';
-import { nextTurn, sleep } from '../common/async/sleep.ts';
+import { nextIteration, sleep } from '../common/async/sleep.ts';
 import type { Layout, Plan, Search } from './balancer/layout.ts';
 import { excludedBrokers } from './excluded-brokers.ts';
 import { describeBrokers } from './health/cluster-health.ts';
@@ -101,7 +101,7 @@ export async function planned({ ports: { clock } }: Cluster, search: Search): Pr
     const step = search.next();
     if (step.done === true) return step.value;
     if (clock.monotonic() < endMs) continue;
-    await nextTurn(clock);
+    await nextIteration(clock);
     endMs = clock.monotonic() + SLICE_MS;
   }
 }

@@ -1,5 +1,5 @@
 /** Runs the application with one fault, supervises its recovery, and collects the evidence. */
-import { nextTurn, sleep } from '../common/async/sleep.ts';
+import { nextIteration, sleep } from '../common/async/sleep.ts';
 import { INJECT } from './faults/faults.ts';
 import type { Trial } from './faults/plan.ts';
 import { NOT_REACHED } from './faults/steps.ts';
@@ -225,7 +225,7 @@ class Recovery {
     for (;;) {
       const step = steps.next();
       if (step.done) return step.value;
-      await nextTurn(this.#run.setup.clock);
+      await nextIteration(this.#run.setup.clock);
     }
   }
 }

@@ -7,7 +7,7 @@ import { FIND_COORDINATOR } from '../../protocol/schema/10-find-coordinator.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../common/async/retry.ts';
-import { nextTurn } from '../common/async/sleep.ts';
+import { nextIteration } from '../common/async/sleep.ts';
 import { someOf } from '../common/collections/wording.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
@@ -429,7 +429,7 @@ function isWrongBroker(failure: unknown): boolean {
 
 /** A client in a broker process may get responses without any I/O, so a series of requests would never yield. */
 export async function yieldInBroker({ ports }: Cluster): Promise<void> {
-  if (ports.timeBudget !== undefined) await nextTurn(ports.clock);
+  if (ports.timeBudget !== undefined) await nextIteration(ports.clock);
 }
 
 /** Thrown when a topic does not exist and will not be created automatically, so that there is no point in retrying. */

@@ -227,7 +227,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   }
 
   async #wipe(): Promise<void> {
-    // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
+    // Create the topics in the same event loop iteration as the reset, before another client can auto-create them with a
     // different partition count.
     const { broker, client, initOptions } = this.#launched;
     const [gone] = await Promise.all([

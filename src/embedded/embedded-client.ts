@@ -23,7 +23,7 @@ import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/conne
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
-import { nextTurn, sleep, waitAtMost } from '../common/async/sleep.ts';
+import { nextIteration, sleep, waitAtMost } from '../common/async/sleep.ts';
 import { withRunnableCommands } from '../common/collections/advice.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
@@ -488,8 +488,8 @@ export abstract class EmbeddedClient {
         await Promise.race([changed.raised, isOver]);
         timers[1].cancel();
 
-        // Run the callback at most once per event loop turn.
-        await Promise.race([nextTurn(this.wallClock), isOver]);
+        // Run the callback at most once per event loop iteration.
+        await Promise.race([nextIteration(this.wallClock), isOver]);
       }
     } catch (thrown) {
       if (thrown === failure) await this.#explain(thrown);

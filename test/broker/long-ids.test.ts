@@ -39,9 +39,9 @@ it.each([
   }),
 );
 
-it('the persister sends at most 1,000 calls per turn', () => {
+it('the persister sends at most 1,000 calls per event loop iteration', () => {
   const turns: (() => void)[] = [];
-  const clock = { monotonic: () => 0, nextTurn: (turn: () => void) => turns.push(turn), after: () => ({}) };
+  const clock = { monotonic: () => 0, nextIteration: (turn: () => void) => turns.push(turn), after: () => ({}) };
   const topicsByName = new Map([['__share_group_state', { partitions: new Map([[0, { leader: 1 }]]) }]]);
   const send = vi.fn(() => new Promise<never>(() => {}));
   const persister = new ClusterPersister({

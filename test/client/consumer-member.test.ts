@@ -12,7 +12,7 @@ import { systemRandom } from '../../src/common/platform/random.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { type Before, watchedClient } from '../support/watched-client.ts';
-import { FastClock, member, newcomer, nextTurn, read } from './group-consumers.ts';
+import { FastClock, member, newcomer, nextIteration, read } from './group-consumers.ts';
 
 const HEARTBEAT = 'ConsumerGroupHeartbeatRequest';
 const TOPICS = ['t'];
@@ -168,7 +168,7 @@ test('close() leaves no group member or timer behind, even if it is called while
   response(undefined);
   await expect.poll(() => clock.waiting.size).toBe(0);
   expect((await findGroup(cluster, 'g')).members).toEqual([]);
-  await nextTurn();
+  await nextIteration();
   expect(clock.waiting.size).toBe(0);
   cluster.close();
 });

@@ -8,7 +8,7 @@ import { Producer } from '../../src/client/produce/producer.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
-import { FastClock, member, newcomer, nextTurn, ONLY, PROTOCOLS, read } from './group-consumers.ts';
+import { FastClock, member, newcomer, nextIteration, ONLY, PROTOCOLS, read } from './group-consumers.ts';
 
 test.each(PROTOCOLS)('%s: a consumer closed during a rebalance leaves the group immediately', async (protocol) => {
   const { port } = await startTestBroker(ONLY[protocol]);
@@ -203,7 +203,7 @@ test.each(PROTOCOLS)('%s: heartbeats stop when the client is closed without clos
   const { cluster, clock } = await member(protocol, () => undefined);
   cluster.close();
   await expect.poll(() => clock.waiting.size).toBe(0);
-  await nextTurn();
+  await nextIteration();
   expect(clock.waiting.size).toBe(0);
 });
 
@@ -225,7 +225,7 @@ test('classic: no further heartbeat is sent if close() is called while one is in
   cluster.close();
   lookups = 0;
   response!(undefined);
-  await nextTurn();
+  await nextIteration();
   expect([beats, lookups, after.mock.calls.length]).toEqual([1, 0, 0]);
 });
 
@@ -271,7 +271,7 @@ test.each(PROTOCOLS)('%s: a failed join is reported by the next poll', async (pr
   expect(await consumer.poll()).toEqual([]);
   await eventually(() => expect(response).toBeDefined());
   response!(refused);
-  await nextTurn();
+  await nextIteration();
   await expect(read(consumer)).rejects.toThrow(expect.objectContaining({ error: 'GROUP_AUTHORIZATION_FAILED' }));
   expect(await read(consumer)).toHaveLength(1);
   await consumer.close();
@@ -283,7 +283,7 @@ test('classic: close() during a join leaves no heartbeat timer running', async (
   const { consumer, cluster, clock } = await newcomer('classic', (request) => {
     if (request === 'LeaveGroupRequest') {
       response!(undefined);
-      return nextTurn().then(() => undefined);
+      return nextIteration().then(() => undefined);
     }
     if (request !== 'OffsetFetchRequest') return undefined;
     return new Promise((resolve) => {

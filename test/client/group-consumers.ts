@@ -73,5 +73,5 @@ export async function member(protocol: Protocol, before: Before) {
   return made;
 }
 
-/** Waits one event loop turn, so that all ready callbacks have run. */
-export const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
+/** Waits one event loop iteration, so that all ready callbacks have run. */
+export const nextIteration = () => new Promise((resolve) => setImmediate(resolve));

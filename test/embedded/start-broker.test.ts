@@ -13,7 +13,7 @@ import * as api from '../support/apis.ts';
 import { fetch, findCoordinator, metadata, offsetCommit, offsetFetch } from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
-import { turnsOfTheLoop } from '../support/turns.ts';
+import { loopIterations } from '../support/turns.ts';
 
 async function started(options?: StartBrokerOptions): Promise<EmbeddedBroker> {
   const broker = await startBroker(options);
@@ -464,7 +464,7 @@ describe('embedded broker', () => {
     const broker = await started();
     await expect(broker.waitFor(() => new Promise(() => {}), { timeout: 20 })).rejects.toThrow('within 20 ms');
     let asked = 0;
-    const turns = turnsOfTheLoop();
+    const turns = loopIterations();
     const writing = broker.waitFor(() => {
       asked++;
       void broker.produce('t', { value: 'a' });

@@ -5,7 +5,7 @@ import { type EmbeddedBroker, startBroker, startCluster } from '../../src/index.
 import { linesLogger } from '../support/lines-logger.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
-import { turnsOfTheLoop } from '../support/turns.ts';
+import { loopIterations } from '../support/turns.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
@@ -49,7 +49,7 @@ describe('the broker clock', () => {
     expect(fired).toEqual([500, 1_500, 2_500]);
   });
 
-  test('advancing the clock by a month takes only a few thousand event loop turns, even with a one-second timer', async () => {
+  test('advancing the clock by a month takes only a few thousand event loop iterations, even with a one-second timer', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const startMs = clock.monotonic();
     let fired = 0;
@@ -111,7 +111,7 @@ describe('the broker clock', () => {
     expect([await firedWith(0), await firedWith(2)]).toEqual([[50], [50]]);
   });
 
-  test('advancing the clock by a week runs all tasks that become due, and needs only a small number of event loop turns', async () => {
+  test('advancing the clock by a week runs all tasks that become due, and needs only a small number of event loop iterations', async () => {
     const warnings: unknown[] = [];
     const note = (...about: unknown[]): void => void warnings.push(about);
     const quiet = (): void => {};
@@ -121,9 +121,9 @@ describe('the broker clock', () => {
     await broker.produce('t', { value: 'a' });
     const transaction = broker.transaction(async (open) => {
       await open.send('t', { value: 'never committed' });
-      const turns = turnsOfTheLoop();
+      const turns = loopIterations();
       await broker.clock.advance(8 * DAY_MS);
-      // Running every heartbeat and checkpoint that is due during the week would take 10,000 event loop turns.
+      // Running every heartbeat and checkpoint that is due during the week would take 10,000 event loop iterations.
       expect(turns()).toBeLessThan(1_000);
       expect(await broker.records('t')).toEqual([]);
     });

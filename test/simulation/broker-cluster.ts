@@ -101,7 +101,7 @@ export class BrokerCluster extends World {
     this.#nodes.delete(machine);
     broker.stop().then(
       () =>
-        this.time.nextTurn(() => {
+        this.time.nextIteration(() => {
           machine.kill();
           this.startLater(machine);
         }),

@@ -35,7 +35,7 @@ export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> 
     }
     // Occasionally crash the controller, to detect whether it responded before the topic was committed.
     const machine = world.controller?.machine;
-    if (!isCalm && machine !== undefined && world.chance(0.2)) world.time.nextTurn(() => world.crash(machine));
+    if (!isCalm && machine !== undefined && world.chance(0.2)) world.time.nextIteration(() => world.crash(machine));
   };
   let names = 0;
   world.repeat([50, 1000], () => void createTopic(`topic-${names++}`).catch((failure) => world.fail(failure)));

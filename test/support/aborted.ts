@@ -6,7 +6,7 @@ export async function abortedBetween(log: TieredLog, from: number, to: number): 
   const found: AbortedTransaction[] = [];
   await log.collectAborted(from, to, {
     add: (index, entry) => found.push(index.at(entry)) > 0,
-    inTurn: async (step) => step(),
+    withinBudget: async (step) => step(),
   });
   return found;
 }

@@ -82,9 +82,9 @@ export class QuorumNode {
     const dispatcher = new Dispatcher(controllerHandlers, served, new RequestStats(ports.clock), () => ANONYMOUS);
     this.#server = new SocketServer({
       listeners: [{ name: LISTENER, host, port, securityProtocol: 'PLAINTEXT' }],
-      handler: (frame, connection, turn) => {
+      handler: (frame, connection, slot) => {
         if (!this.#isRunning) throw new Error('this controller is down');
-        return dispatcher.dispatch(frame, connection, turn);
+        return dispatcher.dispatch(frame, connection, slot);
       },
       limits: defaultNetLimits,
       clock: ports.clock,

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../src/common/platform/clock.ts';
-import { nextTurn, setImmediate } from '../../src/common/platform/real-time.ts';
+import { nextIteration, setImmediate } from '../../src/common/platform/real-time.ts';
 
 interface SimulatedTimer {
   readonly dueMs: number;
@@ -9,7 +9,7 @@ interface SimulatedTimer {
 
 /**
  * A clock that moves only when `advance` is called. Timers fire in order of due time, and timers with the same due time
- * fire in creation order. Event loop turns are real but take no simulated time.
+ * fire in creation order. Event loop iterations are real but take no simulated time.
  */
 export class SimulatedClock implements Clock {
   readonly #startMs: number;
@@ -40,7 +40,7 @@ export class SimulatedClock implements Clock {
     return { cancel: () => void this.#timers.delete(timer) };
   }
 
-  nextTurn(callback: () => void): void {
+  nextIteration(callback: () => void): void {
     setImmediate(callback);
   }
 
@@ -51,10 +51,10 @@ export class SimulatedClock implements Clock {
       this.#timers.delete(next);
       this.#elapsedMs = Math.max(this.#elapsedMs, next.dueMs);
       next.callback();
-      await nextTurn();
+      await nextIteration();
     }
     this.#elapsedMs = targetMs;
-    await nextTurn();
+    await nextIteration();
   }
 
   #next(): SimulatedTimer | undefined {

@@ -1,5 +1,5 @@
 /** Starts counting event loop iterations. The returned function stops counting and returns the count. */
-export function turnsOfTheLoop(): () => number {
+export function loopIterations(): () => number {
   let turns = 0;
   let isCounting = true;
   const count = (): void => {

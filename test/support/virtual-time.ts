@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../src/common/platform/clock.ts';
-import { nextTurn } from '../../src/common/platform/real-time.ts';
+import { nextIteration } from '../../src/common/platform/real-time.ts';
 
 interface Event {
   /** The time at which the event is due, in milliseconds since the start of the simulation. */
@@ -49,7 +49,7 @@ export class VirtualTime implements Clock {
     };
   }
 
-  nextTurn(run: () => void): void {
+  nextIteration(run: () => void): void {
     this.after(0, run);
   }
 
@@ -66,7 +66,7 @@ export class VirtualTime implements Clock {
     const endMs = this.#elapsedMs + withinMs;
     let atOnce = 0;
     // Let previously started promise chains settle first.
-    await nextTurn();
+    await nextIteration();
     while (!isTrue()) {
       const event = this.#heap[0];
       if (event === undefined || event.atMs > endMs) {
@@ -82,7 +82,7 @@ export class VirtualTime implements Clock {
       this.#elapsedMs = event.atMs;
       this.#events++;
       event.run();
-      await nextTurn();
+      await nextIteration();
     }
     return true;
   }

@@ -29,7 +29,7 @@ function stopped(command: string, onSamsa: Outcome = 'intact', onKafka = onSamsa
 }
 
 /** A drill that runs other drills in turn. */
-function inTurn(...drills: Drill[]): Drill {
+function inSequence(...drills: Drill[]): Drill {
   return async (site) => {
     for (const drill of drills) await drill(site);
   };
@@ -85,7 +85,7 @@ const oneNode: Drills = {
     await site.expect('intact');
   },
   'a segment in the middle is deleted': middleDeleted,
-  'a partition directory is removed': inTurn(stopped('rm -r "$LOG"', 'offline', 'empty'), accept('empty')),
+  'a partition directory is removed': inSequence(stopped('rm -r "$LOG"', 'offline', 'empty'), accept('empty')),
   async 'the files of a partition are removed'(site) {
     await site.stopped('rm "$LOG"/*');
     await site.follow('cluster accept-loss');
@@ -126,8 +126,8 @@ const oneNode: Drills = {
   ),
   'stray files are left': stopped('touch notes.txt .DS_Store backup.tar.gz "$LOG"/notes.txt "$LOG"/.DS_Store'),
   'a segment is copied beside itself': stopped('for file in "$LOG"/*0000000.log; do cp "$file" "$file.bak"; done'),
-  'there is a lost+found': inTurn(stopped('mkdir lost+found', 'intact', 'down'), stopped('rmdir lost+found')),
-  'a partition is copied to .bak': inTurn(
+  'there is a lost+found': inSequence(stopped('mkdir lost+found', 'intact', 'down'), stopped('rmdir lost+found')),
+  'a partition is copied to .bak': inSequence(
     stopped('cp -a "$LOG" "$LOG.bak"', 'intact', 'down'),
     stopped('rm -r "$LOG.bak"'),
   ),
@@ -151,7 +151,7 @@ const oneNode: Drills = {
     site.forget([end]);
     await stopped('rm -r "$DATA"; mv "$SPARE" "$DATA"; rm -f "$DATA/.disk-session"')(site);
   },
-  'meta.properties is removed, and restored': inTurn(
+  'meta.properties is removed, and restored': inSequence(
     stopped('mv meta.properties "$SPARE"', 'down'),
     stopped('mv "$SPARE" meta.properties'),
   ),
@@ -207,14 +207,14 @@ const crashLoop: Drills = {
 /** Puts the partition on the second disk, which is also how operators balance disks by hand. */
 const toSecondDisk = stopped('test "$(dirname "$LOG")" = "$DATA-2" || mv "$LOG" "$DATA-2"');
 const twoDisks: Drills = {
-  'a partition is moved to the other disk by hand': inTurn(toSecondDisk, stopped('mv "$LOG" "$DATA"')),
+  'a partition is moved to the other disk by hand': inSequence(toSecondDisk, stopped('mv "$LOG" "$DATA"')),
   async 'log.dirs is reordered, and metadata.log.dir is set'(site) {
     await site.whileStopped((node) => site.configure(node, `log.dirs=${node.data}-2,${node.data}`));
     await site.expect('down');
     await site.whileStopped((node) => site.configure(node, `metadata.log.dir=${node.data}`));
     await site.expect('intact');
   },
-  'a disk is not mounted, and is mounted again': inTurn(
+  'a disk is not mounted, and is mounted again': inSequence(
     toSecondDisk,
     stopped('mv "$DATA-2" "$SPARE"; mkdir "$DATA-2"', 'offline', 'down'),
     stopped('rm -r "$DATA-2"; mv "$SPARE" "$DATA-2"'),

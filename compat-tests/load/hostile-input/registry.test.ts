@@ -1,6 +1,6 @@
 /**
  * Fills the schema registry in extreme ways, sends extreme requests to each of its routes, and measures the longest
- * event loop turn (in CPU time of the main thread) and the memory. Each shape runs in its own process, with its broker.
+ * event loop iteration (in CPU time of the main thread) and the memory. Each shape runs in its own process, with its broker.
  */
 
 import assert from 'node:assert/strict';

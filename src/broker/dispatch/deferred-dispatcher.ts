@@ -1,4 +1,4 @@
-import type { Connection, FrameHandler, ResponseTurn } from '../../common/net/connection.ts';
+import type { Connection, FrameHandler, ResponseSlot } from '../../common/net/connection.ts';
 
 /** Handles a request before the node is ready, or returns undefined if the request has to wait. */
 export type EarlyHandler = (...request: Parameters<FrameHandler>) => ReturnType<FrameHandler> | undefined;
@@ -17,11 +17,11 @@ export class DeferredDispatcher {
     });
   }
 
-  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
-    if (this.#dispatch !== undefined) return this.#dispatch(frame, connection, turn);
-    const response = this.early?.(frame, connection, turn);
+  dispatch(frame: Buffer, connection: Connection, slot: ResponseSlot): ReturnType<FrameHandler> {
+    if (this.#dispatch !== undefined) return this.#dispatch(frame, connection, slot);
+    const response = this.early?.(frame, connection, slot);
     if (response !== undefined) return response;
-    return this.#ready.then(() => this.#dispatch!(frame, connection, turn));
+    return this.#ready.then(() => this.#dispatch!(frame, connection, slot));
   }
 
   get isReady(): boolean {

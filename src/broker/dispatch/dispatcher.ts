@@ -11,7 +11,7 @@ import { MAX_ELEMENTS, Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import { BytePool } from '../../common/async/byte-pool.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
-import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
+import type { Connection, FrameHandler, FrameResponse, ResponseSlot } from '../../common/net/connection.ts';
 import type { BrokerContext, ServedApi, ServingContext } from '../handlers/context.ts';
 import { CloseConnection, type Handler } from '../handlers/handler.ts';
 import { contextWithin, type RequestContext } from '../handlers/request-context.ts';
@@ -132,7 +132,7 @@ export class Dispatcher<Context extends ServingContext> {
    * Handles a request frame. Call this in the order in which the frames arrive. If this method throws or rejects, the
    * connection is closed. If `failure` is given, that error is sent as the response and the handler is not run.
    */
-  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
+  dispatch(frame: Buffer, connection: Connection, slot: ResponseSlot, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
     const served = this.#byKey.get(apiKey);
     if (served === undefined) {
@@ -152,15 +152,15 @@ export class Dispatcher<Context extends ServingContext> {
     const bodyStart = reader.position;
     const body = served.decode(header.apiVersion, reader);
     const refusal = failure ?? this.#limitError(reader);
-    if (body !== undefined) return this.#serve({ served, frame, header, body, elements: 0, refusal }, connection, turn);
-    return this.#serveLarge({ served, frame, header, bodyStart, refusal }, connection, turn);
+    if (body !== undefined) return this.#serve({ served, frame, header, body, elements: 0, refusal }, connection, slot);
+    return this.#serveLarge({ served, frame, header, bodyStart, refusal }, connection, slot);
   }
 
-  #serve(decoded: DecodedRequest<Context>, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
+  #serve(decoded: DecodedRequest<Context>, connection: Connection, slot: ResponseSlot): ReturnType<FrameHandler> {
     const { served, frame, header, body, refusal } = decoded;
     const { handler, stats } = served;
     stats.requests[header.apiVersion]!++;
-    const context = new ConnectionRequestContext(header, connection, turn, this.#stats, this.#principalOf);
+    const context = new ConnectionRequestContext(header, connection, slot, this.#stats, this.#principalOf);
     // Skip quotas during authentication. All clients are ANONYMOUS at that stage and would share one quota, so one
     // client could get all the others throttled.
     const isAuthenticating = context.session.sasl?.isComplete === false;
@@ -178,10 +178,10 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /** Decodes and serves a request with thousands of elements, once there is memory for them. */
-  async #serveLarge(request: Undecoded<Context>, connection: Connection, turn: ResponseTurn): Promise<FrameResponse> {
+  async #serveLarge(request: Undecoded<Context>, connection: Connection, slot: ResponseSlot): Promise<FrameResponse> {
     const { served, frame, header } = request;
-    turn.holdNext();
-    const signal = discardSignalOf(turn);
+    slot.holdNext();
+    const signal = discardSignalOf(slot);
     const client = clientOf(connection, this.#principalOf);
     // Fetches have their own accounts, because the Produce requests that hold the memory may be waiting for followers.
     const account = `${header.apiKey === fetchRequest.apiKey} ${frame.length > HUGE_REQUEST_BYTES ? '' : client}`;
@@ -191,7 +191,7 @@ export class Dispatcher<Context extends ServingContext> {
       try {
         const decoded = await this.#decodeLarge(request);
         lease.resize(decoded.elements);
-        return await this.#serve(decoded, connection, turn);
+        return await this.#serve(decoded, connection, slot);
       } finally {
         lease.release();
       }

@@ -142,9 +142,9 @@ export class LocalClients {
  */
 function servedAs(principal: Principal, serve: FrameHandler): FrameHandler {
   const introduced = new WeakSet<Connection>();
-  return (frame, connection, turn) => {
+  return (frame, connection, slot) => {
     if (!introduced.has(connection)) introduce(connection, principal, null);
     introduced.add(connection);
-    return serve(frame, connection, turn);
+    return serve(frame, connection, slot);
   };
 }

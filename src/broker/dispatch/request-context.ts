@@ -1,6 +1,6 @@
 import type { RequestHeader } from '../../../protocol/headers.ts';
 import { type BrokerClaim, brokerClaimOf } from '../../../protocol/samsa/client-ids.ts';
-import { type Connection, isLocal, type ResponseTurn } from '../../common/net/connection.ts';
+import { type Connection, isLocal, type ResponseSlot } from '../../common/net/connection.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
 import { CloseConnection } from '../handlers/handler.ts';
 import { type ClientSession, poolClientOf, type RequestContext } from '../handlers/request-context.ts';
@@ -58,9 +58,9 @@ export function introduce(connection: Connection, principal: Principal, sasl: Cl
 }
 
 /** See `RequestContext.discardSignal`. */
-export function discardSignalOf(turn: ResponseTurn): AbortSignal {
+export function discardSignalOf(slot: ResponseSlot): AbortSignal {
   const discarded = new AbortController();
-  turn.onDiscarded(() => discarded.abort(new CloseConnection('the response is no longer expected')));
+  slot.onDiscarded(() => discarded.abort(new CloseConnection('the response is no longer expected')));
   return discarded.signal;
 }
 
@@ -86,12 +86,12 @@ export class ConnectionRequestContext implements RequestContext {
   workedSinceMs: number;
   readonly #stats: RequestStats;
   readonly #connection: Connection;
-  readonly #turn: ResponseTurn;
+  readonly #slot: ResponseSlot;
 
   constructor(
     { apiVersion, correlationId, clientId }: RequestHeader,
     connection: Connection,
-    turn: ResponseTurn,
+    slot: ResponseSlot,
     stats: RequestStats,
     principalOf: PrincipalOf,
   ) {
@@ -120,28 +120,28 @@ export class ConnectionRequestContext implements RequestContext {
     this.workedSinceMs = this.startedMs;
     this.#stats = stats;
     this.#connection = connection;
-    this.#turn = turn;
+    this.#slot = slot;
   }
 
   get acceptsFileRegions(): boolean {
-    return this.#turn.acceptsFileRegions;
+    return this.#slot.acceptsFileRegions;
   }
 
   onDisconnect(callback: () => void): () => void {
     return this.#connection.onClose(callback);
   }
 
-  responseTurn(): boolean | Promise<boolean> {
-    return this.#turn.comes();
+  whenResponseIsNext(): boolean | Promise<boolean> {
+    return this.#slot.whenNext();
   }
 
   holdNextRequest(): void {
-    this.#turn.holdNext();
+    this.#slot.holdNext();
   }
 
-  /** Throttles the connection for `ms` milliseconds (see `ResponseTurn.pause`). */
+  /** Throttles the connection for `ms` milliseconds (see `ResponseSlot.pause`). */
   pause(ms: number): void {
-    this.#turn.pause(ms);
+    this.#slot.pause(ms);
   }
 
   waitEnded(): void {
@@ -149,10 +149,10 @@ export class ConnectionRequestContext implements RequestContext {
   }
 
   onResponseSent(callback: () => void): void {
-    this.#turn.onSent(callback);
+    this.#slot.onSent(callback);
   }
 
   discardSignal(): AbortSignal {
-    return discardSignalOf(this.#turn);
+    return discardSignalOf(this.#slot);
   }
 }

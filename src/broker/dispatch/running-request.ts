@@ -8,7 +8,7 @@ import type { Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import type { BytePool } from '../../common/async/byte-pool.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
-import { type Slices, TURN_MS } from '../../common/async/time-budget.ts';
+import { SLICE_MS, type Slices } from '../../common/async/time-budget.ts';
 import type { FrameHandler, FrameResponse } from '../../common/net/connection.ts';
 import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { isOnlyForNodes, rejection } from '../handlers/access/access.ts';
@@ -273,7 +273,7 @@ export class RunningRequest<Context extends ServingContext> {
     const encode = () => served.encodeInSlices(value, apiVersion, correlationId, this.#slices());
     if (context.isForwarded) return served.partsOf(await encode());
     context.holdNextRequest();
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     const estimate = encoded === undefined ? ENCODING_BYTES : ownBytes(encoded);
     const lease = await served.unsent.acquire(poolClientOf(context), estimate, context.discardSignal());
     try {
@@ -302,7 +302,7 @@ export class RunningRequest<Context extends ServingContext> {
   #slices(): Slices {
     return this.#broker.timeBudget.slices(() => {
       this.#stats.began(this.#served.stats, this.#context);
-      this.#context.quota?.worked(TURN_MS);
+      this.#context.quota?.worked(SLICE_MS);
     });
   }
 

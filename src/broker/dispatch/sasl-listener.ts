@@ -6,7 +6,7 @@ import { saslAuthenticateRequest } from '../../../protocol/schema/36-sasl-authen
 import { sleep } from '../../common/async/sleep.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
-import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
+import type { Connection, FrameHandler, FrameResponse, ResponseSlot } from '../../common/net/connection.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { networkOf } from '../../common/platform/network/ip-address.ts';
@@ -100,7 +100,7 @@ export class SaslListener {
   }
 
   /** Wraps `Dispatcher.dispatch` with SASL authentication. */
-  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
+  dispatch(frame: Buffer, connection: Connection, slot: ResponseSlot): ReturnType<FrameHandler> {
     const session = this.#sessions.get(connection) ?? this.#begin(connection);
     if (session.isComplete) {
       const isHandshake = incomingOf(frame) === 'SaslHandshake';
@@ -109,10 +109,10 @@ export class SaslListener {
           this.counts.expiredConnectionsKilled++;
           throw new CloseConnection('the session expired, and the client did not re-authenticate');
         }
-        return this.#options.dispatcher.dispatch(frame, connection, turn);
+        return this.#options.dispatcher.dispatch(frame, connection, slot);
       }
     }
-    return this.#authenticate(session, frame, connection, turn);
+    return this.#authenticate(session, frame, connection, slot);
   }
 
   #begin(connection: Connection): SaslSession {
@@ -138,22 +138,22 @@ export class SaslListener {
     session: SaslSession,
     frame: Buffer,
     connection: Connection,
-    turn: ResponseTurn,
+    slot: ResponseSlot,
   ): ReturnType<FrameHandler> {
     if (session.state === 'AUTHENTICATE' && this.#isThrottled(connection)) {
-      return this.#postponed(session, frame, connection, turn);
+      return this.#postponed(session, frame, connection, slot);
     }
-    if (session.takesRawTokens) return this.#rawToken(session, frame, connection, turn);
+    if (session.takesRawTokens) return this.#rawToken(session, frame, connection, slot);
     switch (session.judge(incomingOf(frame))) {
       case 'serve':
-        return this.#settled(session, connection, turn, this.#options.dispatcher.dispatch(frame, connection, turn));
+        return this.#settled(session, connection, slot, this.#options.dispatcher.dispatch(frame, connection, slot));
       case 'refuse': {
         const failure = new KafkaError('ILLEGAL_SASL_STATE', session.failure ?? '');
-        const response = this.#options.dispatcher.dispatch(frame, connection, turn, failure);
-        return this.#settled(session, connection, turn, response);
+        const response = this.#options.dispatcher.dispatch(frame, connection, slot, failure);
+        return this.#settled(session, connection, slot, response);
       }
       case 'fail':
-        return this.#failed(session, connection, turn, null);
+        return this.#failed(session, connection, slot, null);
       default:
         throw new CloseConnection(session.failure ?? '');
     }
@@ -172,24 +172,24 @@ export class SaslListener {
     session: SaslSession,
     frame: Buffer,
     connection: Connection,
-    turn: ResponseTurn,
+    slot: ResponseSlot,
   ): Promise<FrameResponse> {
     const { clock, failureDelayMs } = this.#options;
-    turn.holdNext();
+    slot.holdNext();
     do {
       await sleep(clock, failureDelayMs);
       if (connection.isClosed) return null;
     } while (this.#isThrottled(connection));
-    return this.#authenticate(session, frame, connection, turn);
+    return this.#authenticate(session, frame, connection, slot);
   }
 
-  #rawToken(session: SaslSession, token: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
+  #rawToken(session: SaslSession, token: Buffer, connection: Connection, slot: ResponseSlot): ReturnType<FrameHandler> {
     const frameOf = (challenge: Buffer | null): FrameResponse => (challenge === null ? null : [challenge]);
     const challenge = session.rawToken(token);
     return this.#settled(
       session,
       connection,
-      turn,
+      slot,
       challenge instanceof Promise ? challenge.then(frameOf) : frameOf(challenge),
     );
   }
@@ -201,11 +201,11 @@ export class SaslListener {
   #settled(
     session: SaslSession,
     connection: Connection,
-    turn: ResponseTurn,
+    slot: ResponseSlot,
     response: ReturnType<FrameHandler>,
   ): Promise<FrameResponse> | FrameResponse {
-    if (isPromise(response)) return this.#held(session, connection, turn, response);
-    return session.failure === null ? response : this.#failed(session, connection, turn, response);
+    if (isPromise(response)) return this.#held(session, connection, slot, response);
+    return session.failure === null ? response : this.#failed(session, connection, slot, response);
   }
 
   /**
@@ -215,18 +215,18 @@ export class SaslListener {
   async #held(
     session: SaslSession,
     connection: Connection,
-    turn: ResponseTurn,
+    slot: ResponseSlot,
     response: ReturnType<FrameHandler>,
   ): Promise<FrameResponse> {
-    turn.holdNext();
-    return this.#settled(session, connection, turn, await response);
+    slot.holdNext();
+    return this.#settled(session, connection, slot, await response);
   }
 
   /** Delays the response to a failed authentication, then closes the connection, to slow down password guessing. */
   #failed(
     session: SaslSession,
     connection: Connection,
-    turn: ResponseTurn,
+    slot: ResponseSlot,
     response: FrameResponse,
   ): Promise<FrameResponse> {
     const { clock, failureDelayMs, logger } = this.#options;
@@ -245,7 +245,7 @@ export class SaslListener {
         }
         const { id, listenerName } = connection;
         logger.warn({ connection: id, listener: listenerName }, `closing connection: ${reason}`);
-        turn.onSent(() => connection.close(reason));
+        slot.onSent(() => connection.close(reason));
         resolve(response);
       });
     });

@@ -58,10 +58,10 @@ export const fetch = handler({
     const client = clientOf(request, context, broker);
     const session = broker.fetchSessions.context(sessionRequest(request, client, context, broker));
     if (session.errorCode !== ErrorCode.NONE) return { errorCode: session.errorCode };
-    const turn = session.sessionId === INVALID_SESSION_ID || context.responseTurn();
-    if (!(turn instanceof Promise)) return turn ? startFetch(request, client, session, context, broker) : null;
+    const isNext = session.sessionId === INVALID_SESSION_ID || context.whenResponseIsNext();
+    if (!(isNext instanceof Promise)) return isNext ? startFetch(request, client, session, context, broker) : null;
     // An incremental fetch copies its session, which can be large, so a pipelined one first waits for earlier responses.
-    return turn.then(async (isHere): Promise<HandlerResponse | null> => {
+    return isNext.then(async (isHere): Promise<HandlerResponse | null> => {
       if (!isHere) return null;
       const errorCode = session.recheck();
       return errorCode === ErrorCode.NONE ? startFetch(request, client, session, context, broker) : { errorCode };

@@ -46,7 +46,7 @@ export const metadata = handler({
     }
     // Wait for earlier Produce and Fetch responses on this connection before reading the metadata. Otherwise a client
     // that refreshes after a leader change could get stale metadata.
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     const found =
       wanted === null
         ? await allTopics(context, broker)

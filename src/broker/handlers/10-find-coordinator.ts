@@ -27,7 +27,7 @@ export const findCoordinator = handler({
     if (isInterBroker && !mayActAsNode(broker, context)) throw clusterForbidden();
     // Wait until the earlier requests on this connection have been responded to before looking up the coordinator, so
     // that the result is not stale when it is sent.
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     if (context.apiVersion < FIRST_BATCHED_VERSION) {
       // In the single-key versions, Kafka sets the error message to "NONE" on success.
       return { errorMessage: 'NONE', ...(await find(request.keyType, request.key, context, broker)) };

@@ -33,7 +33,7 @@ export const describeConfigs = handler({
     };
     // Build only one response at a time per connection, because a 40 KB request can produce a 200 MB response and
     // clients can pipeline their requests.
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     const results = await describeResources(request, describe, broker.timeBudget.slices().begin());
     return { results };
   },

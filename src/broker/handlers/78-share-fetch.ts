@@ -33,7 +33,7 @@ import {
 
 const EMPTY = Buffer.alloc(0);
 /** How many partition errors are built per event loop iteration. A session can have 20,000 nonexistent partitions. */
-const ERRORS_PER_TURN = 1000;
+const ERRORS_PER_ITERATION = 1000;
 
 type Request = Decoded<typeof shareFetchRequest>;
 type HandlerResponse = Encodable<typeof shareFetchResponse>;
@@ -78,12 +78,12 @@ export const shareFetch = handler({
 
     // List the session's partitions only when this response is next. Otherwise each of many pipelined requests would
     // hold a copy of that list.
-    const turn = session.isOpen && !isRenewAck && context.responseTurn();
+    const isNext = session.isOpen && !isRenewAck && context.whenResponseIsNext();
     const fetch = () => fetchAll(session, { deadlineMs, nextEpoch, ...request }, context, broker);
-    const mayFetch = turn instanceof Promise ? await turn : turn;
+    const mayFetch = isNext instanceof Promise ? await isNext : isNext;
     const fetched = mayFetch ? await fetch() : undefined;
 
-    const hasManyResults = (fetched?.size ?? 0) > ERRORS_PER_TURN;
+    const hasManyResults = (fetched?.size ?? 0) > ERRORS_PER_ITERATION;
     const response = responseOf(session, fetched, acknowledged, context, broker);
     if (hasManyResults) await broker.timeBudget.slices().pause();
     return response;
@@ -166,7 +166,7 @@ async function fetchAll(
       // early to those would cause a tight retry loop.
       if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
 
-      if (fetched.size % ERRORS_PER_TURN !== 0) continue;
+      if (fetched.size % ERRORS_PER_ITERATION !== 0) continue;
       await broker.timeBudget.slices().pause();
       // Leave the remaining partitions to the next fetch if the session has moved on in the meantime.
       if (!session.isOpen || session.epoch !== nextEpoch) return fetched;

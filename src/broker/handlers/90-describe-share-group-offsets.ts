@@ -3,7 +3,7 @@
 import { AclOperation, groupForbidden, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
-import { nextTurn } from '../../common/async/sleep.ts';
+import { nextIteration } from '../../common/async/sleep.ts';
 import { checkShareGroupId } from '../coordinator/share/coordinator-key.ts';
 import { deliveriesIn } from '../share/deliveries.ts';
 import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
@@ -12,7 +12,7 @@ import type { BrokerContext, SharePosition } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 
-const PARTITIONS_PER_TURN = 1000;
+const PARTITIONS_PER_ITERATION = 1000;
 
 interface Topic {
   readonly topicName: string;
@@ -40,10 +40,10 @@ export const describeShareGroupOffsets = handler({
 
     // Request splitting counts only listed partitions, so yield to the event loop for those that null topics select.
     let started = 0;
-    const waitForTurn = async (partitions: number): Promise<void> => {
-      const turns = Math.floor(started / PARTITIONS_PER_TURN);
+    const yieldAfter = async (partitions: number): Promise<void> => {
+      const iterations = Math.floor(started / PARTITIONS_PER_ITERATION);
       started += partitions;
-      for (let turn = 0; turn < turns; turn++) await nextTurn(broker.shares.ports.clock);
+      for (let done = 0; done < iterations; done++) await nextIteration(broker.shares.ports.clock);
     };
 
     const describeGroup = async ({ groupId, topics }: (typeof request.groups)[number]) => {
@@ -53,7 +53,7 @@ export const describeShareGroupOffsets = handler({
         if (request.asksLeader) {
           return { groupId, topics: await describeLed(groupId, topics ?? [], request.asksStates, context, broker) };
         }
-        return { groupId, topics: await describe(groupId, topics, waitForTurn, context, broker) };
+        return { groupId, topics: await describe(groupId, topics, yieldAfter, context, broker) };
       } catch (failure) {
         const { errorCode, message } = toKafkaError(failure);
         return { groupId, errorCode, errorMessage: message };
@@ -67,7 +67,7 @@ export const describeShareGroupOffsets = handler({
 
     return broker.shares.stateReads.run(poolClientOf(context), async () => {
       // A series of requests that need no I/O would otherwise never yield.
-      await nextTurn(broker.shares.ports.clock);
+      await nextIteration(broker.shares.ports.clock);
       stopWatching();
       if (isGone) throw new KafkaError('NETWORK_EXCEPTION', 'the client has disconnected');
       return { groups: await Promise.all(request.groups.map(describeGroup)) };
@@ -94,14 +94,14 @@ function tooManyForLeader(): KafkaError {
 async function describe(
   groupId: string,
   requested: readonly Topic[] | null,
-  waitForTurn: (partitions: number) => Promise<void>,
+  yieldAfter: (partitions: number) => Promise<void>,
   context: RequestContext,
   broker: BrokerContext,
 ) {
   const mayDescribe = ({ topicName }: Topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topicName);
   const allowed = (requested ?? (await topicsWithState(groupId, broker))).filter(mayDescribe);
   const forbidden = requested?.filter((topic) => !mayDescribe(topic)) ?? [];
-  await waitForTurn(allowed.reduce((sum, { partitions }) => sum + partitions.length, 0));
+  await yieldAfter(allowed.reduce((sum, { partitions }) => sum + partitions.length, 0));
   const all = allowed.flatMap(({ topicName: topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   );

@@ -59,10 +59,10 @@ export interface RequestContext {
   /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
   /**
-   * Waits until this response is the next one due on the connection (see `ResponseTurn.comes`). Large responses wait
-   * for their turn, so that a connection buffers at most one of them at a time.
+   * Waits until this response is the next one due on the connection (see `ResponseSlot.whenNext`). Large responses wait
+   * for this, so that a connection buffers at most one of them at a time.
    */
-  responseTurn(): boolean | Promise<boolean>;
+  whenResponseIsNext(): boolean | Promise<boolean>;
   /** Delays the connection's next request until this one completes. Call it before the handler returns. */
   holdNextRequest(): void;
   /** Whether the response may refer to regions of log files instead of holding their bytes in memory. */
@@ -97,7 +97,7 @@ export function contextWithin(outer: RequestContext, changes: Partial<RequestCon
     decisions: null,
     // Forward these methods explicitly, because object spread does not copy methods from the prototype.
     onDisconnect: (callback) => outer.onDisconnect(callback),
-    responseTurn: () => outer.responseTurn(),
+    whenResponseIsNext: () => outer.whenResponseIsNext(),
     holdNextRequest: () => outer.holdNextRequest(),
     onResponseSent: (callback) => outer.onResponseSent(callback),
     discardSignal: () => outer.discardSignal(),

@@ -6,7 +6,7 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import { baseOffsetAt, checkedSizeAt, cutBatches } from './segments/batch-walk.ts';
-import type { AbortedCollector, AbortedTransaction, InTurn } from './segments/transaction-index.ts';
+import type { AbortedCollector, AbortedTransaction, WithinBudget } from './segments/transaction-index.ts';
 
 /** A list of up to this many transactions is the same as Kafka's. */
 const MAX_COMPLETE = 500;
@@ -25,13 +25,13 @@ type Collect = (from: number, to: number, into: AbortedCollector) => Promise<voi
 export class AbortedSearch {
   readonly #from: number;
   readonly #collect: Collect;
-  readonly #inTurn: InTurn;
+  readonly #withinBudget: WithinBudget;
 
   /** @param from the offset at which the read starts */
   constructor(from: number, { client = '', isAbandoned }: ReadLimits, timeBudget: TimeBudget, collect: Collect) {
     this.#from = from;
     this.#collect = collect;
-    this.#inTurn = (step) =>
+    this.#withinBudget = (step) =>
       timeBudget.call(client, () => {
         if (isAbandoned?.() === true) throw abandoned();
         return step();
@@ -42,7 +42,7 @@ export class AbortedSearch {
   async completeList(to: number): Promise<AbortedList | undefined> {
     const found: AbortedTransaction[] = [];
     await this.#collect(this.#from, to, {
-      inTurn: this.#inTurn,
+      withinBudget: this.#withinBudget,
       add: (index, entry) => found.push(index.at(entry)) <= MAX_COMPLETE,
     });
     return found.length > MAX_COMPLETE ? undefined : inMarkerOrder(found);
@@ -53,16 +53,19 @@ export class AbortedSearch {
     const complete = read.sizeInBytes === 0 ? [] : await this.completeList(read.nextOffset);
     if (complete !== undefined) return { ...read, abortedTransactions: complete };
     const head = read.sizeInBytes > LONG_READ_BYTES ? this.#headOf(read) : read;
-    const firstBatches = await this.#inTurn(() => firstBatchesOf(head.records));
+    const firstBatches = await this.#withinBudget(() => firstBatchesOf(head.records));
     const found: AbortedTransaction[] = [];
     await this.#collect(this.#from, head.nextOffset, {
-      inTurn: this.#inTurn,
+      withinBudget: this.#withinBudget,
       add: (index, entry) => {
         if (firstBatches.has(integerKey(index.producerIdAt(entry)))) found.push(index.at(entry));
         return firstBatches.size > 0;
       },
     });
-    return { ...head, abortedTransactions: await this.#inTurn(() => neededBy(firstBatches, inMarkerOrder(found))) };
+    return {
+      ...head,
+      abortedTransactions: await this.#withinBudget(() => neededBy(firstBatches, inMarkerOrder(found))),
+    };
   }
 
   #headOf(read: Batches): Batches {

@@ -64,7 +64,7 @@ export interface QuorumControllerOptions {
 
 /**
  * The active controller. For each operation, it computes records from its in-memory state, appends and replays them in
- * the same event loop turn, and responds once they are committed. Each operation therefore sees the effects of all
+ * the same event loop iteration, and responds once they are committed. Each operation therefore sees the effects of all
  * earlier ones, whether or not they are committed yet.
  * The controller never waits for image listeners. If an append fails, the controller reverts to the last committed
  * image and stops.

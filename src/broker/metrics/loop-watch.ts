@@ -25,9 +25,9 @@ interface ProcessTimes {
 }
 
 /**
- * Detects event loop stalls and reports their causes. Work is measured in turns: a turn is one round of processing for
- * a connection, or one time slice of a long-running task, including the microtasks that follow. A stall is attributed
- * to a request only if that request's turn used enough CPU time to explain the stall.
+ * Detects event loop stalls and reports their causes. Work is measured in time slices: one round of processing for
+ * a connection, or one part of a long-running task, including the microtasks that follow. A stall is attributed
+ * to a request only if that request's slice used enough CPU time to explain the stall.
  */
 export class LoopWatch {
   /**
@@ -40,10 +40,10 @@ export class LoopWatch {
   readonly #logger: Logger;
   readonly #times: ProcessTimes;
   readonly #warnings: RepeatedWarnings;
-  /** The start of the current turn; undefined between turns. */
-  #turnStartMs: number | undefined;
-  #startsBeforeTurn = 0;
-  /** The duration of the longest turn since the last check, counting only turns that processed a request. */
+  /** The start of the current slice; undefined between slices. */
+  #sliceStartMs: number | undefined;
+  #startsBeforeSlice = 0;
+  /** The duration of the longest slice since the last check, counting only slices that processed a request. */
   #longestMs = 0;
   #longestRequest: LatestRequest | undefined;
   /** Undefined until `start` is called. */
@@ -68,20 +68,20 @@ export class LoopWatch {
   }
 
   /** Called when a connection is about to start requests or a long-running task resumes. */
-  turn(nowMs: number): void {
+  beginSlice(nowMs: number): void {
     if (this.#timer === undefined) return;
-    if (this.#turnStartMs === undefined) afterMicrotasks(this.#onTurnsEnded);
-    else this.#endTurn(nowMs);
-    this.#turnStartMs = nowMs;
-    this.#startsBeforeTurn = this.#stats.starts;
+    if (this.#sliceStartMs === undefined) afterMicrotasks(this.#onSlicesEnded);
+    else this.#endSlice(nowMs);
+    this.#sliceStartMs = nowMs;
+    this.#startsBeforeSlice = this.#stats.starts;
   }
 
-  readonly #onTurnsEnded = (): void => this.#endTurn(this.#clock.monotonic());
+  readonly #onSlicesEnded = (): void => this.#endSlice(this.#clock.monotonic());
 
-  #endTurn(nowMs: number): void {
-    const tookMs = nowMs - (this.#turnStartMs ?? nowMs);
-    this.#turnStartMs = undefined;
-    if (tookMs < LONG_MS || tookMs <= this.#longestMs || this.#stats.starts === this.#startsBeforeTurn) return;
+  #endSlice(nowMs: number): void {
+    const tookMs = nowMs - (this.#sliceStartMs ?? nowMs);
+    this.#sliceStartMs = undefined;
+    if (tookMs < LONG_MS || tookMs <= this.#longestMs || this.#stats.starts === this.#startsBeforeSlice) return;
     this.#longestMs = tookMs;
     this.#longestRequest = this.#stats.latest;
   }
@@ -104,7 +104,7 @@ export class LoopWatch {
 
   #report(heldMs: number, cpuMs: number, idleMs: number): void {
     // The process may not have been running on a CPU for part of the stall. To avoid wrongly blaming a request, assume
-    // that all of that time fell within the longest turn.
+    // that all of that time fell within the longest slice.
     const offCpuMs = Math.max(0, heldMs - cpuMs);
     // A system call that blocks on a stalled disk uses no CPU time either, but the event loop is not idle meanwhile.
     if (idleMs >= PAUSED_MS && cpuMs < heldMs / 10) {

@@ -1,15 +1,15 @@
-import type { FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
+import type { FrameResponse, ResponseSlot } from '../../common/net/connection.ts';
 
 /** The operations that an in-flight request can call on its connection. */
 export interface InFlightRequests {
   /** Whether the connection can send file regions with zero-copy transfer. */
   readonly acceptsFileRegions: boolean;
   /**
-   * Whether it is this request's turn to respond: all earlier requests have completed, and the client has read enough
+   * Whether this request's response is next: all earlier requests have completed, and the client has read enough
    * of their responses.
    */
-  hasTurn(request: InFlightRequest): boolean;
-  /** Called when a request starts waiting for its turn to respond. `InFlightRequest.notifyTurn` ends the wait. */
+  isNext(request: InFlightRequest): boolean;
+  /** Called when a request starts waiting to be next. `InFlightRequest.notifyNext` ends the wait. */
   awaited(): void;
   /**
    * Throttles the connection, so that it starts no new requests until `ms` milliseconds after this request's response
@@ -30,14 +30,14 @@ export interface Outcome {
 }
 
 /** Tracks a request and its result until the response is sent. Responses are sent in request order. */
-export class InFlightRequest implements ResponseTurn {
+export class InFlightRequest implements ResponseSlot {
   readonly frameBytes: number;
   readonly overdraftBytes: number;
   readonly #requests: InFlightRequests;
   outcome: Outcome | null = null;
   /** Whether this request must complete before the connection starts processing the next request. */
   holdsNext = false;
-  #notifyTurn: ((isHere: boolean) => void) | null = null;
+  #notifyNext: ((isHere: boolean) => void) | null = null;
   #sent: (() => void)[] | null = null;
   #isGone = false;
 
@@ -48,17 +48,17 @@ export class InFlightRequest implements ResponseTurn {
   }
 
   get isAwaited(): boolean {
-    return this.#notifyTurn !== null;
+    return this.#notifyNext !== null;
   }
   get acceptsFileRegions(): boolean {
     return this.#requests.acceptsFileRegions;
   }
 
-  comes(): boolean | Promise<boolean> {
+  whenNext(): boolean | Promise<boolean> {
     if (this.#isGone) return false;
-    if (this.#requests.hasTurn(this)) return true;
+    if (this.#requests.isNext(this)) return true;
     return new Promise((resolve) => {
-      this.#notifyTurn = resolve;
+      this.#notifyNext = resolve;
       this.#requests.awaited();
     });
   }
@@ -79,11 +79,11 @@ export class InFlightRequest implements ResponseTurn {
     this.#requests.failed(this, error);
   }
 
-  /** Signals that it is this request's turn to respond. */
-  notifyTurn(): void {
-    const notifyTurn = this.#notifyTurn;
-    this.#notifyTurn = null;
-    notifyTurn?.(!this.#isGone);
+  /** Signals that this request's response is next. */
+  notifyNext(): void {
+    const notifyNext = this.#notifyNext;
+    this.#notifyNext = null;
+    notifyNext?.(!this.#isGone);
   }
 
   onSent(callback: () => void): void {
@@ -107,7 +107,7 @@ export class InFlightRequest implements ResponseTurn {
   /** Called when the response has been sent or discarded. */
   gone(): void {
     this.#isGone = true;
-    this.notifyTurn();
+    this.notifyNext();
     const callbacks = this.#sent;
     this.#sent = null;
     for (const callback of callbacks ?? []) callback();

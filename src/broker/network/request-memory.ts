@@ -80,7 +80,7 @@ export class RequestMemory {
     this.#overdraftBytes -= overdraftBytes;
     if (this.#waiting.size === 0 || this.#isGrantScheduled) return;
 
-    // Granting checks every waiting connection, so all further releases in this turn share one check.
+    // Granting checks every waiting connection, so all further releases in this event loop iteration share one check.
     this.#grant();
     if (this.#waiting.size > 0) this.#grantLater();
   }
@@ -122,7 +122,7 @@ export class RequestMemory {
   #grantLater(): void {
     if (this.#isGrantScheduled) return;
     this.#isGrantScheduled = true;
-    this.#clock.nextTurn(() => {
+    this.#clock.nextIteration(() => {
       this.#isGrantScheduled = false;
       this.#grant();
     });

@@ -30,10 +30,10 @@ const NO_BYTES = Buffer.alloc(0);
 export interface RequestReaderListener {
   /** When data was last received or sent, in monotonic time. */
   readonly lastActiveMs: number;
-  /** Called when data arrives, before `turn`. */
-  beginTurn(): void;
+  /** Called when data arrives, before `runSlice`. */
+  beginSlice(): void;
   /** Called when complete requests may be available. */
-  turn(): void;
+  runSlice(): void;
   /** Closes the connection because the client has misbehaved. */
   refuse(reason: string): void;
   refuseProtocol(protocol: OtherProtocol): void;
@@ -113,7 +113,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
   received(bytes: number, buffer: Buffer): void {
     if (this.#state === 'stopped') return;
     if (this.#beginning !== null && !this.#speaksKafka(buffer.subarray(0, bytes))) return;
-    this.#listener.beginTurn();
+    this.#listener.beginSlice();
     this.#heldBytes += bytes;
     this.#memory.take(this.#client, bytes);
     if (buffer === this.#writableBuffer) {
@@ -122,7 +122,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     } else {
       this.#splitter.push(buffer, bytes);
     }
-    this.#listener.turn();
+    this.#listener.runSlice();
   }
 
   #speaksKafka(bytes: Buffer): boolean {

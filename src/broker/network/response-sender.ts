@@ -16,7 +16,7 @@ export interface ResponseSenderListener {
    */
   responded(): void;
   /** Schedules the connection to be processed again, because requests that were waiting may now be able to proceed. */
-  scheduleTurn(): void;
+  scheduleSlice(): void;
   /** Called when the client has read all responses. */
   drained(): void;
   /** Closes the connection because a response cannot be sent in full. */
@@ -43,7 +43,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
   constructor(socket: Socket, ports: ConnectionPorts, listener: ResponseSenderListener) {
     const { limits, buffers, timeBudget, clock } = ports;
     this.#writer = new ResponseWriter(socket, buffers, timeBudget, this);
-    this.#pause = new QuotaPause(clock, () => listener.scheduleTurn());
+    this.#pause = new QuotaPause(clock, () => listener.scheduleSlice());
     this.#limits = limits;
     this.#listener = listener;
     this.#highWaterBytes = Math.max(limits.writeHighWaterBytes, socket.writableHighWaterMark);
@@ -93,7 +93,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     this.#state = 'open';
     this.flush();
     const { next } = this.#queue;
-    if (next?.isAwaited && this.#writer.unsentBytes <= this.#highWaterBytes) next.notifyTurn();
+    if (next?.isAwaited && this.#writer.unsentBytes <= this.#highWaterBytes) next.notifyNext();
   }
 
   flush(): void {
@@ -132,17 +132,17 @@ export class ResponseSender implements InFlightRequests, WriterListener {
 
   // Callbacks from in-flight requests
 
-  hasTurn(request: InFlightRequest): boolean {
+  isNext(request: InFlightRequest): boolean {
     return this.#queue.next === request && this.#unsentBytes() <= this.#highWaterBytes;
   }
 
   awaited(): void {
-    this.#listener.scheduleTurn();
+    this.#listener.scheduleSlice();
   }
 
   pause(request: InFlightRequest, ms: number): void {
     this.#pause.begin(request, ms);
-    this.#listener.scheduleTurn();
+    this.#listener.scheduleSlice();
   }
 
   responded(request: InFlightRequest, response: FrameResponse): void {
@@ -150,7 +150,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     if (this.#state === 'closed') return;
     this.#queue.settle(request, response);
     if (this.#state === 'corked') return;
-    // No other response can be batched with this one, so send it now instead of waiting for the next event loop turn.
+    // No other response can be batched with this one, so send it now instead of waiting for the next event loop iteration.
     if (this.#requestCount === 0) this.flush();
     this.#listener.responded();
   }
@@ -159,7 +159,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     this.#release(request);
     if (this.#state === 'closed') return;
     this.#queue.fail(request, error);
-    this.#listener.scheduleTurn();
+    this.#listener.scheduleSlice();
   }
 
   #release(request: InFlightRequest): void {

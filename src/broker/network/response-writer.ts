@@ -7,12 +7,12 @@ import type { Socket } from '../../common/platform/network/network.ts';
 import { descriptorOf } from '../../common/platform/network/node-internals.ts';
 
 /**
- * The maximum number of bytes sent from files on one connection in one event loop turn. It is what consumers fetch
+ * The maximum number of bytes sent from files on one connection in one event loop iteration. It is what consumers fetch
  * per partition by default, so that one system call sends it. A higher limit would delay small responses.
  */
-const TURN_BYTES = 1024 * 1024;
+const SLICE_BYTES = 1024 * 1024;
 /**
- * The maximum number of bytes sent from an in-memory buffer in one event loop turn. The kernel has to copy these bytes,
+ * The maximum number of bytes sent from an in-memory buffer in one event loop iteration. The kernel has to copy these bytes,
  * which takes 1.4 ms for 4 MB.
  */
 const COPIED_BYTES = 256 * 1024;
@@ -40,7 +40,7 @@ interface Waiting {
 /**
  * Writes responses to a socket. File regions use zero-copy transfer where possible. Otherwise they are read one chunk
  * at a time as the client consumes them, so the first bytes go out early and a 50 MB response needs memory for only one
- * chunk. Large in-memory parts are also spread over several event loop turns.
+ * chunk. Large in-memory parts are also spread over several event loop iterations.
  */
 export class ResponseWriter {
   /** Whether the socket supports zero-copy file transfer. If not, callers should read records into memory first. */
@@ -111,13 +111,13 @@ export class ResponseWriter {
   }
 
   /**
-   * Sends data until the socket is full, a disk read is needed, or the byte limit for this event loop turn is reached.
+   * Sends data until the socket is full, a disk read is needed, or the byte limit for this event loop iteration is reached.
    */
   readonly #send = (): void => {
     // Stop if the socket has been destroyed. Node would never send the data, and a close event is about to follow.
     if (this.#isClosed || this.#socket.destroyed) return;
 
-    let leftBytes = TURN_BYTES;
+    let leftBytes = SLICE_BYTES;
     for (let region = this.#nextRegion(); region !== undefined; region = this.#nextRegion()) {
       if (this.#socket.writableLength > 0) {
         // Write an empty buffer. Its callback fires once the socket has drained, and sending then resumes.

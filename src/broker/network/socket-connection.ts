@@ -2,7 +2,7 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
-import { TURN_MS } from '../../common/async/time-budget.ts';
+import { SLICE_MS } from '../../common/async/time-budget.ts';
 import type { Connection, FrameHandler, ListenerConfig, SecurityProtocol } from '../../common/net/connection.ts';
 import { mismatch, type OtherProtocol, refusalFor } from '../../common/net/other-protocols.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -43,7 +43,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   readonly #closeCallbacks: (() => void)[] = [];
   #state: ConnectionState = 'open';
   #lastActiveMs: number;
-  #isTurnScheduled = false;
+  #isSliceScheduled = false;
   #closeTimer: Timer | null = null;
 
   /** @param open a function that starts delivering incoming data to the given receiver and returns the socket */
@@ -122,7 +122,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   finish(): void {
     if (this.#state === 'open') this.#become('draining');
     this.#sender.endPauses();
-    this.scheduleTurn();
+    this.scheduleSlice();
   }
 
   /** Closes immediately without sending pending responses. */
@@ -133,12 +133,12 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
 
   // Requests
 
-  beginTurn(): void {
+  beginSlice(): void {
     this.#lastActiveMs = this.#ports.timeBudget.begin();
   }
 
   /** Starts requests, sends responses, and decides whether to continue reading. */
-  turn(): void {
+  runSlice(): void {
     if (this.#isOver) return;
     this.#sender.cork();
     const next = this.#startRequests();
@@ -166,7 +166,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
    */
   #startRequests(): 'reading' | 'blocked' | 'yielding' {
     if (this.#reader.state === 'yielding') return 'yielding';
-    const endMs = this.#lastActiveMs + TURN_MS;
+    const endMs = this.#lastActiveMs + SLICE_MS;
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
       // Check for buffered data first. There is usually none, in which case the cost of reading the clock is avoided.
@@ -210,29 +210,29 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     return response instanceof Promise;
   }
 
-  /** Starts the remaining requests after other connections have had their turn. */
+  /** Starts the remaining requests after other connections have had a time slice. */
   #yield(): void {
     if (this.#reader.state === 'yielding') return;
     this.#reader.pause('yielding');
     this.#ports.timeBudget.wait('long', () => {
       if (this.#isOver) return;
       this.#reader.pause('blocked');
-      this.beginTurn();
-      this.turn();
+      this.beginSlice();
+      this.runSlice();
     });
   }
 
   /**
-   * Schedules a call to `turn` for the end of the current or next event loop iteration, so that all responses completed
+   * Schedules a call to `runSlice` for the end of the current or next event loop iteration, so that all responses completed
    * by then go out in one write.
    */
-  scheduleTurn(): void {
-    if (this.#isTurnScheduled || this.#isOver) return;
-    this.#isTurnScheduled = true;
-    this.#ports.clock.nextTurn(() => {
-      this.#isTurnScheduled = false;
-      this.beginTurn();
-      this.turn();
+  scheduleSlice(): void {
+    if (this.#isSliceScheduled || this.#isOver) return;
+    this.#isSliceScheduled = true;
+    this.#ports.clock.nextIteration(() => {
+      this.#isSliceScheduled = false;
+      this.beginSlice();
+      this.runSlice();
     });
   }
 
@@ -249,12 +249,12 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       // do.
       if (this.#reader.state === 'reading' && this.#state === 'open' && this.#sender.failure === null) return;
     }
-    this.scheduleTurn();
+    this.scheduleSlice();
   }
 
   drained(): void {
     this.#lastActiveMs = this.#ports.clock.monotonic();
-    this.turn();
+    this.runSlice();
   }
 
   broke(error: unknown): void {
@@ -273,7 +273,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     this.#become('half-closed');
     this.#sender.endPauses();
     this.#callBack();
-    this.turn();
+    this.runSlice();
   }
 
   refuse(reason: string): void {

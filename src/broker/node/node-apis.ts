@@ -91,8 +91,8 @@ export async function newControllerApis(
   const handlers = controllerHandlers.filter(({ request }) => SERVED_WHILE_NEW.has(request.apiKey!));
   const dispatcher = new Dispatcher(handlers, context, stats, principalOf(parts));
   const { serve } = await withAuthentication(node, parts, { dispatcher, ofBroker: dispatcher }, 'controller');
-  return (frame, connection, turn) =>
-    SERVED_WHILE_NEW.has(frame.length >= 2 ? frame.readInt16BE(0) : -1) ? serve(frame, connection, turn) : undefined;
+  return (frame, connection, slot) =>
+    SERVED_WHILE_NEW.has(frame.length >= 2 ? frame.readInt16BE(0) : -1) ? serve(frame, connection, slot) : undefined;
 }
 
 /**
@@ -159,10 +159,10 @@ async function withAuthentication(
     logger: loggers.named('samsa.network'),
   });
   return {
-    serve: (frame, connection, turn) =>
-      (saslListeners.get(connection.listenerName) ?? dispatcher).dispatch(frame, connection, turn),
-    serveLocal: (frame, connection, turn) => dispatcher.dispatch(frame, connection, turn),
-    serveBroker: (frame, connection, turn) => ofBroker.dispatch(frame, connection, turn),
+    serve: (frame, connection, slot) =>
+      (saslListeners.get(connection.listenerName) ?? dispatcher).dispatch(frame, connection, slot),
+    serveLocal: (frame, connection, slot) => dispatcher.dispatch(frame, connection, slot),
+    serveBroker: (frame, connection, slot) => ofBroker.dispatch(frame, connection, slot),
     logins: Array.from(saslListeners.values(), ({ counts }) => counts),
   };
 }

@@ -268,7 +268,7 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   const stats = new RequestStats(clock);
   const loopWatch = new LoopWatch(clock, stats, loggers.named('samsa.request'));
   running.add('event loop monitor', () => loopWatch.close());
-  const timeBudget = new TimeBudget(clock, (nowMs) => loopWatch.turn(nowMs));
+  const timeBudget = new TimeBudget(clock, (nowMs) => loopWatch.beginSlice(nowMs));
 
   const diskSpaces = new Map<string, DiskSpace>();
   const expiryClock = new ExpiryClock({
@@ -379,8 +379,8 @@ function createServer(ports: BrokerPorts, tls: ListenersTls | null): Server {
     clock: livenessClock,
     network,
     listeners: netListeners(config, tls?.current ?? new Map()),
-    handler: (frame, connection, turn) =>
-      (connection.isPrivileged ? controllerDispatcher : clientDispatcher).dispatch(frame, connection, turn),
+    handler: (frame, connection, slot) =>
+      (connection.isPrivileged ? controllerDispatcher : clientDispatcher).dispatch(frame, connection, slot),
     limits: netLimits(config),
     maxDescriptors: fs.maxDescriptors,
     addressThrottleMs: (ip) => quotas.connectionThrottleMs(ip),

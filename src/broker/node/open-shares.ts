@@ -65,7 +65,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
       stats,
-      turns: ports.timeBudget,
+      timeBudget: ports.timeBudget,
     },
   });
 

@@ -45,17 +45,17 @@ export function openStallHandover(
   return {
     ...apis,
     // Unlike an error code, a closed connection makes every client ask another broker for metadata.
-    serve(frame, connection, turn) {
+    serve(frame, connection, slot) {
       if (!handover.isOutOfService || SERVED_WHILE_STALLED.has(apiKeyOf(frame))) {
-        return apis.serve(frame, connection, turn);
+        return apis.serve(frame, connection, slot);
       }
       connection.close(REASON);
       return null;
     },
     // In-process clients cannot reconnect, and the console needs them. Refuse their writes, which would be truncated.
-    serveLocal(frame, connection, turn) {
+    serveLocal(frame, connection, slot) {
       if (handover.isOutOfService && apiKeyOf(frame) === produceRequest.apiKey) throw new CloseConnection(REASON);
-      return apis.serveLocal(frame, connection, turn);
+      return apis.serveLocal(frame, connection, slot);
     },
   };
 }

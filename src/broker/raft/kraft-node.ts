@@ -434,7 +434,7 @@ export class KRaftNode {
   async #flush(): Promise<void> {
     this.#isFlushing = true;
     try {
-      // Yield for one microtask, so that batches appended in the same event loop turn are written by a single flush.
+      // Yield for one microtask, so that batches appended in the same event loop iteration are written by a single flush.
       await Promise.resolve();
       while (this.#core.pending.hasUnflushed && this.#failure === undefined) {
         const flushed = await this.#core.pending.flush();

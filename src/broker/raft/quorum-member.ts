@@ -9,7 +9,7 @@ import type { QuorumState, QuorumStateForm, QuorumStateStore } from './quorum-st
 import type { RaftConfig } from './raft-config.ts';
 import type { ReplicaKey } from './replica-key.ts';
 import type { VoterHistory } from './voter-history.ts';
-import { electionTurnMs, isVoter, voterKey, voterWithId } from './voter-set.ts';
+import { electionStaggerMs, isVoter, voterKey, voterWithId } from './voter-set.ts';
 import { Votes } from './votes.ts';
 
 /**
@@ -264,8 +264,8 @@ export class QuorumMember {
     if (leaderEpoch > 0) return { ...state, deadlineMs };
 
     // There has never been a leader, so the first election can start without waiting for the election timeout.
-    const turnMs = electionTurnMs(this.#history.voters, this.#local.id, this.#options.config);
-    return { ...state, deadlineMs: this.#nowMs + turnMs };
+    const staggerMs = electionStaggerMs(this.#history.voters, this.#local.id, this.#options.config);
+    return { ...state, deadlineMs: this.#nowMs + staggerMs };
   }
 
   #newFollower() {

@@ -17,7 +17,7 @@ import { PeerRequests } from './peer-requests.ts';
 import type { RaftCore } from './raft-core.ts';
 import { RaftFetcher } from './raft-fetcher.ts';
 import type { RaftRequests } from './raft-requests.ts';
-import { electionTurnMs, majorityOf, voterKey } from './voter-set.ts';
+import { electionStaggerMs, majorityOf, voterKey } from './voter-set.ts';
 import type { Votes } from './votes.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -379,7 +379,7 @@ export class RaftPoller {
       if (isDown) {
         const { voters, local, options } = this.#core;
         const others = voters.filter(({ voterId }) => voterId !== id);
-        state.deadlineMs = Math.min(state.deadlineMs, nowMs + electionTurnMs(others, local.id, options.config));
+        state.deadlineMs = Math.min(state.deadlineMs, nowMs + electionStaggerMs(others, local.id, options.config));
       }
     } else if (state.name === 'prospective' && state.leader?.id === id && isDown) {
       state.votes.record(id, false);

@@ -29,7 +29,7 @@ export function voterWithId(voters: Voters, id: number): Voter | undefined {
  * A per-voter delay that staggers elections. If several voters became candidates at the same time, they would split the
  * vote.
  */
-export function electionTurnMs(
+export function electionStaggerMs(
   voters: Voters,
   id: number,
   { electionTimeoutMs }: Pick<RaftConfig, 'electionTimeoutMs'>,

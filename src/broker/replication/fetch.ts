@@ -55,7 +55,7 @@ export interface FetchOutcome {
    * Resolves with true when the fetch may read, or false if the client has disconnected. A connection buffers only one
    * large response at a time.
    */
-  responseTurn(): boolean | Promise<boolean>;
+  whenResponseIsNext(): boolean | Promise<boolean>;
   /** Calls `callback` once if the client disconnects. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
   /** Calls `callback` once when the response has been sent or discarded. */
@@ -309,9 +309,9 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   /** Waits until this fetch may use the connection's response buffer, then reads all partitions. */
   #read(): FetchReads | Promise<FetchReads> {
-    const turn = this.#response.responseTurn();
-    if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#readAll() : null));
-    return turn ? this.#readAll() : null;
+    const isNext = this.#response.whenResponseIsNext();
+    if (isNext instanceof Promise) return isNext.then((isHere) => (isHere ? this.#readAll() : null));
+    return isNext ? this.#readAll() : null;
   }
 
   #readAll(): FetchReads | Promise<FetchReads> {
@@ -330,7 +330,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   #isAbandoned(): boolean {
-    return this.#response.responseTurn() === false;
+    return this.#response.whenResponseIsNext() === false;
   }
 
   /** Reads the remaining partitions. Returns a promise only if a read is asynchronous. */

@@ -8,7 +8,7 @@ import { scheduleId } from '../../../protocol/samsa/scheduling.ts';
 import { partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
-import { nextTurn, sleep } from '../../common/async/sleep.ts';
+import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { MIRROR_TOPIC_KEYS } from '../../common/config/mirror-keys.ts';
 import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
@@ -86,10 +86,10 @@ export interface DeliveryPorts {
   /** Limits the total size of the larger messages that are being delivered. Small ones never wait for it. */
   readonly largePermits: Semaphore;
   /**
-   * Calls `work` once the deliveries have time left in a turn of the event loop. Nothing else makes them yield if their
+   * Calls `work` once the deliveries have time left in an iteration of the event loop. Nothing else makes them yield if their
    * messages are cached.
    */
-  readonly inTurn: <T>(work: () => T | Promise<T>) => Promise<T>;
+  readonly withinBudget: <T>(work: () => T | Promise<T>) => Promise<T>;
   readonly stats: SchedulerStats;
 }
 
@@ -199,7 +199,7 @@ export class Deliveries {
       const nowMs = dueClock.now();
       // Skip targets that have nothing due soon, or that have a backlog.
       if (Math.abs(index.nextDueMs(target.number) - nowMs) > PREFETCH_MS) continue;
-      await nextTurn(clock);
+      await nextIteration(clock);
       const fromMs = Math.max(nowMs, progress.prefetchedMs);
       let last: BatchOffsets | undefined;
       for (const id of index.due(target.number, nowMs + PREFETCH_MS, 2 * MAX_MESSAGES)) {
@@ -211,7 +211,7 @@ export class Deliveries {
         if (last !== undefined && entry.offset >= last.baseOffset && entry.offset <= last.lastOffset) continue;
         // The delivery reads the message again, and reports any error.
         last = await this.#log.prefetch(entry.offset).catch(() => undefined);
-        await nextTurn(clock);
+        await nextIteration(clock);
       }
     }
     this.#isPrefetching = false;
@@ -274,10 +274,10 @@ export class Deliveries {
 
   /** Delivers one batch. After a failure at any step, calling it again continues from the replayed state. */
   async #deliver(target: Target, progress: Progress, permittedBytes: number): Promise<void> {
-    const { clock, image, inTurn, produce, stats } = this.#ports;
+    const { clock, image, withinBudget, produce, stats } = this.#ports;
     const { topicId, partition } = target.key;
     const topic = image().topicsById.get(topicId);
-    if (topic === undefined) return inTurn(() => this.#drop(target));
+    if (topic === undefined) return withinBudget(() => this.#drop(target));
 
     const messages = await (target.delivery === null
       ? this.#begin(target, topic, progress, permittedBytes)
@@ -286,7 +286,7 @@ export class Deliveries {
     if (delivery === null) return;
 
     const { producerId, baseSequence, ids } = delivery;
-    const batch = await inTurn(() => {
+    const batch = await withinBudget(() => {
       // Use the delivery time as the record timestamp, so that the retention period starts when the message is delivered.
       const timestamp = clock.now();
       return buildBatch(
@@ -325,7 +325,7 @@ export class Deliveries {
     // Delete the messages and their delivery record in one atomic batch, so that a new leader never finds a delivery
     // whose messages are gone. There is no need to wait for the commit, because the next delivery is written after this
     // batch in the same log. If this write is lost, the scheduler partition is reloaded and the delivery is repeated.
-    await inTurn(() => this.#log.apply([...ids.map(tombstone), noDelivery(target)]));
+    await withinBudget(() => this.#log.apply([...ids.map(tombstone), noDelivery(target)]));
   }
 
   /**
@@ -338,14 +338,14 @@ export class Deliveries {
     progress: Progress,
     permittedBytes: number,
   ): Promise<ScheduledMessage[]> {
-    const { clock, dueClock, inTurn, producerIds, maxMessageBytes } = this.#ports;
+    const { clock, dueClock, withinBudget, producerIds, maxMessageBytes } = this.#ports;
     const { index } = this.#state;
     const { read, release } = this.#log.reader();
     const chosen = new Map<number, ScheduledMessage>();
     let room = Math.min(MAX_BYTES, maxMessageBytes(topic.name) - BATCH_HEADER_BYTES);
     progress.beganMs = dueClock.now();
 
-    for (const id of await inTurn(() => index.due(target.number, progress.beganMs, progress.maxMessages))) {
+    for (const id of await withinBudget(() => index.due(target.number, progress.beganMs, progress.maxMessages))) {
       const entry = index.get(id);
       if (entry === undefined) continue;
       if (entry.bytes > (chosen.size > 0 ? room : permittedBytes)) break;

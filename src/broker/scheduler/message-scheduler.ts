@@ -2,7 +2,7 @@ import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
-import { nextTurn } from '../../common/async/sleep.ts';
+import { nextIteration } from '../../common/async/sleep.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
@@ -41,7 +41,7 @@ const MAX_LARGE_DELIVERY_BYTES = 32 * 1024 ** 2;
 const MAX_CONCURRENT_READS = 4;
 
 export interface MessageSchedulerOptions
-  extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'largePermits' | 'inTurn' | 'stats'> {
+  extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'largePermits' | 'withinBudget' | 'stats'> {
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'deliveryLagMs'>;
   readonly writer: PartitionWriter;
   readonly buffers: BufferPool;
@@ -98,7 +98,7 @@ export class MessageScheduler implements Coordinator {
       compression: 'none',
       loadBufferBytes: LOAD_BUFFER_BYTES,
       loadBuffers: options.buffers,
-      afterQueuedWork: (callback) => clock.nextTurn(callback),
+      afterQueuedWork: (callback) => clock.nextIteration(callback),
     });
   }
 
@@ -226,7 +226,7 @@ export class MessageScheduler implements Coordinator {
     }
   }
 
-  /** Writes one step per turn of the event loop, until all are written or one has failed. */
+  /** Writes one step per iteration of the event loop, until all are written or one has failed. */
   async #inSteps(
     scheduling: ScheduleOperation,
     write: (onDecided: () => void) => Promise<number>,
@@ -247,8 +247,8 @@ export class MessageScheduler implements Coordinator {
   }
 
   async endTransaction(partition: number, end: TransactionEnd): Promise<void> {
-    // Ending a large transaction takes tens of milliseconds in each partition, so each gets its own turn.
-    await this.#endings.run(() => nextTurn(this.#options.clock));
+    // Ending a large transaction takes tens of milliseconds in each partition, so each gets its own iteration.
+    await this.#endings.run(() => nextIteration(this.#options.clock));
     try {
       await this.#runtime.endTransaction(partition, end);
     } catch (failure) {
@@ -310,7 +310,7 @@ export class MessageScheduler implements Coordinator {
         dueClock,
         permits: this.#permits,
         largePermits: this.#largePermits,
-        inTurn: (work) => this.#options.timeBudget.call('', work),
+        withinBudget: (work) => this.#options.timeBudget.call('', work),
         stats: this.stats,
       },
     );

@@ -4,7 +4,7 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { SchedulerRequest } from './records.ts';
 
 /**
- * What one owner may have in flight to one scheduler partition, which can decide all of it in one turn. A larger
+ * What one owner may have in flight to one scheduler partition, which can decide all of it in one event loop iteration. A larger
  * request runs alone.
  */
 const WINDOW_BYTES = 64 * 1024;
@@ -42,7 +42,9 @@ export class RequestQueue {
    * request is retried.
    */
   attempt<T>({ owner, batch }: Queued, send: () => Promise<T>): Promise<T> {
-    const inTurn = () => this.#timeBudget.call(owner, send);
-    return batch && batch.length > LARGE_BYTES ? this.#large.run('', inTurn, { weight: batch.length }) : inTurn();
+    const withinBudget = () => this.#timeBudget.call(owner, send);
+    return batch && batch.length > LARGE_BYTES
+      ? this.#large.run('', withinBudget, { weight: batch.length })
+      : withinBudget();
   }
 }

@@ -39,7 +39,7 @@ type TargetPartition = Pick<Partition, 'name' | 'topicId' | 'topicPartition'>;
 
 /** Both can throw to abort a request. */
 interface Hooks {
-  /** Called once, when it is the request's turn. */
+  /** Called once, when the request leaves the queue. */
   readonly validate?: () => void;
   /** Called before each attempt, and again once the scheduler has joined the transaction of an appended batch. */
   readonly check?: () => void;

@@ -46,12 +46,12 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
   readonly state = new SchedulerState();
   readonly deliveries: Deliveries;
   readonly #host: ShardHost;
-  readonly #inTurn: DeliveryPorts['inTurn'];
+  readonly #withinBudget: DeliveryPorts['withinBudget'];
   #isCurrent = true;
 
   constructor(host: ShardHost, ports: DeliveryPorts) {
     this.#host = host;
-    this.#inTurn = ports.inTurn;
+    this.#withinBudget = ports.withinBudget;
     this.deliveries = new Deliveries(this.state, this, ports);
   }
 
@@ -149,7 +149,7 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
           held = await this.#read(offset, 1);
         }
       }
-      return this.#inTurn(() => decode(offset));
+      return this.#withinBudget(() => decode(offset));
     };
 
     const decode = (offset: number): ScheduledMessage => {

@@ -14,7 +14,7 @@ import {
 } from '../../../protocol/samsa/dead-letters.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
-import { nextTurn, sleep } from '../../common/async/sleep.ts';
+import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import { bufferOf } from '../../common/collections/kept-copy.ts';
 import { count } from '../../common/collections/wording.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -359,7 +359,7 @@ async function readOriginals(
   ports: DeadLetterPorts,
 ): Promise<Originals | undefined> {
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
-  await nextTurn(ports.clock);
+  await nextIteration(ports.clock);
   if (offset < partition.log.logStartOffset) return none(partition.log.logStartOffset);
 
   // Read up to the log end offset, because a new leader's high watermark may not have caught up yet.

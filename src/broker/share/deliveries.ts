@@ -27,10 +27,10 @@ export async function deliveriesIn(
   withStates: boolean,
   client: string,
 ) {
-  const { turns, clock } = shares.ports;
+  const { timeBudget, clock } = shares.ports;
   const share = shares.find(groupId, partition);
   const windowOf = share === undefined ? await readStored(shares, groupId, partition) : () => share.window;
-  return turns.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
+  return timeBudget.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
 }
 
 function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, withStates: boolean, nowMs: number) {

@@ -64,7 +64,7 @@ export function readLogs(
 
   let release = (): void => {};
   const response = {
-    responseTurn: isConnected,
+    whenResponseIsNext: isConnected,
     onDisconnect: () => () => {},
     onResponseSent: (callback: () => void): void => {
       release = callback;

@@ -107,8 +107,8 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     }
   }
 
-  #inTurn(step: () => void): void {
-    this.#ports.turns.run(this.#shares[0]!.group.owner, () => this.#guarded(step));
+  #withinBudget(step: () => void): void {
+    this.#ports.timeBudget.run(this.#shares[0]!.group.owner, () => this.#guarded(step));
   }
 
   /**
@@ -117,11 +117,11 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
    */
   #attempt(): void {
     const read = (isHere: boolean): void =>
-      this.#inTurn(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
+      this.#withinBudget(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
     // Do not lock any records until the connection is ready to send this response.
-    const turn = this.#response.responseTurn();
-    if (turn instanceof Promise) void turn.then(read);
-    else read(turn);
+    const isNext = this.#response.whenResponseIsNext();
+    if (isNext instanceof Promise) void isNext.then(read);
+    else read(isNext);
   }
 
   #read(): void {
@@ -149,7 +149,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MAX_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
-    const isConnected = () => this.#response.responseTurn() !== false;
+    const isConnected = () => this.#response.whenResponseIsNext() !== false;
     const read = readLogs(wanted, { client, maxBytes, isolation }, this.#ports, isConnected);
     const isFull = left <= 0;
 
@@ -163,7 +163,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       for (const end of reservations) end();
     };
     read
-      .then((late) => this.#ports.turns.call(plan[0]!.share.group.owner, () => this.#take(plan, late, isFull)))
+      .then((late) => this.#ports.timeBudget.call(plan[0]!.share.group.owner, () => this.#take(plan, late, isFull)))
       .then(endReservations, (error) => {
         endReservations();
         this.reject(error);
@@ -214,7 +214,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
 
     if (this.#result.size > 0) this.resolve(this.#result);
     // Yield to the event loop, because there may be gigabytes of aborted records to skip.
-    else clock.nextTurn(() => this.#guarded(() => this.#waitOrFinish()));
+    else clock.nextIteration(() => this.#guarded(() => this.#waitOrFinish()));
   }
 
   #prefetchFrom(share: SharePartition): number {

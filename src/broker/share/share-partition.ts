@@ -120,7 +120,7 @@ export class SharePartition {
     this.#isLoading = true;
     this.#load().then(
       () =>
-        this.#inTurn(() => {
+        this.#withinBudget(() => {
           this.#isLoading = false;
           this.followLog();
           this.#changed();
@@ -167,9 +167,9 @@ export class SharePartition {
       return { client: this.group.client, signal: this.#searching.signal };
     };
     const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now(), requesterOf) : startOffset;
-    const { turns } = this.#ports;
+    const { timeBudget } = this.#ports;
     const { owner } = this.group;
-    await turns.call(owner, () => {
+    await timeBudget.call(owner, () => {
       if (this.#failure !== undefined) throw this.#failure;
       this.#window = new Window(first, stateBatches);
       this.#stateEpoch = stateEpoch;
@@ -229,8 +229,8 @@ export class SharePartition {
     return this.#planner.next(this.#window, this.partition, this.group.settings(), maxRecords);
   }
 
-  #inTurn(step: () => void): void {
-    this.#ports.turns.run(this.group.owner, step);
+  #withinBudget(step: () => void): void {
+    this.#ports.timeBudget.run(this.group.owner, step);
   }
 
   /**
@@ -322,7 +322,7 @@ export class SharePartition {
     // The share partition must stay open until the outcome is applied, which may start dead-lettering.
     this.#writes++;
     const failure = await this.#write(ending).then(() => undefined, toKafkaError);
-    await this.#ports.turns.call(this.group.owner, () => {
+    await this.#ports.timeBudget.call(this.group.owner, () => {
       this.#writes--;
       finish(failure);
     });
@@ -446,7 +446,7 @@ export class SharePartition {
       this.close(new KafkaError('NOT_LEADER_OR_FOLLOWER', toKafkaError(thrown).message, { cause: thrown }));
       return;
     }
-    this.#inTurn(() => {
+    this.#withinBudget(() => {
       this.#archiving = undefined;
       if (window === this.#window) {
         this.#writeLater(window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined })));
@@ -529,7 +529,7 @@ export class SharePartition {
     const { clock } = this.#ports;
     this.#timer?.cancel();
     this.#timerMs = nextDueMs;
-    this.#timer = clock.after(Math.ceil(nextDueMs - clock.monotonic()), () => this.#inTurn(() => this.expire()));
+    this.#timer = clock.after(Math.ceil(nextDueMs - clock.monotonic()), () => this.#withinBudget(() => this.expire()));
   }
 
   /** Notifies waiting fetches of appends, releases and expired locks. Safe to call reentrantly. */

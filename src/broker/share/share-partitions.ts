@@ -54,7 +54,7 @@ export class SharePartitions {
     return this.#groups.get(groupId)?.settings() ?? this.#settingsIn(this.#options.image(), groupId);
   }
 
-  /** The key for a group's work in `SharePorts.turns`: its owner, or `client` if this broker does not serve the group. */
+  /** The key for a group's work in `SharePorts.timeBudget`: its owner, or `client` if this broker does not serve the group. */
   ownerOf(groupId: string, client: string): string {
     return this.#groups.get(groupId)?.owner ?? client;
   }
@@ -157,7 +157,7 @@ export class SharePartitions {
     const group = this.#groups.get(groupId);
     if (group === undefined) return;
     const shares = group.partitions.values();
-    this.ports.turns.run(group.owner, () => {
+    this.ports.timeBudget.run(group.owner, () => {
       const { value: share } = shares.next();
       share?.release(memberId, !isGraceful);
       // When the group's last session ends, discard its in-memory state, because an administrator may alter the offsets

@@ -33,7 +33,7 @@ export interface SharePorts extends FetchPorts {
    * Every operation that passes over a window runs in this budget, under its group's owner. That keeps a group's
    * operations in order, and large windows from stalling the broker.
    */
-  readonly turns: TimeBudget;
+  readonly timeBudget: TimeBudget;
 }
 
 /** A share group with sessions or unfinished work on this broker. */

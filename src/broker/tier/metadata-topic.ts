@@ -42,7 +42,7 @@ export interface MetadataTopicPorts {
 }
 
 /**
- * The maximum fetch size. It is kept small because all records from one fetch are applied in a single event loop turn.
+ * The maximum fetch size. It is kept small because all records from one fetch are applied in a single event loop iteration.
  */
 const FETCH_BYTES = 64 * 1024;
 const READING = 'remote metadata reader';

@@ -11,7 +11,7 @@ import { PARTITIONER_NAMES, type PartitionerName } from '../../client/produce/pa
 import { Producer } from '../../client/produce/producer.ts';
 import { isRejection } from '../../client/produce/rejections.ts';
 import { cancelScheduled } from '../../client/samsa/scheduling.ts';
-import { nextTurn, sleep } from '../../common/async/sleep.ts';
+import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import { count } from '../../common/collections/wording.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -443,7 +443,7 @@ async function* batchesOf(
   // Ctrl-C also stops the program that writes the input, so the end of the input does not show that it is complete.
   // The end can even be seen first, because Node handles signals after other I/O.
   await sleep(clock, LINGER_MS);
-  await nextTurn(clock);
+  await nextIteration(clock);
   if (isInterrupted(signal)) throw signal.reason;
   if (rest.length > 0) yield [rest];
 }

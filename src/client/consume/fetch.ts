@@ -203,8 +203,8 @@ async function fetchFrom(
     passedOver.delete(leader);
 
     const fetched = new Array<FetchedPartition>(responses.length);
-    for (let turn = 0; turn < responses.length; turn++) {
-      const at = (first + turn) % responses.length;
+    for (let step = 0; step < responses.length; step++) {
+      const at = (first + step) % responses.length;
       const { name, each } = responses[at]!;
       const position = positions.get(name)!;
       if (unpacker.isSpent && !passedOver.has(leader)) passedOver.set(leader, name);

@@ -1,4 +1,4 @@
-import type { Connection, ResponseTurn, SecurityProtocol } from '../../common/net/connection.ts';
+import type { Connection, ResponseSlot, SecurityProtocol } from '../../common/net/connection.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
 
 /** The identity of an in-process client, as seen by handlers, ACLs and logs. */
@@ -63,7 +63,7 @@ export class LocalConnection implements Connection {
  * A local request's position in the order of responses. Because there is no socket, a local request never has to wait
  * for earlier responses to be sent. The broker's limit on fetch memory still applies.
  */
-export class LocalTurn implements ResponseTurn {
+export class LocalSlot implements ResponseSlot {
   readonly acceptsFileRegions = false;
   readonly #connection: LocalConnection;
   #onSent: (() => void)[] = [];
@@ -73,7 +73,7 @@ export class LocalTurn implements ResponseTurn {
     this.#connection = connection;
   }
 
-  comes(): boolean {
+  whenNext(): boolean {
     return !this.#connection.isClosed;
   }
 

@@ -4,7 +4,7 @@ import type { Decoded, Encodable, Message } from '../../../protocol/schema/table
 import { inMemory } from '../../../protocol/wire/message-part.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
-import { type LocalClientIdentity, LocalConnection, LocalTurn } from './local-connection.ts';
+import { type LocalClientIdentity, LocalConnection, LocalSlot } from './local-connection.ts';
 
 export interface LocalRequestsOptions {
   /** The broker's handler for request frames, the same one that serves sockets. */
@@ -115,11 +115,11 @@ export class LocalRequests {
     request: Message,
     signal: AbortSignal | undefined,
   ): Promise<Buffer> {
-    const turn = new LocalTurn(connection);
+    const slot = new LocalSlot(connection);
     try {
       let response: Buffer | null;
       try {
-        const parts = await this.#options.serve(frame, connection, turn);
+        const parts = await this.#options.serve(frame, connection, slot);
         response = parts === null ? null : Buffer.concat(inMemory(parts));
       } catch (cause) {
         throw disconnected(request, cause instanceof Error ? cause.message : String(cause), cause);
@@ -128,7 +128,7 @@ export class LocalRequests {
       if (response === null) throw disconnected(request, connection.closedBecause ?? 'no response was sent');
       return response;
     } finally {
-      turn.gone();
+      slot.gone();
     }
   }
 

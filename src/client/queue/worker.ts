@@ -311,7 +311,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     try {
       return emit();
     } catch (failure) {
-      this.#cluster.ports.clock.nextTurn(() => {
+      this.#cluster.ports.clock.nextIteration(() => {
         throw failure;
       });
       return true;

@@ -15,7 +15,7 @@ const SHARED_WAIT_MS = 100;
  * The maximum fetch wait time when there are fewer receivers than brokers, in which case the receivers must poll the
  * brokers in turn.
  */
-const TURN_WAIT_MS = 25;
+const ROTATING_WAIT_MS = 25;
 /** How often to poll a broker whose last fetch was empty, as long as some other broker is still delivering messages. */
 const PROBE_MS = 50;
 /**
@@ -76,7 +76,7 @@ export function planFetches<S extends Source>(
     } else if (source.hasMessages) {
       count = Math.ceil(notDue.length / fullLeft--);
     } else if (!isAnyFull) {
-      waitMs = all.length >= sources.length ? SHARED_WAIT_MS : TURN_WAIT_MS;
+      waitMs = all.length >= sources.length ? SHARED_WAIT_MS : ROTATING_WAIT_MS;
     } else if (nowMs < source.askedMs + PROBE_MS) {
       count = 0;
       if (notDue.length > 0) againMs = Math.min(againMs, source.askedMs + PROBE_MS);

@@ -174,7 +174,7 @@ export class ShareConsumer {
 
   /**
    * Whether acknowledgements are sent along with the next fetch, so that accepting a message and calling `receive` in
-   * the same event loop turn takes one round trip instead of two. This is done only while there is a single leader and
+   * the same event loop iteration takes one round trip instead of two. This is done only while there is a single leader and
    * it has a backlog. With several leaders, a receiver must remain free to fetch from a different one.
    */
   get piggybacks(): boolean {
@@ -279,13 +279,13 @@ export class ShareConsumer {
   }
 
   /**
-   * Defers sending until the next event loop turn, so that the `receive` calls and acknowledgements of this turn are
+   * Defers sending until the next event loop iteration, so that the `receive` calls and acknowledgements of this one are
    * batched into the same requests.
    */
   #planSoon(): void {
     if (this.#isPlanDue) return;
     this.#isPlanDue = true;
-    this.#clock.nextTurn(() => {
+    this.#clock.nextIteration(() => {
       this.#isPlanDue = false;
       this.#plan();
     });
@@ -467,7 +467,7 @@ export class ShareConsumer {
       nodeId,
       groupId: this.#options.groupId,
       memberId: this.#member.memberId,
-      // Send renewals immediately: a test clock may advance past the lock's expiry before the next event loop turn.
+      // Send renewals immediately: a test clock may advance past the lock's expiry before the next event loop iteration.
       onAcknowledgement: (type) => (type === 'renew' ? this.#plan() : this.#planSoon()),
     });
     this.#leaders.set(nodeId, new Leader(nodeId, session));

@@ -40,7 +40,7 @@ export class Transaction {
 
   /** Appends messages to a topic, preserving order within each partition. Rejects if any message fails. */
   send(topic: string, messages: readonly Message[]): Promise<ProduceOutcome[]> {
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       if (messages.length === 0) return [];
       const delivery = await this.#producer.prepare(topic, messages);
       this.#hasBegun = true;
@@ -55,7 +55,7 @@ export class Transaction {
    * @param committer the member that consumed the partitions. The call rejects if another member now owns them.
    */
   commitOffsets(groupId: string, offsets: readonly OffsetToCommit[], committer?: Committer): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       if (offsets.length === 0) return;
       await this.#refuseMissing(offsets);
       this.#hasBegun = true;
@@ -106,7 +106,7 @@ export class Transaction {
     await this.#calls.settled();
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #inOrder<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isOver) {
       return Promise.reject(new Error('the transaction has ended; await all calls on it before the callback returns'));
     }

@@ -19,8 +19,8 @@ export function sleep(clock: Pick<Clock, 'after'>, ms: number, signal?: AbortSig
 }
 
 /** Yields to other pending work on the event loop. */
-export function nextTurn(clock: Pick<Clock, 'nextTurn'>): Promise<void> {
-  return new Promise((resolve) => clock.nextTurn(resolve));
+export function nextIteration(clock: Pick<Clock, 'nextIteration'>): Promise<void> {
+  return new Promise((resolve) => clock.nextIteration(resolve));
 }
 
 /**

@@ -2,11 +2,11 @@
  * Schedules work on the event loop (ADR 0031).
  * 1. Requests start as soon as they arrive. Nearly all of them, including heartbeats, take microseconds and are never
  *    queued.
- * 2. After running for `TURN_MS`, work yields to the event loop: a connection stops starting new requests, and a large
+ * 2. After running for `SLICE_MS`, work yields to the event loop: a connection stops starting new requests, and a large
  *    request pauses.
- * 3. The remaining work is queued by class. Each event loop turn runs only a few items from each class, so the delay
+ * 3. The remaining work is queued by class. Each event loop iteration runs only a few items from each class, so the delay
  *    for a small request stays bounded however long the queues are.
- * 4. Expensive steps that cannot yield, such as decompressing a small batch, share one budget of `BUDGET_MS` per turn.
+ * 4. Expensive steps that cannot yield, such as decompressing a small batch, share one budget of `BUDGET_MS` per iteration.
  */
 import type { Clock } from '../platform/clock.ts';
 
@@ -14,14 +14,14 @@ import type { Clock } from '../platform/clock.ts';
  * How long one client's requests may occupy the event loop before they must yield. This is enough time for a hundred
  * small requests.
  */
-export const TURN_MS = 0.5;
+export const SLICE_MS = 0.5;
 
-/** How long the steps of `TimeBudget.try`, `run` and `call` may take together in one event loop turn. */
+/** How long the steps of `TimeBudget.try`, `run` and `call` may take together in one event loop iteration. */
 const BUDGET_MS = 10;
 
-/** The classes of queued work, and how many items of each class run per event loop turn. */
-const PARTS_PER_TURN = {
-  /** Time slices of large requests, and requests from a connection that has a backlog. Each item takes `TURN_MS`. */
+/** The classes of queued work, and how many items of each class run per event loop iteration. */
+const PARTS_PER_ITERATION = {
+  /** Time slices of large requests, and requests from a connection that has a backlog. Each item takes `SLICE_MS`. */
   long: 1,
   /** Chunks of large responses, read from a file (ADR 0030) or from memory. Each chunk takes up to 0.2 ms. */
   files: 2,
@@ -34,14 +34,14 @@ const PARTS_PER_TURN = {
   http: 20,
 } as const;
 
-export type WorkClass = keyof typeof PARTS_PER_TURN;
+export type WorkClass = keyof typeof PARTS_PER_ITERATION;
 
 /** Shares the event loop's time fairly. All work on the same event loop should share one instance. */
 export class TimeBudget {
   readonly #clock: Clock;
   readonly #onBegin: (nowMs: number) => void;
   readonly #queues: ReadonlyMap<string, WorkQueue>;
-  /** The steps that wait for the next turn's budget, by client. */
+  /** The steps that wait for the next iteration's budget, by client. */
   readonly #deferred = new Map<string, (() => unknown)[]>();
   #spentMs = 0;
 
@@ -51,17 +51,19 @@ export class TimeBudget {
   constructor(clock: Clock, onBegin: (nowMs: number) => void = () => {}) {
     this.#clock = clock;
     this.#onBegin = onBegin;
-    this.#queues = new Map(Object.entries(PARTS_PER_TURN).map(([work, parts]) => [work, new WorkQueue(clock, parts)]));
+    this.#queues = new Map(
+      Object.entries(PARTS_PER_ITERATION).map(([work, parts]) => [work, new WorkQueue(clock, parts)]),
+    );
   }
 
-  /** Calls `run` in a later event loop turn, after all previously queued work of the same class. */
+  /** Calls `run` in a later event loop iteration, after all previously queued work of the same class. */
   wait(work: WorkClass, run: () => void): void {
     this.#queues.get(work)!.add(run);
   }
 
   /**
    * Records that the broker is starting or resuming work on a client's requests, and returns the monotonic time. The
-   * caller should yield to the event loop after `TURN_MS`.
+   * caller should yield to the event loop after `SLICE_MS`.
    */
   begin(): number {
     const nowMs = this.#clock.monotonic();
@@ -77,7 +79,7 @@ export class TimeBudget {
     return new Slices(this.#clock, this, onSlice);
   }
 
-  /** Whether the steps that cannot yield have used up this turn's budget. */
+  /** Whether the steps that cannot yield have used up this iteration's budget. */
   get isSpent(): boolean {
     return this.#spentMs >= BUDGET_MS;
   }
@@ -95,13 +97,13 @@ export class TimeBudget {
       return work();
     } finally {
       const tookMs = this.#clock.monotonic() - startMs;
-      if (this.#spentMs === 0 && tookMs > 0) this.#clock.nextTurn(this.#renew);
+      if (this.#spentMs === 0 && tookMs > 0) this.#clock.nextIteration(this.#renew);
       this.#spentMs += tookMs;
     }
   }
 
   /**
-   * Calls `step` now if there is time, and otherwise in a later turn. It is called again for as long as it returns
+   * Calls `step` now if there is time, and otherwise in a later iteration. It is called again for as long as it returns
    * true, and must not throw. The steps of one client run in order, and clients are served round-robin.
    */
   run(client: string, step: () => unknown): void {
@@ -132,7 +134,7 @@ export class TimeBudget {
   };
 }
 
-/** Splits long-running work, such as a large request, into slices of `TURN_MS`. */
+/** Splits long-running work, such as a large request, into slices of `SLICE_MS`. */
 export class Slices {
   readonly #clock: Clock;
   readonly #timeBudget: TimeBudget;
@@ -149,7 +151,7 @@ export class Slices {
    * Starts the first time slice immediately. If this is not called, the work yields to the event loop before it starts.
    */
   begin(): this {
-    this.#endMs = this.#timeBudget.begin() + TURN_MS;
+    this.#endMs = this.#timeBudget.begin() + SLICE_MS;
     this.#onSlice();
     return this;
   }
@@ -175,31 +177,31 @@ export class Slices {
   }
 }
 
-/** A FIFO queue for one class of work, which runs a limited number of items per event loop turn. */
+/** A FIFO queue for one class of work, which runs a limited number of items per event loop iteration. */
 class WorkQueue {
   readonly #clock: Clock;
-  readonly #partsPerTurn: number;
+  readonly #partsPerIteration: number;
   readonly #waiting: (() => void)[] = [];
-  #isTurnScheduled = false;
+  #isScheduled = false;
 
-  constructor(clock: Clock, partsPerTurn: number) {
+  constructor(clock: Clock, partsPerIteration: number) {
     this.#clock = clock;
-    this.#partsPerTurn = partsPerTurn;
+    this.#partsPerIteration = partsPerIteration;
   }
 
   add(run: () => void): void {
     this.#waiting.push(run);
-    if (this.#isTurnScheduled) return;
-    this.#isTurnScheduled = true;
-    this.#clock.nextTurn(this.#turn);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.nextIteration(this.#runParts);
   }
 
-  readonly #turn = (): void => {
+  readonly #runParts = (): void => {
     try {
-      for (let left = this.#partsPerTurn; left > 0 && this.#waiting.length > 0; left--) this.#waiting.shift()!();
+      for (let left = this.#partsPerIteration; left > 0 && this.#waiting.length > 0; left--) this.#waiting.shift()!();
     } finally {
-      this.#isTurnScheduled = this.#waiting.length > 0;
-      if (this.#isTurnScheduled) this.#clock.nextTurn(this.#turn);
+      this.#isScheduled = this.#waiting.length > 0;
+      if (this.#isScheduled) this.#clock.nextIteration(this.#runParts);
     }
   };
 }

@@ -55,8 +55,8 @@ export class TimerHeap implements Clock {
     return this.#clock.monotonic();
   }
 
-  nextTurn(callback: () => void): void {
-    this.#clock.nextTurn(callback);
+  nextIteration(callback: () => void): void {
+    this.#clock.nextIteration(callback);
   }
 
   after(delayMs: number, callback: () => void, kind: TimerKind = this.#kind): Timer {
@@ -93,10 +93,10 @@ export class TimerHeap implements Clock {
     this.#alarm?.cancel();
     this.#alarmMs = dueMs;
     const fire = (): void => {
-      // If the timer fired late, wait one event loop turn, so that heartbeats that have already arrived are processed
+      // If the timer fired late, wait one event loop iteration, so that heartbeats that have already arrived are processed
       // before their sessions can expire.
       if (this.#clock.monotonic() - dueMs < LATE_MS) this.#ring();
-      else this.#clock.nextTurn(() => this.#ring());
+      else this.#clock.nextIteration(() => this.#ring());
     };
     this.#alarm = this.#clock.after(dueMs - this.#clock.monotonic(), fire, this.#kind);
   }

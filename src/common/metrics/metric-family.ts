@@ -18,7 +18,7 @@ export interface MetricFamily {
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
-  /** The samples. They are iterated only once, and the iteration may span several event loop turns. */
+  /** The samples. They are iterated only once, and the iteration may span several event loop iterations. */
   readonly samples: Iterable<Sample>;
 }
 

@@ -76,12 +76,12 @@ export interface Connection {
  * A request's position in the connection's response order. A handler can use it to put off building a large response
  * until that response can be sent.
  */
-export interface ResponseTurn {
+export interface ResponseSlot {
   /**
    * Waits until all earlier responses on the connection have been sent and at most `NetLimits.writeHighWaterBytes`
    * remain buffered. Returns false if the connection closes first.
    */
-  comes(): boolean | Promise<boolean>;
+  whenNext(): boolean | Promise<boolean>;
   /** Whether the response may contain file regions, which the operating system sends directly to the socket. */
   readonly acceptsFileRegions: boolean;
   /** Registers a callback that runs once, when the response has been handed to the operating system or discarded. */
@@ -112,7 +112,7 @@ export interface ResponseTurn {
 export type FrameHandler = (
   frame: Buffer,
   connection: Connection,
-  turn: ResponseTurn,
+  slot: ResponseSlot,
 ) => PromiseLike<FrameResponse> | FrameResponse;
 
 /** A response including its header but not its size prefix; null for no response (acks=0). */

@@ -1,6 +1,6 @@
 import { Mutex } from '../async/mutex.ts';
 import { type Clock, SystemClock, type Timer, type TimerKind } from './clock.ts';
-import { nextTurn } from './real-time.ts';
+import { nextIteration } from './real-time.ts';
 
 interface AdjustableTimer {
   /** The due time, as measured by the adjustable clock. */
@@ -13,10 +13,10 @@ interface AdjustableTimer {
 
 /**
  * The maximum number of deadline timers that one `advance` call fires at their exact due times. Each takes one event
- * loop turn (25 µs). Once this limit is reached, `advance` covers the remaining time in larger steps, using at most
- * this many additional turns.
+ * loop iteration (25 µs). Once this limit is reached, `advance` covers the remaining time in larger steps, using at most
+ * this many additional iterations.
  */
-const EXACT_TURNS = 5_000;
+const EXACT_ITERATIONS = 5_000;
 /**
  * `advance` runs upkeep timers in a few rounds: at the end of the interval, and before that at 1/8 of the interval, at
  * 1/64, and so on. The early rounds let multi-step work finish. For example, when the clock advances by a day, a
@@ -26,10 +26,10 @@ const EXACT_TURNS = 5_000;
 const ROUND_FACTOR = 8;
 const FIRST_ROUND_MS = 5_000;
 /**
- * The number of event loop turns that `advance` waits after a round of upkeep timers, so that the work they started,
+ * The number of event loop iterations that `advance` waits after a round of upkeep timers, so that the work they started,
  * such as deleting segments, can finish.
  */
-const ROUND_TURNS = 20;
+const ROUND_ITERATIONS = 20;
 /**
  * The minimum timer delay during `advance`. Without it, a chain of zero-delay timers would keep `advance` from
  * finishing.
@@ -76,13 +76,13 @@ export class AdjustableClock implements Clock {
     };
   }
 
-  nextTurn(callback: () => void): void {
-    this.#inner.nextTurn(callback);
+  nextIteration(callback: () => void): void {
+    this.#inner.nextIteration(callback);
   }
 
   /**
    * Advances the clock by `ms` and fires, in order, all deadline timers that become due, including those created along
-   * the way. After the first `EXACT_TURNS` timers, the rest may fire up to `ms` / 5,000 late. Upkeep timers run a few
+   * the way. After the first `EXACT_ITERATIONS` timers, the rest may fire up to `ms` / 5,000 late. Upkeep timers run a few
    * times during the interval and once at its end. Which timers fire does not depend on how much real time the call
    * takes. Concurrent calls run one after another. Rejects if a timer callback throws.
    */
@@ -112,25 +112,25 @@ export class AdjustableClock implements Clock {
       this.#paused = undefined;
       for (const timer of this.#timers) this.#arm(timer);
     }
-    await nextTurn();
+    await nextIteration();
   }
 
   async #fireWithin(ms: number): Promise<void> {
     const aheadMs = this.#aheadMs + ms;
     const startMs = this.monotonic();
-    let turns = 0;
+    let iterations = 0;
     for (const roundMs of roundsOf(ms).map((elapsedMs) => startMs + elapsedMs)) {
       for (let next = this.#first('deadline', roundMs); next !== undefined; next = this.#first('deadline', roundMs)) {
-        const leapMs = turns++ < EXACT_TURNS ? 0 : ms / EXACT_TURNS;
+        const leapMs = iterations++ < EXACT_ITERATIONS ? 0 : ms / EXACT_ITERATIONS;
         this.#goTo(Math.min(next.dueMs + leapMs, roundMs));
         this.#fire(next);
-        await nextTurn();
+        await nextIteration();
       }
       this.#goTo(roundMs);
       for (let next = this.#first('upkeep', roundMs); next !== undefined; next = this.#first('upkeep', roundMs)) {
         this.#fire(next);
       }
-      for (let turn = 0; turn < ROUND_TURNS; turn++) await nextTurn();
+      for (let iteration = 0; iteration < ROUND_ITERATIONS; iteration++) await nextIteration();
     }
     this.#aheadMs = Math.max(this.#aheadMs, aheadMs);
   }

@@ -27,6 +27,6 @@ export interface Clock {
    * times.
    */
   after(delayMs: number, callback: () => void, kind?: TimerKind): Timer;
-  /** Calls `callback` in a later event loop turn, after all I/O that is ready now. Callbacks run in FIFO order. */
-  nextTurn(callback: () => void): void;
+  /** Calls `callback` in a later event loop iteration, after all I/O that is ready now. Callbacks run in FIFO order. */
+  nextIteration(callback: () => void): void;
 }

@@ -47,7 +47,7 @@ export class SystemClock implements Clock {
     return { cancel: () => clearTimeout(handle) };
   }
 
-  nextTurn(callback: () => void): void {
+  nextIteration(callback: () => void): void {
     setImmediate(callback);
   }
 }

@@ -2,7 +2,7 @@ import type { Clock, Timer } from './clock.ts';
 
 const TICK_MS = 10;
 /**
- * The maximum time by which this clock advances per tick, so that a 750 ms timeout spans at least 30 event loop turns.
+ * The maximum time by which this clock advances per tick, so that a 750 ms timeout spans at least 30 event loop iterations.
  */
 const MAX_STEP_MS = 25;
 
@@ -56,8 +56,8 @@ export class PacedClock implements Clock {
     return { cancel: () => this.#remove(timer) };
   }
 
-  nextTurn(callback: () => void): void {
-    this.#inner.nextTurn(callback);
+  nextIteration(callback: () => void): void {
+    this.#inner.nextIteration(callback);
   }
 
   #lagAt(innerMs: number): number {

@@ -8,7 +8,7 @@ import {
   PerformanceObserver,
   performance,
 } from 'node:perf_hooks';
-import { monotonic, nextTurn, now } from './real-time.ts';
+import { monotonic, nextIteration, now } from './real-time.ts';
 
 /** The interval at which the event loop's delay is sampled. */
 const RESOLUTION_MS = 10;
@@ -101,10 +101,10 @@ export function idleTimeMs(): number {
   return performance.nodeTiming?.idleTime ?? 0;
 }
 
-/** Measures the current event loop delay by timing how long it takes for the next turn to start. */
+/** Measures the current event loop delay by timing how long it takes for the next iteration to start. */
 export async function loopDelayMs(): Promise<number> {
   const startedMs = monotonic();
-  await nextTurn();
+  await nextIteration();
   return monotonic() - startedMs;
 }
 

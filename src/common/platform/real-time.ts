@@ -14,6 +14,6 @@ export const now = Date.now;
 export const monotonic = performance.now.bind(performance);
 
 /** Yields to other pending work on the event loop. */
-export function nextTurn(): Promise<void> {
+export function nextIteration(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }

@@ -92,7 +92,7 @@ export function tryOnEventLoop<Input extends WithRecords, Output>(
 /**
  * Runs the work in a worker thread, on a copy of `records` made when the job starts. Rejects with the work's error,
  * with `MESSAGE_TOO_LARGE` if a batch exceeds `maxBatchBytes`, or with an `ExecutorError`. The queue has no limit, so
- * the caller must have charged `records` to the client, or have waited for the client's turn before reading them.
+ * the caller must have charged `records` to the client, or have waited for the client's time budget before reading them.
  */
 export async function runInWorker<Input extends WithRecords, Output>(
   { job }: Decompression<Input, Output>,

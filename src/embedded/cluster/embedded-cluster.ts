@@ -293,7 +293,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     const { earlierTopics, topics, init } = this.#parts;
     const active = await this.#activeNode(START_TIMEOUT_MS);
     for (const broker of this.runningBrokers()) broker.beforeReset();
-    // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
+    // Create the topics in the same event loop iteration as the reset, before another client can auto-create them with a
     // different partition count.
     const [gone] = await Promise.all([
       active.broker.reset(),
@@ -387,7 +387,7 @@ function realTimers(testClock: Clock, real: Clock): Clock {
     now: () => testClock.now(),
     monotonic: () => real.monotonic(),
     after: (delayMs, callback, kind) => real.after(delayMs, callback, kind),
-    nextTurn: (callback) => real.nextTurn(callback),
+    nextIteration: (callback) => real.nextIteration(callback),
   };
 }
 

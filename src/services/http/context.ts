@@ -93,5 +93,5 @@ export interface HttpContext {
    * Returns the next value of a counter. Reads use it to rotate the partition that they start with, so that no
    * partition is starved.
    */
-  nextTurn(): number;
+  nextRotation(): number;
 }

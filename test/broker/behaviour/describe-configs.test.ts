@@ -28,6 +28,6 @@ it('a DescribeConfigs response contains at most 500,000 configs, and resources b
 
 it('DescribeConfigs does not build its response until the client has read the earlier responses', async () => {
   const request = { resources: [], includeSynonyms: false, includeDocumentation: false };
-  const context = { responseTurn: () => Promise.resolve(false) } as unknown as RequestContext;
+  const context = { whenResponseIsNext: () => Promise.resolve(false) } as unknown as RequestContext;
   expect(await describeConfigs.handle(request, context, {} as BrokerContext)).toBeNull();
 });

@@ -20,8 +20,8 @@ const request = {
   includeTopicAuthorizedOperations: false,
 };
 
-function ask(responseTurn: RequestContext['responseTurn']) {
-  return metadata.handle(request, { apiVersion: 12, responseTurn } as RequestContext, broker);
+function ask(whenResponseIsNext: RequestContext['whenResponseIsNext']) {
+  return metadata.handle(request, { apiVersion: 12, whenResponseIsNext } as RequestContext, broker);
 }
 
 describe('the Metadata response for all topics', () => {

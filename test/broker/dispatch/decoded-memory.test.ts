@@ -7,7 +7,7 @@ import { Dispatcher } from '../../../src/broker/dispatch/dispatcher.ts';
 import { RequestStats } from '../../../src/broker/dispatch/request-stats.ts';
 import type { ServingContext } from '../../../src/broker/handlers/context.ts';
 import type { Handler } from '../../../src/broker/handlers/handler.ts';
-import { type LocalClientIdentity, LocalConnection, LocalTurn } from '../../../src/client/local/local-connection.ts';
+import { type LocalClientIdentity, LocalConnection, LocalSlot } from '../../../src/client/local/local-connection.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { ANONYMOUS } from '../../../src/common/security/principal.ts';
@@ -35,14 +35,14 @@ function parking() {
     elements: number,
     connection = new LocalConnection({ clientHost } as LocalClientIdentity),
   ) => {
-    const turn = new LocalTurn(connection);
+    const slot = new LocalSlot(connection);
     const header = { apiVersion: 12, correlationId: 1, clientId: `${clientHost} ${api}` };
     const frame = {
       fetch: () => encodeRequest(FETCH[0], header, { topics: Array(elements).fill({}) }),
       produce: () => encodeRequest(PRODUCE[0], header, { topicData: Array(elements).fill({}) }),
       create: () => encodeRequest(CREATE_TOPICS[0], { ...header, apiVersion: 7 }, { topics: Array(elements).fill({}) }),
     }[api]();
-    return dispatcher.dispatch(frame, connection, turn);
+    return dispatcher.dispatch(frame, connection, slot);
   };
   const names = async () => {
     await new Promise(setImmediate);

@@ -5,7 +5,7 @@ import { SYNC_GROUP } from '../../../protocol/schema/14-sync-group.ts';
 import { Dispatcher } from '../../../src/broker/dispatch/dispatcher.ts';
 import { RequestStats } from '../../../src/broker/dispatch/request-stats.ts';
 import type { ServingContext } from '../../../src/broker/handlers/context.ts';
-import type { Connection, ResponseTurn } from '../../../src/common/net/connection.ts';
+import type { Connection, ResponseSlot } from '../../../src/common/net/connection.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
 import { ANONYMOUS } from '../../../src/common/security/principal.ts';
@@ -46,10 +46,10 @@ function unreading() {
       state.read();
     };
     const onSent = (callback: () => void): void => void sent.push(callback);
-    const turn = { comes: () => true, holdNext() {}, onSent, onDiscarded: onSent } as ResponseTurn;
+    const slot = { whenNext: () => true, holdNext() {}, onSent, onDiscarded: onSent } as ResponseSlot;
     const frame = encodeRequest(APIS[clientId].api[0], { apiVersion: 5, correlationId: 1, clientId }, body);
     const connection = { id: clientHost, clientHost, close } as unknown as Connection;
-    const response = dispatcher.dispatch(frame, connection, turn);
+    const response = dispatcher.dispatch(frame, connection, slot);
     void Promise.resolve(response).then(
       () => Object.assign(state, { isEncoded: true }),
       () => Object.assign(state, { isDropped: true }),

@@ -14,7 +14,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, drain, marker, NOW, TOPIC_ID } from './fixture.ts';
 
 const NEVER = Number.MAX_SAFE_INTEGER;
-const HANG_TURNS = 60_000;
+const HANG_ITERATIONS = 60_000;
 const TIERING = { isCopying: true, localRetentionMs: -1, copyLagMs: 0, copyLagBytes: 0 };
 const MAINTENANCE = {
   retention: [{ retentionBytes: 400 }],
@@ -139,7 +139,7 @@ export class BusyLog {
   async run(): Promise<void> {
     let isRunning = true;
     const watchdog = async (): Promise<void> => {
-      for (let turn = 0; turn < HANG_TURNS && isRunning; turn++) await setImmediate();
+      for (let turn = 0; turn < HANG_ITERATIONS && isRunning; turn++) await setImmediate();
       throw new Error('the log hangs');
     };
     await Promise.race([this.#run(), watchdog()]).finally(() => (isRunning = false));

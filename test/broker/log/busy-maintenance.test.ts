@@ -1,6 +1,6 @@
 /**
  * Appends to a log during its maintenance, on a disk with random latency and faults, then crashes and checks what
- * recovery finds. Latency is counted in event loop turns, so a seed determines the whole run.
+ * recovery finds. Latency is counted in event loop iterations, so a seed determines the whole run.
  */
 import { expect, it } from 'vitest';
 import { seeds } from '../../support/long.ts';

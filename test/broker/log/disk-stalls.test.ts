@@ -16,7 +16,7 @@ async function disks() {
     now: () => time.now() + pausedMs,
     monotonic: () => time.monotonic() + pausedMs,
     after: (delayMs, callback) => time.after(delayMs, callback),
-    nextTurn: (callback) => time.nextTurn(callback),
+    nextIteration: (callback) => time.nextIteration(callback),
   };
 
   let release = (): void => {};

@@ -21,8 +21,8 @@ test('after a slow write, subsequent writes go to the thread pool for a period t
   expect(writes.mayBlock(100)).toBe(true);
 });
 
-describe('large writes from several logs in one event loop turn', () => {
-  /** Simulates one write of `bytes` per log in a single event loop turn, and returns where each write ran. */
+describe('large writes from several logs in one event loop iteration', () => {
+  /** Simulates one write of `bytes` per log in a single event loop iteration, and returns where each write ran. */
   async function placesOf(logs: number, bytes: number): Promise<string[]> {
     const clock = new SimulatedClock();
     const writes = new DiskWrites(clock);

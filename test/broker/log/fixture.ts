@@ -108,7 +108,7 @@ export function randomLatency(seed: number): () => Promise<void> {
   };
 }
 
-/** Lets the in-memory file system finish all work that is not blocked, or only run for a few event loop turns. */
+/** Lets the in-memory file system finish all work that is not blocked, or only run for a few event loop iterations. */
 export async function drain(turns = 300): Promise<void> {
   for (let turn = 0; turn < turns; turn++) await setImmediate();
 }

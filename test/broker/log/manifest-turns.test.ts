@@ -8,7 +8,7 @@ it('yields between slow checks of an unchanged manifest, which need no I/O', asy
   let turns = 0;
   const clock = Object.assign(new SimulatedClock(), {
     monotonic: () => (nowMs += 10),
-    nextTurn: (run: () => void) =>
+    nextIteration: (run: () => void) =>
       setImmediate(() => {
         turns++;
         run();

@@ -20,7 +20,7 @@ const zeros = () => buildBatch([{ timestamp: 0, key: null, value: Buffer.alloc(2
 function slowBroker(memory?: BytePool) {
   const due: (() => void)[] = [];
   let nowMs = 0;
-  const clock = { monotonic: () => (nowMs += 4), nextTurn: (callback) => void due.push(callback) } as Clock;
+  const clock = { monotonic: () => (nowMs += 4), nextIteration: (callback) => void due.push(callback) } as Clock;
   const runJob = vi.fn(() => new Promise(() => {}));
   const options = { executor: { run: runJob } as never, timeBudget: new TimeBudget(clock), memory };
   return {

@@ -13,7 +13,7 @@ class LoopClock implements Clock {
 
   now = (): number => this.nowMs;
   monotonic = (): number => this.nowMs;
-  nextTurn(callback: () => void): void {
+  nextIteration(callback: () => void): void {
     callback();
   }
   after(delayMs: number, callback: () => void): Timer {
@@ -56,7 +56,7 @@ function watchedLoop({ isStarted = true } = {}) {
     usedCpuMs += cpuMs;
   };
   const begin = (api: string, clientId: string): void => {
-    watch.turn(clock.nowMs);
+    watch.beginSlice(clock.nowMs);
     stats.began(new ApiStats(`${api}Request`, 0), { clientId, clientHost: '/10.0.0.1' });
   };
   const serve = async (api: string, clientId: string, ms: number, cpuMs = ms): Promise<void> => {
@@ -142,7 +142,7 @@ it('background work is not attributed to the request that ran before it', async 
   await serve('ApiVersions', 'innocent', 1);
   run(200);
   // Simulate one time slice of background work.
-  watch.turn(clock.nowMs);
+  watch.beginSlice(clock.nowMs);
   run(200);
   await setImmediate();
   clock.free();

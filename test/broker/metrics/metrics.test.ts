@@ -7,7 +7,7 @@ import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
-import { turnsOfTheLoop } from '../../support/turns.ts';
+import { loopIterations } from '../../support/turns.ts';
 
 /** A clock that advances every time it is read. */
 class SlowClock extends SystemClock {
@@ -40,7 +40,7 @@ describe('metrics', () => {
     const client = broker.localClient();
     await client.createTopics([{ name: 't', numPartitions: 300 }]);
     await broker.metrics();
-    const turns = turnsOfTheLoop();
+    const turns = loopIterations();
     clock.aLookMs = 1;
     await broker.metrics();
     clock.aLookMs = 0;

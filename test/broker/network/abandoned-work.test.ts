@@ -59,12 +59,12 @@ test('a running request does not keep the incomplete request of its closed conne
 test('a request that holds back the next one is discarded when its connection is reset', async () => {
   const events: string[] = [];
   let finish = (): void => {};
-  const { port } = await startServer((_frame, _connection, turn) => {
+  const { port } = await startServer((_frame, _connection, slot) => {
     events.push('started');
-    turn.holdNext();
+    slot.holdNext();
     return new Promise((resolve) => {
       finish = () => resolve(null);
-      turn.onDiscarded(() => events.push('discarded'));
+      slot.onDiscarded(() => events.push('discarded'));
     });
   });
   onTestFinished(() => finish());

@@ -172,8 +172,8 @@ describe('responses sent from files', () => {
     const region = regionOf(await openFile(), 0, 20e6);
     const gone: string[] = [];
     const { port } = await startServer(
-      (frame, _connection, turn) => {
-        turn.onSent(() => gone.push(frame.toString()));
+      (frame, _connection, slot) => {
+        slot.onSent(() => gone.push(frame.toString()));
         return [region];
       },
       { buffers },

@@ -1,5 +1,5 @@
 /**
- * Tests `ResponseTurn.pause`. A client that exceeds its quota receives its response immediately, and the server then
+ * Tests `ResponseSlot.pause`. A client that exceeds its quota receives its response immediately, and the server then
  * stops reading from the connection for a while.
  */
 import { expect, test } from 'vitest';
@@ -24,14 +24,14 @@ async function start(limits: Partial<NetLimits> = {}): Promise<Fixture> {
   const clock = new SimulatedClock();
   const held = new HeldRequests();
   const started: string[] = [];
-  const handler: FrameHandler = (frame, _connection, turn) => {
+  const handler: FrameHandler = (frame, _connection, slot) => {
     const [command, ms] = frame.toString().split(' ');
     if (command === 'turn') return [frame];
     started.push(frame.toString('latin1', 0, 20));
-    if (command === 'pause' || command === 'silent') turn.pause(Number(ms));
+    if (command === 'pause' || command === 'silent') slot.pause(Number(ms));
     if (command === 'silent') return null;
     if (command !== 'held') return [frame];
-    turn.pause(100);
+    slot.pause(100);
     return held.handler(frame);
   };
   const server = await startServer(handler, { clock, limits });
@@ -101,8 +101,8 @@ test('if two requests each trigger a pause, the longer pause applies, and in-fli
   const turnOf = new Map<string, (ms: number) => void>();
   const held = new HeldRequests();
   const { port } = await startServer(
-    (frame, _connection, turn) => {
-      turnOf.set(frame.toString(), (ms) => turn.pause(ms));
+    (frame, _connection, slot) => {
+      turnOf.set(frame.toString(), (ms) => slot.pause(ms));
       return frame.toString() === 'next' ? [frame] : held.handler(frame);
     },
     { clock },

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { READ_BYTES, RequestMemory } from '../../../src/broker/network/request-memory.ts';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { nextTurn } from '../../../src/common/platform/real-time.ts';
+import { nextIteration } from '../../../src/common/platform/real-time.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { framed, HeldRequests, plaintext, startServer, TestClient } from './support.ts';
 
@@ -17,11 +17,11 @@ test('connections that are waiting for request memory are eventually served, eve
   expect(granted).toEqual([]);
   memory.release('a', limitBytes, 0);
   expect(granted).toEqual([0, 1, 2]);
-  await nextTurn();
+  await nextIteration();
   expect(granted).toEqual([0, 1, 2, 3, 4]);
 });
 
-test('many releases in one turn do not each check every waiting connection', async () => {
+test('many releases in one event loop iteration do not each check every waiting connection', async () => {
   const memory = new RequestMemory({ limitBytes: 1000, overdraftLimitBytes: 1000, clock: new SystemClock() });
   const memoryGranted = vi.fn();
   const missingBytes = vi.fn(() => 0);
@@ -37,7 +37,7 @@ test('many releases in one turn do not each check every waiting connection', asy
   missingBytes.mockClear();
   for (let count = 0; count < 100; count++) memory.release('a', 20, 0);
   expect(missingBytes).toHaveBeenCalledOnce();
-  await nextTurn();
+  await nextIteration();
   expect(memoryGranted).toHaveBeenCalledOnce();
 });
 
@@ -63,7 +63,7 @@ test.each([
   // These requests never complete, so one of them keeps holding the extra memory that a large request may use beyond
   // the limit.
   for (let i = 0; i < 12; i++) (await connect(0, 'User:mallory')).send(framed(Buffer.alloc(2_900_000)));
-  while (server.queuedRequestBytes < 20_000_000) await nextTurn();
+  while (server.queuedRequestBytes < 20_000_000) await nextIteration();
   const other = await connect(listener, principal);
   for (let i = 0; i < 3; i++) {
     other.send(framed(Buffer.alloc(2_900_000, 1)));

@@ -38,7 +38,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('that complete in the same event loop turn have their responses sent in one write', async () => {
+  test('that complete in the same event loop iteration have their responses sent in one write', async () => {
     const write = vi.spyOn(Socket.prototype, 'write');
     onTestFinished(() => write.mockRestore());
     const handler: FrameHandler = (frame) => {
@@ -250,8 +250,8 @@ describe('requests', () => {
 
   test('wait until an earlier large request, which is handled in time slices, has finished', async () => {
     const held = new HeldRequests();
-    const { port } = await startServer((frame, _connection, turn) => {
-      if (frame.toString() === 'large') turn.holdNext();
+    const { port } = await startServer((frame, _connection, slot) => {
+      if (frame.toString() === 'large') slot.holdNext();
       return held.handler(frame);
     });
     const client = await TestClient.connect(port);
@@ -291,10 +291,10 @@ describe('requests', () => {
   test('are allowed to build their response once all earlier requests have completed, and their handler is notified when the response has been sent', async () => {
     const held = new HeldRequests();
     const events: string[] = [];
-    const { port } = await startServer(async (frame, _connection, turn) => {
+    const { port } = await startServer(async (frame, _connection, slot) => {
       if (frame.toString() !== 'large') return held.handler(frame);
-      turn.onSent(() => events.push('sent'));
-      events.push(`turn came: ${await turn.comes()}`);
+      slot.onSent(() => events.push('sent'));
+      events.push(`is next: ${await slot.whenNext()}`);
       return [Buffer.from('the large response')];
     });
     const client = await TestClient.connect(port);
@@ -305,14 +305,14 @@ describe('requests', () => {
     held.response('first');
     expect(await client.text()).toBe('response to first');
     expect(await client.text()).toBe('the large response');
-    expect(events).toEqual(['turn came: true', 'sent']);
+    expect(events).toEqual(['is next: true', 'sent']);
     expect(await client.text()).toBe('response to last');
   });
 
   test('may build their response immediately if no earlier request is pending', async () => {
     const turns: unknown[] = [];
-    const { port } = await startServer((frame, _connection, turn) => {
-      turns.push(turn.comes());
+    const { port } = await startServer((frame, _connection, slot) => {
+      turns.push(slot.whenNext());
       return [frame];
     });
     const client = await TestClient.connect(port);
@@ -325,8 +325,8 @@ describe('requests', () => {
   test('are not allowed to build their response until the client has read the earlier responses', async () => {
     const large = Buffer.alloc(32 * 1024 * 1024, 7);
     let turns = 0;
-    const { port } = await startServer(async (_frame, _connection, turn) => {
-      await turn.comes();
+    const { port } = await startServer(async (_frame, _connection, slot) => {
+      await slot.whenNext();
       turns++;
       return [large];
     });
@@ -349,13 +349,13 @@ describe('requests', () => {
       settled = resolve;
     });
     const held = new HeldRequests();
-    const { port } = await startServer(async (frame, _connection, turn) => {
+    const { port } = await startServer(async (frame, _connection, slot) => {
       if (frame.toString() === 'first') return held.handler(frame);
-      turn.onSent(() => {
+      slot.onSent(() => {
         told.push('not sent any more');
         settled();
       });
-      told.push(await turn.comes());
+      told.push(await slot.whenNext());
       return null;
     });
     const client = await TestClient.connect(port);

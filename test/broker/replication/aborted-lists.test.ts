@@ -6,7 +6,7 @@ import { FetchMemory } from '../../../src/broker/replication/fetch-memory.ts';
 import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
-import { nextTurn } from '../../../src/common/platform/real-time.ts';
+import { nextIteration } from '../../../src/common/platform/real-time.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, marker, NOW, openLog, produced, TOPIC_ID } from '../log/fixture.ts';
 import { Replicas } from './replicas.ts';
@@ -58,7 +58,7 @@ async function fetchSpanned(
       },
     },
     {
-      responseTurn: () => started < goneAt,
+      whenResponseIsNext: () => started < goneAt,
       onDisconnect: () => () => {},
       waitEnded: () => {},
       hasRecords: false,
@@ -139,7 +139,7 @@ describe('searches for aborted transactions', () => {
     const turns: (() => void)[] = [];
     const clock = Object.assign(new SimulatedClock(), {
       monotonic: () => (nowMs += 10),
-      nextTurn: (run: () => void) => turns.push(run),
+      nextIteration: (run: () => void) => turns.push(run),
     });
     const timeBudget = new TimeBudget(clock);
     const { log } = await openLog({ segmentMs: 1 }, { timeBudget });
@@ -154,11 +154,11 @@ describe('searches for aborted transactions', () => {
       served.push(client);
       return data.abortedTransactions;
     });
-    await nextTurn();
+    await nextIteration();
     expect(served.length).toBeLessThanOrEqual(1);
     while (served.length < reads.length) {
       turns.shift()?.();
-      await nextTurn();
+      await nextIteration();
     }
     expect(served.at(-1)).toBe('mallory');
     for (const list of await Promise.all(reads)) {

@@ -54,11 +54,11 @@ it('a fetch that fails unexpectedly after a file read rejects and releases its m
   await log.close();
   replicas.leader.replaceLog(await reopen({ wasCleanlyClosed: true }));
 
-  const responseTurn = (): boolean => {
+  const whenResponseIsNext = (): boolean => {
     if (replicas.fetchMemory.heldBytes > 0) throw new Error('unexpected');
     return true;
   };
-  const fetch = replicas.startFetch(undefined, { fetchOffset: 0 }, {}, 1, { responseTurn });
+  const fetch = replicas.startFetch(undefined, { fetchOffset: 0 }, {}, 1, { whenResponseIsNext });
   await expect(Promise.resolve(fetch)).rejects.toThrow('unexpected');
   expect(replicas.fetchMemory.heldBytes).toBe(0);
 });

@@ -423,7 +423,7 @@ describe('a consumer whose fetch is waiting for data', () => {
 describe('a fetch', () => {
   it('neither reads nor waits if its client has disconnected', async () => {
     const replicas = await withTen(1);
-    const disconnected = { responseTurn: () => false };
+    const disconnected = { whenResponseIsNext: () => false };
     expect(replicas.startFetch(undefined, { fetchOffset: 0 }, { maxWaitMs: 60_000 }, 1, disconnected)).toBeNull();
   });
 

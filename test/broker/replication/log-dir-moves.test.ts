@@ -42,7 +42,7 @@ describe('a move to another log directory', () => {
     await lives.moves.begin(ORDERS, '/b');
     const sent: string[] = [];
     const appends: Promise<unknown>[] = [];
-    // Start several appends per turn without awaiting them, so that they interleave with the steps of the swap.
+    // Start several appends per event loop iteration without awaiting them, so that they interleave with the steps of the swap.
     for (let after = 0; after < 30; after += served === log ? 0 : 1) {
       for (let i = 0; i < 3; i++) {
         sent.push(`v${sent.length}`);

@@ -231,7 +231,7 @@ export class Replicas {
         ...options,
       },
       {
-        responseTurn: () => true,
+        whenResponseIsNext: () => true,
         onDisconnect: () => () => {},
         onResponseSent: (sent) => sent(),
         waitEnded: () => {},

@@ -20,7 +20,7 @@ async function started(messages: readonly (readonly [owner: string, bytes: numbe
     dueClock: clock,
     image: () => ({ topicsById: new Map([[topicId, { name: 't' }]]), configs: () => new Map() }),
     maxMessageBytes: () => 2e6,
-    inTurn: async (work: () => unknown) => work(),
+    withinBudget: async (work: () => unknown) => work(),
     permits: new Semaphore({ total: 64 }),
     largePermits: new Semaphore({ total: 2.5e6 }),
   };

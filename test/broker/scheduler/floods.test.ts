@@ -48,8 +48,8 @@ async function start() {
   return { broker, connect, produce };
 }
 
-/** Returns a function that reports the highest increase of `count` in one turn of the event loop. */
-function mostPerTurn(count: () => number): () => number {
+/** Returns a function that reports the highest increase of `count` in one iteration of the event loop. */
+function mostPerIteration(count: () => number): () => number {
   let most = 0;
   let before = 0;
   const look = (): void => {
@@ -63,12 +63,12 @@ function mostPerTurn(count: () => number): () => number {
 }
 
 test.each(BASE_OFFSETS)(
-  'the batches of a request are not all split in one turn (base offset %i)',
+  'the batches of a request are not all split in one event loop iteration (base offset %i)',
   async (baseOffset) => {
     const { produce } = await start();
     // Only splitting checks the header keys, once per scheduled record.
     const checked = vi.spyOn(RecordCursor.prototype, 'hasUtf8HeaderKeys', 'get');
-    const most = mostPerTurn(() => checked.mock.calls.length);
+    const most = mostPerIteration(() => checked.mock.calls.length);
     const batch = buildBatch(Array(100).fill({ ...DELAYED, value: Buffer.alloc(1000) }), { baseOffset });
     expect(await produce(Array(8).fill(batch))).toEqual([ErrorCode.NONE]);
     expect(most()).toBeLessThanOrEqual(200);
@@ -285,7 +285,7 @@ test('while the disk is full, new messages wait and cancellations still work', a
   expect(await jobs.counts()).toMatchObject({ delayed: 2 });
 });
 
-test('messages that are due together are not all read, or removed, in one turn', async () => {
+test('messages that are due together are not all read, or removed, in one event loop iteration', async () => {
   const { broker } = await start();
   await broker.createTopic('wide', { numPartitions: 20 });
   const messages = Array.from({ length: 1000 }, (_, i) => ({ value: 'a', partition: i % 20, delayMs: HOUR_MS }));
@@ -324,8 +324,8 @@ test('messages that are due together are not all read, or removed, in one turn',
     const together = new Promise<void>((resolve) => waiting.push(resolve));
     return { read: (offset) => together.then(() => read(offset)), release };
   });
-  const mostRead = mostPerTurn(() => read);
-  const mostRemoved = mostPerTurn(() => removed);
+  const mostRead = mostPerIteration(() => read);
+  const mostRemoved = mostPerIteration(() => removed);
   await broker.clock.advance(HOUR_MS);
   await expect.poll(() => waiting.length, { timeout: POLL_TIMEOUT_MS }).toBe(20);
   readers.mockRestore();
@@ -335,14 +335,14 @@ test('messages that are due together are not all read, or removed, in one turn',
   expect(mostRemoved()).toBeLessThanOrEqual(250);
 });
 
-test('expired receipts are not all removed in one turn', async () => {
+test('expired receipts are not all removed in one event loop iteration', async () => {
   const { broker, produce } = await start();
   const header = { baseOffset: SCHEDULER_REQUEST_OFFSET, producerEpoch: 0, baseSequence: 0 };
   const batches = Array.from({ length: 1200 }, (_, i) => buildBatch([DELAYED], { ...header, producerId: 5000 + i }));
   expect(await produce(batches)).toEqual([ErrorCode.NONE]);
   const replay = vi.spyOn(SchedulerShard.prototype, 'replay');
   const removed = () => replay.mock.calls.filter(([, , { kind, value }]) => kind === 'receipts' && !value).length;
-  const most = mostPerTurn(removed);
+  const most = mostPerIteration(removed);
   await broker.deleteTopic('jobs');
   await expect.poll(() => broker.clock.advance(60_000).then(removed)).toBeGreaterThanOrEqual(1200);
   expect(most()).toBeLessThanOrEqual(1000);

@@ -124,13 +124,13 @@ test('the scheduler does not keep the long IDs of open transactions', () => {
   expect(join(0)).toBe(tokens[0]);
 });
 
-test('a transaction ends in one scheduler partition per event loop turn', async () => {
+test('a transaction ends in one scheduler partition per event loop iteration', async () => {
   const broker = await start();
   await broker.createTopic('wide', { numPartitions: 6 });
   const end = vi.spyOn(CoordinatorRuntime.prototype, 'endTransaction');
-  const perTurn: number[] = [];
+  const perIteration: number[] = [];
   const count = (): void => {
-    if (end.mock.calls.length > 0) perTurn.push(end.mock.calls.length);
+    if (end.mock.calls.length > 0) perIteration.push(end.mock.calls.length);
     end.mockClear();
     timer = setImmediate(count);
   };
@@ -141,8 +141,8 @@ test('a transaction ends in one scheduler partition per event loop turn', async 
   });
   const messages = Array.from({ length: 6 }, (_, partition) => ({ value: 'a', partition, delayMs: HOUR_MS }));
   await broker.transaction((tx) => tx.send('wide', messages));
-  await expect.poll(() => perTurn.reduce((sum, ended) => sum + ended, 0)).toBeGreaterThan(1);
-  expect(Math.max(...perTurn)).toBe(1);
+  await expect.poll(() => perIteration.reduce((sum, ended) => sum + ended, 0)).toBeGreaterThan(1);
+  expect(Math.max(...perIteration)).toBe(1);
 });
 
 test.each(['none', 'zstd'] as const)(
@@ -416,9 +416,9 @@ test.each([false, true])(
       index: 0,
       records: buildBatch(batch.map(({ value }) => ({ ...record, value: Buffer.from(value) }))),
     }));
-    const perTurn: number[] = [];
+    const perIteration: number[] = [];
     const count = (): void => {
-      perTurn.push(replay.mock.calls.length);
+      perIteration.push(replay.mock.calls.length);
       replay.mockClear();
       timer = setImmediate(count);
     };
@@ -428,7 +428,7 @@ test.each([false, true])(
       ? broker.transaction((tx) => Promise.all(batches.map((batch) => tx.send('jobs', batch))))
       : client.request(api.produce, 9, { acks: 1, timeoutMs: NEVER_MS, topicData: [{ name: 'jobs', partitionData }] }));
     clearImmediate(timer);
-    expect(perTurn.filter((records) => records > 1000)).toEqual([]);
+    expect(perIteration.filter((records) => records > 1000)).toEqual([]);
     await broker.clock.advance(HOUR_MS);
     const delivered = async () =>
       (await broker.consume('jobs', { maxMessages: 4000 })).map(({ value }) => String(value));

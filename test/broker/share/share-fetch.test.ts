@@ -29,7 +29,7 @@ const LONG = { maxWaitMs: 300_000 };
 /** An upper bound for an immediate response: the duration of a few round trips over the simulated network. */
 const AT_ONCE_MS = 15;
 
-describe('when each turn of the event loop has time for only one operation', () => {
+describe('when each iteration of the event loop has time for only one operation', () => {
   /** Runs `play` with 8 partitions whose only record `member` holds. Each turn takes 10 ms of virtual time. */
   const overloaded = (play: (scene: Scene, member: RawShareMember) => Promise<void>) =>
     Scene.of({ partitions: 8 }, async (scene) => {
@@ -41,9 +41,9 @@ describe('when each turn of the event loop has time for only one operation', () 
       let nowMs = 0;
       const clock = {
         monotonic: () => (nowMs += 10),
-        nextTurn: (run) => void scene.world.time.after(10, run),
+        nextIteration: (run) => void scene.world.time.after(10, run),
       } as Clock;
-      Object.assign((open.mock.contexts[0] as SharePartitions).ports, { turns: new TimeBudget(clock) });
+      Object.assign((open.mock.contexts[0] as SharePartitions).ports, { timeBudget: new TimeBudget(clock) });
       await play(scene, member);
     });
 
@@ -51,7 +51,7 @@ describe('when each turn of the event loop has time for only one operation', () 
     ['a disconnect', (member) => member.link.close()],
     ['expiring locks', (_, scene) => scene.world.sleep(LOCK_MS)],
     ['an acknowledgement', (member) => member.acknowledge(Array(8).fill([[0, 0, RELEASE]]))],
-  ])('%s changes one partition per turn', (_, release) =>
+  ])('%s changes one partition per event loop iteration', (_, release) =>
     overloaded(async (scene, member) => {
       const times: number[] = [];
       const write = ClusterPersister.prototype.write;

@@ -386,7 +386,7 @@ describe.runIf(HAS_SIGNALS)('a process tree', () => {
     const reply = () => Promise.race([once(socket, 'data').then(String), closed]);
     tree.signal('SIGTERM');
     expect(await reply()).toBe('SIGTERM');
-    // The parent dies at once. Each exchange takes a turn of the event loop, in which the tree can notice that.
+    // The parent dies at once. Each exchange takes an iteration of the event loop, in which the tree can notice that.
     for (let i = 0; i < 200; i++) {
       socket.write('alive');
       expect(await reply()).toBe('alive');

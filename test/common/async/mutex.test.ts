@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Mutex } from '../../../src/common/async/mutex.ts';
 import { Semaphore } from '../../../src/common/async/semaphore.ts';
@@ -14,7 +14,7 @@ function jobs() {
     });
   const end = async (name: string, failure?: Error): Promise<void> => {
     ends.get(name)!(failure);
-    await nextTurn();
+    await nextIteration();
   };
   return { started, job, end };
 }
@@ -26,7 +26,7 @@ test('a mutex runs tasks one at a time in order, even after a failure', async ()
   const b = mutex.run(job('b'));
   void mutex.settled().then(() => started.push('settled'));
   expect(started).toEqual([]);
-  await nextTurn();
+  await nextIteration();
   expect(started).toEqual(['a']);
   await end('a', new Error('broken'));
   expect(started).toEqual(['a', 'b']);
@@ -42,11 +42,11 @@ test('releasing a mutex twice does not release the lock of the next holder', asy
   const release = await mutex.acquire();
   void mutex.run(job('a'));
   void mutex.run(job('b'));
-  await nextTurn();
+  await nextIteration();
   expect(started).toEqual([]);
   release();
   release();
-  await nextTurn();
+  await nextIteration();
   expect(started).toEqual(['a']);
 });
 
@@ -72,7 +72,7 @@ test('a semaphore starts tasks in order until it reaches its current limit, and 
   const outcomes = Promise.allSettled(
     [...'abcde'].map((name) => semaphore.run('', job(name), { signal: name === 'c' ? aborted : undefined })),
   );
-  await nextTurn();
+  await nextIteration();
   expect(started.join('')).toBe('ab');
   size = 1;
   await end('a', new Error('broken'));
@@ -92,10 +92,10 @@ test('a key that has reached its limit does not hold up other keys, and an abort
   for (const name of ['a1', 'a2', 'a3']) void semaphore.run('a', job(name));
   const outcome = semaphore.run('b', job('b1'), { signal: heavy.signal, weight: 2 }).catch(({ message }) => message);
   void semaphore.run('c', job('c1'));
-  await nextTurn();
+  await nextIteration();
   expect(started).toEqual(['a1', 'a2']);
   heavy.abort(new Error('stopped'));
-  await nextTurn();
+  await nextIteration();
   expect([await outcome, semaphore.isBusy('b'), started]).toEqual(['stopped', false, ['a1', 'a2', 'c1']]);
   await end('a1');
   expect(started.at(-1)).toBe('a3');

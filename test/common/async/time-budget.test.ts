@@ -3,7 +3,7 @@ import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-it('the scheduler runs one long work item per event loop turn, in FIFO order', async () => {
+it('the scheduler runs one long work item per event loop iteration, in FIFO order', async () => {
   const timeBudget = new TimeBudget(new SystemClock());
   const ran: string[] = [];
   const work = (name: string, parts: number): void => {
@@ -18,7 +18,7 @@ it('the scheduler runs one long work item per event loop turn, in FIFO order', a
   }
 });
 
-it('the scheduler runs several short work items in the same turn as a long one, and runs the remaining items in order in later turns', async () => {
+it('the scheduler runs several short work items in the same event loop iteration as a long one, and runs the remaining items in order in later turns', async () => {
   const timeBudget = new TimeBudget(new SystemClock());
   const ran: number[] = [];
   let longParts = 0;
@@ -38,7 +38,7 @@ it('the scheduler runs several short work items in the same turn as a long one, 
 
 it('a work item that throws does not block the remaining items', () => {
   const turns: (() => void)[] = [];
-  const clock = Object.assign(new SimulatedClock(), { nextTurn: (turn: () => void) => void turns.push(turn) });
+  const clock = Object.assign(new SimulatedClock(), { nextIteration: (turn: () => void) => void turns.push(turn) });
   const timeBudget = new TimeBudget(clock);
   let hasRun = false;
   timeBudget.wait('files', () => {
@@ -77,7 +77,10 @@ it("the time budget runs each client's steps in order, and serves clients round-
   const due: (() => void)[] = [];
   let nowMs = 0;
   let ran = '';
-  const budget = new TimeBudget({ monotonic: () => nowMs, nextTurn: (callback) => void due.push(callback) } as Clock);
+  const budget = new TimeBudget({
+    monotonic: () => nowMs,
+    nextIteration: (callback) => void due.push(callback),
+  } as Clock);
   const steps = (name: string, count: number) => () => {
     nowMs += 5;
     ran += name;

@@ -66,7 +66,7 @@ describe('timers in a heap', () => {
         alarm = callback;
         return { cancel() {} };
       },
-      nextTurn: (callback) => void turns.push(callback),
+      nextIteration: (callback) => void turns.push(callback),
     };
     const timers = new TimerHeap(clock);
     const events: string[] = [];
@@ -108,7 +108,7 @@ describe('timers in a heap', () => {
     expect(isFired).toBe(true);
   });
 
-  it('fire in the next event loop turn if a timer callback sets them with zero delay', async () => {
+  it('fire in the next event loop iteration if a timer callback sets them with zero delay', async () => {
     const clock = new SimulatedClock();
     const timers = new TimerHeap(clock);
     let rounds = 0;

@@ -2,7 +2,7 @@ import { createHook } from 'node:async_hooks';
 import { expect, test } from 'vitest';
 import { freeMemory } from '../../../src/common/platform/free-memory.ts';
 import { discard } from '../../../src/common/platform/network/http-client.ts';
-import { nextTurn } from '../../../src/common/platform/real-time.ts';
+import { nextIteration } from '../../../src/common/platform/real-time.ts';
 
 function freedLength(): number {
   const bytes = Buffer.allocUnsafeSlow(150 * 1024);
@@ -10,10 +10,10 @@ function freedLength(): number {
   return bytes.length;
 }
 
-test('a large buffer is freed, also in a later turn of the event loop', async () => {
+test('a large buffer is freed, also in a later iteration of the event loop', async () => {
   for (let turn = 0; turn < 5; turn++) {
     expect(freedLength()).toBe(0);
-    await nextTurn();
+    await nextIteration();
   }
 });
 

@@ -73,7 +73,7 @@ test('stalled handshakes do not prevent connections from other addresses', async
   front.stop();
 });
 
-test('waiting handshakes start in separate event loop turns, even if many others end at once', async () => {
+test('waiting handshakes start in separate event loop iterations, even if many others end at once', async () => {
   const clock = new SimulatedClock();
   const front = new TlsFront(tls, ports(clock), 20);
   onTestFinished(() => front.stop());

@@ -139,15 +139,15 @@ test('a worker thread receives only the bytes of the message that it processes, 
   run.mockRestore();
 });
 
-test('a read decodes only one chunk of records per event loop turn', async () => {
+test('a read decodes only one chunk of records per event loop iteration', async () => {
   let nowMs = 0;
   let turns = 0;
   /** A clock that advances so fast that every time slice expires after one step. */
   const clock = new (class extends SystemClock {
     override monotonic = () => nowMs++;
-    override nextTurn(run: () => void): void {
+    override nextIteration(run: () => void): void {
       turns++;
-      super.nextTurn(run);
+      super.nextIteration(run);
     }
   })();
   const excerpt = excerptsBy(new InlineExecutor({ clock: new SystemClock() }))({

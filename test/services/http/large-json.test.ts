@@ -96,15 +96,15 @@ test.each([
   ['a large value', `{"value":{"json":${JSON_SHAPES['many objects'](1_000_000)}}}`, 100, Infinity],
   ['many records', JSON.stringify({ records: Array(10_000).fill({ value: { json: [1] } }) }), 50, Infinity],
   ['a small body', '{"value":{"json":[1]}}', 0, 0],
-])('parsing %s takes the expected number of event loop turns', async (_name, text, min, max) => {
+])('parsing %s takes the expected number of event loop iterations', async (_name, text, min, max) => {
   let nowMs = 0;
   let turns = 0;
-  const nextTurn = (run: () => void): void => {
+  const nextIteration = (run: () => void): void => {
     turns++;
     setImmediate(run);
   };
   // With this clock, every parsing step uses up a whole time slice.
-  const timeBudget = new TimeBudget({ monotonic: () => nowMs++, nextTurn } as Clock);
+  const timeBudget = new TimeBudget({ monotonic: () => nowMs++, nextIteration } as Clock);
   expect(stringify(await parseInSlices(text, isJsonValue, timeBudget.slices())) === text).toBe(true);
   expect(turns).toBeGreaterThanOrEqual(min);
   expect(turns).toBeLessThanOrEqual(max);

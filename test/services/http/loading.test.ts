@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, '../../..');
 
 /**
  * Starts the HTTP server in a separate process, since this process has already loaded it. Prints the libraries loaded
- * in each event loop turn, and the package files that were executed. In a bundled library, each file is a function
+ * in each event loop iteration, and the package files that were executed. In a bundled library, each file is a function
  * named after its path.
  */
 const PROGRAM = `
@@ -38,7 +38,7 @@ const PROGRAM = `
   await broker.close();
 `;
 
-it('the HTTP server’s modules are loaded over several event loop turns, and rarely used modules are loaded only on demand', async () => {
+it('the HTTP server’s modules are loaded over several event loop iterations, and rarely used modules are loaded only on demand', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM], {
     cwd: root,
   });

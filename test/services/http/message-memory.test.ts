@@ -274,8 +274,8 @@ async function withBareLetters() {
   return client.cluster;
 }
 
-/** Returns a function that gives the most calls that were made in one event loop turn. */
-function busiestTurn(spied: { mock: { calls: unknown[] } }): () => number {
+/** Returns a function that gives the most calls that were made in one event loop iteration. */
+function busiestIteration(spied: { mock: { calls: unknown[] } }): () => number {
   let most = 0;
   let before = 0;
   const note = (): number => {
@@ -295,7 +295,7 @@ function busiestTurn(spied: { mock: { calls: unknown[] } }): () => number {
 test('looking up the originals of dead letters yields to the event loop', async () => {
   const cluster = await withBareLetters();
   const metadata = vi.spyOn(cluster, 'metadata');
-  const busiest = busiestTurn(metadata);
+  const busiest = busiestIteration(metadata);
   expect((await listDeadLetters(cluster, 't', {})).length).toBe(20);
   expect(metadata.mock.calls.length).toBeGreaterThanOrEqual(20);
   expect(busiest()).toBeLessThan(10);
@@ -303,7 +303,7 @@ test('looking up the originals of dead letters yields to the event loop', async 
 
 test("looking up the retention of a queue's topics yields to the event loop", async () => {
   const cluster = await withBareLetters();
-  const busiest = busiestTurn(vi.spyOn(configs, 'describeConfigs'));
+  const busiest = busiestIteration(vi.spyOn(configs, 'describeConfigs'));
   await jobRetention(cluster, 'new', Array(20).fill('wide'));
   expect(busiest()).toBeLessThan(10);
 });

@@ -114,7 +114,7 @@ class Broker {
         memory,
         ranges: new Map([...offsets].map(([partition, end]) => [partition, { start: 0, end }])),
       });
-      found.push(await reader.read({ maxMessages: max, maxBytes, maxWaitMs: 0, turn: 0 }));
+      found.push(await reader.read({ maxMessages: max, maxBytes, maxWaitMs: 0, rotation: 0 }));
       if (!(await reader.hasMore())) return found;
       offsets = new Map(reader.offsets);
     }
@@ -182,7 +182,7 @@ describe('the newest messages', () => {
       memory: { grow: () => true, shrink: () => {} },
       ranges: new Map([[0, { start: 0, end: 20 }]]),
     });
-    const found = await reader.read({ maxMessages: 10, maxBytes: 100_000, maxWaitMs: 0, turn: 0 });
+    const found = await reader.read({ maxMessages: 10, maxBytes: 100_000, maxWaitMs: 0, rotation: 0 });
     expect(found[0]?.offset).toBe(19);
   });
 
@@ -200,7 +200,7 @@ describe('the newest messages', () => {
       memory: { grow: () => true, shrink: () => {} },
       ranges: new Map([[0, { start: 0, end: broker.partitions[0]!.end }]]),
     });
-    const found = await reader.read({ maxMessages: 100, maxBytes: 4_000_000, maxWaitMs: 0, turn: 0 });
+    const found = await reader.read({ maxMessages: 100, maxBytes: 4_000_000, maxWaitMs: 0, rotation: 0 });
     expect(found.slice(0, 3).map(({ offset }) => offset)).toEqual([1_020_000, 19_999, 19_998]);
     expect(found).toHaveLength(100);
     expect(broker.fetches).toBeLessThan(100);

@@ -61,7 +61,7 @@ function find(
     await clock.advance(taskMs);
     return run(task, { ...input, maxMs }, options);
   };
-  const limits = { maxMessages: 15, maxBytes: 1_000_000, maxWaitMs, turn: 0 };
+  const limits = { maxMessages: 15, maxBytes: 1_000_000, maxWaitMs, rotation: 0 };
   return search(reader, text, limits, {
     clock,
     slices: new TimeBudget(clock).slices().begin(),
@@ -104,6 +104,6 @@ test('a search fails with an error if evaluating it against a single message tak
   const sandbox = new InlineSandbox();
   vi.spyOn(sandbox, 'run').mockResolvedValueOnce([]).mockRejectedValue(new SandboxError('TIMEOUT', 'too slow'));
   const ports = { clock: reader.clock, slices: new TimeBudget(reader.clock).slices(), sandbox, owner: 'a', memory };
-  const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 };
+  const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, rotation: 0 };
   await expect(search(reader, '/b/', limits, ports)).rejects.toThrow('message 0:7');
 });

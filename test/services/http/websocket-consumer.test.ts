@@ -74,7 +74,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketCo
       clock: new SystemClock(),
       timeBudget: new TimeBudget(new SystemClock()),
       config: { httpStreamBufferBytes: 1, httpStreamHeartbeatMs: 1 },
-      nextTurn: () => 0,
+      nextRotation: () => 0,
     } as HttpContext,
     memory: new MessageMemory(messagePool(0), 't', new SystemClock()),
     signal: new AbortController().signal,

@@ -11,7 +11,7 @@ import {
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { PacedClock } from '../../../src/common/platform/paced-clock.ts';
-import { nextTurn } from '../../../src/common/platform/real-time.ts';
+import { nextIteration } from '../../../src/common/platform/real-time.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { eventually } from '../../support/eventually.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
@@ -112,13 +112,13 @@ test('a slow client that does not respond to pings stays connected as long as it
   const sentBytes = () => serverEnd.bytesWritten - serverEnd.writableLength;
   // Between consecutive heartbeats, the client reads just enough data for the server to be able to send more.
   for (let beats = 0; beats < 4; beats++) {
-    while (serverEnd.writableLength === 0) await nextTurn();
+    while (serverEnd.writableLength === 0) await nextIteration();
     const before = sentBytes();
     await clock.advance(250);
     expect(serverEnd.destroyed).toBe(false);
     while (sentBytes() === before) {
       socket.read();
-      await nextTurn();
+      await nextIteration();
     }
   }
 });

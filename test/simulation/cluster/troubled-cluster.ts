@@ -86,7 +86,7 @@ export class TroubledCluster extends BrokerCluster {
       super.nodeFailed(machine, failure);
       return;
     }
-    this.time.nextTurn(() => {
+    this.time.nextIteration(() => {
       this.tell(`${machine.name} ends: ${failure}`);
       machine.kill();
       this.startLater(machine);

@@ -56,7 +56,7 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly loadBuffers?: BufferPool;
   /**
    * Runs the callback once all pending work has been queued. When the linger time is −1, this determines when a batch
-   * is written. Defaults to `clock.nextTurn`.
+   * is written. Defaults to `clock.nextIteration`.
    */
   readonly afterQueuedWork?: ((callback: () => void) => void) | undefined;
 }
@@ -319,7 +319,7 @@ export class ShardRunner<S extends Shard<R>, R> {
         writer.append(this.partition, batch, this.#leaderEpoch, transactionVersion),
       highWatermark: writer.highWatermark(this.partition),
       enqueue: (work) => this.#enqueue(work),
-      afterQueuedWork: afterQueuedWork ?? ((callback) => clock.nextTurn(callback)),
+      afterQueuedWork: afterQueuedWork ?? ((callback) => clock.nextIteration(callback)),
       onOutOfSync: () => this.#reload(),
     });
 

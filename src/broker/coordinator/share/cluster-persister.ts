@@ -46,7 +46,7 @@ const MAX_CALLS_PER_REQUEST = 500;
 /**
  * Spreads calls over event loop iterations, because one request can start a call for every partition of many groups.
  */
-const MAX_CALLS_PER_TURN = 1000;
+const MAX_CALLS_PER_ITERATION = 1000;
 /** Keeps responses small enough to decode on the event loop: each partition can have 12,000 state batches. */
 const MAX_READS_PER_REQUEST = 4;
 
@@ -141,12 +141,12 @@ export class ClusterPersister implements Persister {
 
   #sendSoon(call: Call): void {
     call.retry = null;
-    if (this.#due.push(call) === 1) this.#options.clock.nextTurn(() => this.#sendDue());
+    if (this.#due.push(call) === 1) this.#options.clock.nextIteration(() => this.#sendDue());
   }
 
   #sendDue(): void {
-    const due = this.#due.splice(0, MAX_CALLS_PER_TURN);
-    if (this.#due.length > 0) this.#options.clock.nextTurn(() => this.#sendDue());
+    const due = this.#due.splice(0, MAX_CALLS_PER_ITERATION);
+    if (this.#due.length > 0) this.#options.clock.nextIteration(() => this.#sendDue());
     if (!this.#options.image().topicsByName.has(SHARE_GROUP_STATE_TOPIC)) {
       void this.#createStateTopic(due);
       return;

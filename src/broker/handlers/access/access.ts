@@ -40,7 +40,7 @@ const MAX_DECISIONS = 20;
  * How many topics are authorized per event loop iteration. It must be at least `SMALL_REQUEST_ELEMENTS`: the next
  * request on a connection does not wait for a smaller one, and could overtake it.
  */
-const TOPICS_PER_TURN = 2_000;
+const TOPICS_PER_ITERATION = 2_000;
 
 interface Guarded {
   readonly authorizer: Authorizer | null;
@@ -158,7 +158,7 @@ export function checkTopicAccess(broker: Guarded, context: RequestContext, opera
 }
 
 /**
- * Checks that a group member may describe all of its topics. A long list is checked over several event loop turns, and
+ * Checks that a group member may describe all of its topics. A long list is checked over several event loop iterations, and
  * only then is a promise returned, so that ordinary heartbeats are still handled synchronously and in order.
  * @throws TOPIC_AUTHORIZATION_FAILED
  */
@@ -169,7 +169,7 @@ export function checkSubscriptionAccess(
   from = 0,
 ): Promise<void> | undefined {
   if (topics === null || broker.authorizer === null) return undefined;
-  const end = from + TOPICS_PER_TURN;
+  const end = from + TOPICS_PER_ITERATION;
   if (!topics.slice(from, end).every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
     throw new KafkaError(
       'TOPIC_AUTHORIZATION_FAILED',
@@ -177,8 +177,8 @@ export function checkSubscriptionAccess(
     );
   }
   if (end >= topics.length) return undefined;
-  const nextTurn = broker.timeBudget.slices().pause();
-  return nextTurn.then(() => checkSubscriptionAccess(broker, context, topics, end));
+  const nextIteration = broker.timeBudget.slices().pause();
+  return nextIteration.then(() => checkSubscriptionAccess(broker, context, topics, end));
 }
 
 /** Whether a client may get a producer ID for idempotent writes. WRITE permission on any one topic is sufficient. */

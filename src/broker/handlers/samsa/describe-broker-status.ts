@@ -10,7 +10,7 @@ export const describeBrokerStatus = handler({
   access: { cluster: 'DESCRIBE_CONFIGS' },
 
   async handle({ reports }, context, broker) {
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     return statusToWire(broker.reports.read(reports));
   },
 });

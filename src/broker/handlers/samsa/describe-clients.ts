@@ -14,7 +14,7 @@ export const describeClients = handler({
   async handle(_request, context, broker) {
     // Build the response only when it is the next one due, so that the connection buffers at most one large response.
     // The result is false if the client has disconnected.
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
 
     const visible = (type: number, names: readonly string[]) =>
       names.filter((name) => wouldAllow(broker.authorizer, context, AclOperation.DESCRIBE, type, name));

@@ -12,7 +12,7 @@ export const describeFindings = handler({
   access: 'byHandler',
 
   async handle(_request, context, broker) {
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     const mayDescribe = (type: number, name: string | null) =>
       name === null || wouldAllow(broker.authorizer, context, AclOperation.DESCRIBE, type, name);
     const findings = await diagnosticsOf(broker).recentFindings();

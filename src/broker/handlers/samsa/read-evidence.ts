@@ -10,7 +10,7 @@ export const readEvidence = handler({
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ topics, clientIds }, context, broker) {
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     return diagnosticsOf(broker).evidence(topics, clientIds);
   },
 });

@@ -11,7 +11,7 @@ export const readTrace = handler({
   access: { cluster: 'ALTER' },
 
   async handle({ clientId, topic, groupId, api, skipsIdle, after }, context, broker) {
-    if (!(await context.responseTurn())) return null;
+    if (!(await context.whenResponseIsNext())) return null;
     const page = diagnosticsOf(broker).trace({
       clientId: clientId ?? undefined,
       topic: topic ?? undefined,

@@ -27,7 +27,7 @@ export async function respondForPartitions<P extends { readonly partitionIndex: 
   const { topicsById, topicsByName } = broker.image();
   const known: KnownPartition<P>[] = [];
   const pending: { errorCode: number }[] = [];
-  // Build the response before waiting, because one write can end the waits of many large requests in the same turn.
+  // Build the response before waiting, because one write can end the waits of many large requests in the same event loop iteration.
   const responses = topics.map(({ name, topicId, partitions }) => {
     const found = byId ? topicsById.get(topicId ?? '') : topicsByName.get(name);
     const rejection = rejectionOf(found?.name ?? name, byId && found === undefined, context, broker);

@@ -69,7 +69,7 @@ export function rejectBatch(session: ClientSession, target: Target, batch: Attem
 }
 
 /**
- * Call this at the batch's turn in the log, when all earlier batches have been accepted or rejected. A producer that
+ * Call this when the log reaches the batch, and all earlier batches have been accepted or rejected. A producer that
  * resends the batch without first retrying the earlier ones has abandoned them or written them through another
  * connection, so the batch is then left to the log's checks.
  * @throws NOT_ENOUGH_REPLICAS, which producers retry without first refreshing their metadata

@@ -98,7 +98,7 @@ export function ledPartition(topic: string, { topicId, partition }: PartitionId,
   return found;
 }
 
-/** Applies the acknowledgements, in one turn if there is time. Resolves when all are persisted or have failed. */
+/** Applies the acknowledgements, in one event loop iteration if there is time. Resolves when all are persisted or have failed. */
 export async function acknowledgeAll(
   requested: readonly RequestedPartition[],
   { groupId, memberId, isRenewAck }: ShareMember & Pick<ShareRequest, 'isRenewAck'>,
@@ -135,7 +135,7 @@ export async function acknowledgeAll(
 
   const results: Promise<AcknowledgeResult>[] = [];
   await new Promise<void>((resolve) => {
-    broker.shares.ports.turns.run(broker.shares.ownerOf(groupId, poolClientOf(context)), () => {
+    broker.shares.ports.timeBudget.run(broker.shares.ownerOf(groupId, poolClientOf(context)), () => {
       const each = requested[results.length];
       if (each === undefined) resolve();
       else results.push(acknowledge(each));

@@ -5,7 +5,7 @@ import { BATCH_HEADER_BYTES, PRODUCER_ID } from '../../../../protocol/records/la
 import type { MirrorOperation } from '../../../../protocol/samsa/mirror.ts';
 import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
-import { nextTurn } from '../../../common/async/sleep.ts';
+import { nextIteration } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
 import type { LogState } from '../log-state.ts';
@@ -127,6 +127,16 @@ const MAX_CACHED_OFFSETS = 2 ** 18;
 /**
  * Appends to a log: validates all pending batches, assigns their offsets, updates the log state, and writes them in a
  * single call. Synchronous unless it has to wait for the disk or a segment roll.
+ *
+ *   pending ── #stage ──▶ staged ── #write ──▶ written ── #acknowledge ──▶ listener.appended
+ *    │ ▲         │                    │
+ *    ▼ │         └────────────────────┴── invalid, fenced, or a disk error ──▶ listener.refused
+ *   waiting
+ *
+ * - pending: in the log's work queue. It stays there while a segment is rolled for it.
+ * - waiting: a client's append whose preparation, such as decompression, is not done. It has left the queue for now.
+ * - staged: validated and given offsets, but invisible to readers. A duplicate is staged without bytes.
+ * - written: in the segment, and visible to followers. Waiting for them is the job of `Leader`.
  */
 export class Appender {
   readonly waiting: WaitingAppends<PendingAppend>;
@@ -210,8 +220,8 @@ export class Appender {
       const result = this.#stage(pending, nowMs);
       if (result === 'wait') {
         // A client's batch has only now turned out to need preparation, and an executor without threads has already
-        // done that work in this turn. A coordinator relies on the order of its appends and tasks, so the queue waits.
-        const pause = pending.source.origin === 'client' ? nextTurn(this.#clock) : pending.preparation?.done;
+        // done that work in this event loop iteration. A coordinator relies on the order of its appends and tasks, so the queue waits.
+        const pause = pending.source.origin === 'client' ? nextIteration(this.#clock) : pending.preparation?.done;
         return Promise.all([this.#write(staged, stagedBytes), pause]).then(() => this.appendAll(appends.slice(from)));
       }
       if (result !== undefined && 'rollOffset' in result) {

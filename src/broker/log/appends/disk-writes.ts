@@ -26,15 +26,15 @@ const BACKOFF_FACTOR = 10;
  * Schedules the writes of one log directory. Writing to the page cache takes microseconds, less than a handoff to the
  * thread pool, so writes run on the event loop, with two exceptions:
  *
- * - If several logs have large writes in the same event loop turn, up to two of them run in the thread pool.
+ * - If several logs have large writes in the same event loop iteration, up to two of them run in the thread pool.
  * - After a slow write, all writes run in the thread pool for a while.
  */
 export class DiskWrites {
   readonly #clock: Clock;
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
-  /** Writes scheduled for the next event loop turn. */
+  /** Writes scheduled for the next event loop iteration. */
   #waiting: (() => void)[] = [];
-  /** The number of scheduled writes that have yet to run in the current event loop turn. */
+  /** The number of scheduled writes that have yet to run in the current event loop iteration. */
   #later = 0;
   /** The number of writes that are currently running in the thread pool. */
   #parallel = 0;
@@ -43,10 +43,10 @@ export class DiskWrites {
     this.#clock = clock;
   }
 
-  /** Calls `write` in the next event loop turn, so that more appends can be batched. */
+  /** Calls `write` in the next event loop iteration, so that more appends can be batched. */
   readonly schedule = (write: () => void): void => {
     this.#waiting.push(write);
-    if (this.#waiting.length === 1) this.#clock.nextTurn(this.#writeAll);
+    if (this.#waiting.length === 1) this.#clock.nextIteration(this.#writeAll);
   };
 
   readonly #writeAll = (): void => {

@@ -77,7 +77,7 @@ export function mayNeedPreparation(records: Buffer, { compressionType }: LogConf
 
 export interface PreparationOptions {
   readonly executor: Executor;
-  /** Once the time budget is spent, small batches wait for the next turn of the event loop. */
+  /** Once the time budget is spent, small batches wait for the next iteration of the event loop. */
   readonly timeBudget: TimeBudget;
   /**
    * The memory by which batches have grown, until they are stored. One request of a few kilobytes can decompress to

@@ -5,7 +5,7 @@
  * with the main thread through two shared-memory ring buffers. Equivalent to Kafka's `Cleaner`.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { nextTurn } from '../../../common/async/sleep.ts';
+import { nextIteration } from '../../../common/async/sleep.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter, settled } from '../../../common/collections/shared-channel.ts';
 import { newRing } from '../../../common/collections/shared-ring.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -211,7 +211,7 @@ class Cleaning {
   async #sendProducers(): Promise<void> {
     let isFirst = true;
     for (const slice of this.#log.lastRecords()) {
-      if (!isFirst) await nextTurn(this.#options.clock);
+      if (!isFirst) await nextIteration(this.#options.clock);
       isFirst = false;
       this.#check();
       await this.#command({ type: 'producers', slice });
@@ -227,7 +227,7 @@ class Cleaning {
     if (last === undefined) return;
     let isFirst = true;
     for await (const slice of this.#log.aborted(this.#log.endOf(last))) {
-      if (!isFirst) await nextTurn(this.#options.clock);
+      if (!isFirst) await nextIteration(this.#options.clock);
       isFirst = false;
       this.#check();
       if (slice.length > 0) await this.#command({ type: 'aborted', slice });
@@ -300,13 +300,13 @@ class Cleaning {
     }
   }
 
-  /** The turn lasts for one batch and includes no I/O, so a throttled compaction does not hold up producers. */
+  /** The large job lasts for one batch and includes no I/O, so a throttled compaction does not hold up producers. */
   async #permitLargeBatch(): Promise<void> {
-    const turn = async (): Promise<void> => {
+    const job = async (): Promise<void> => {
       await settled(this.#permits.value(null));
       await this.#response();
     };
-    await (this.#options.executor.asLargeJob?.(turn) ?? turn());
+    await (this.#options.executor.asLargeJob?.(job) ?? job());
   }
 
   #stage(cleaned: Segment, batches: Float64Array): void {

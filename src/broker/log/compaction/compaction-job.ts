@@ -64,7 +64,7 @@ export type SegmentOptions = Pick<
 >;
 
 export type CompactionResponse =
-  /** Asks for a turn among the large jobs. The next response, `large-end`, ends the turn. */
+  /** Asks to run as a large job. The next response, `large-end`, ends that job. */
   | { readonly type: 'large-begin' | 'large-end' }
   /** Reports that the offset map is full, so the sender must stop sending segment bytes for key collection. */
   | { readonly type: 'full' }
@@ -192,7 +192,7 @@ class CompactionSteps {
     }
   }
 
-  /** If the steps fail, the job closes its channels, which ends the turn too. */
+  /** If the steps fail, the job closes its channels, which ends the large job too. */
   *#asLargeJob<T>(steps: Steps<T>): Steps<T> {
     yield* this.#response({ type: 'large-begin' });
     yield* this.#permits.take();

@@ -30,7 +30,7 @@ export interface SwapSteps {
   readonly assign: (directoryId: string) => Promise<void>;
   /**
    * Called once the future log has replaced the current log. Pending appends are redirected to it in the same event
-   * loop turn, ahead of any later appends.
+   * loop iteration, ahead of any later appends.
    */
   readonly onSwapped: (log: Log) => void;
 }

@@ -23,10 +23,10 @@ export class NameQueue {
   async runAll(names: readonly string[], width: number, work: (name: string) => Promise<void>): Promise<void> {
     const queued = names.map((name) => {
       let begin = (): void => {};
-      const turn = new Promise<void>((resolve) => {
+      const ready = new Promise<void>((resolve) => {
         begin = resolve;
       });
-      const done = this.run(name, () => turn.then(() => work(name)));
+      const done = this.run(name, () => ready.then(() => work(name)));
       return { begin, done };
     });
     await inParallel(queued, width, async ({ begin, done }) => {

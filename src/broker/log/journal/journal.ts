@@ -186,7 +186,7 @@ export class Journal {
   }
 
   async #writeRounds(): Promise<void> {
-    // Awaiting the file also gives other appends from the current event loop turn time to join the first flush.
+    // Awaiting the file also gives other appends from the current event loop iteration time to join the first flush.
     const file = await this.#file!;
     while (this.#rounds.length > 0) {
       const round = this.#rounds.shift()!;

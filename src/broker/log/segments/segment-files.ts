@@ -62,9 +62,9 @@ export class SegmentFiles {
 
   /**
    * Runs changes to the files one at a time, so that no file is left under an old name. Paths obtained from `path` in
-   * the same event loop turn as this call are still valid when `change` runs.
+   * the same event loop iteration as this call are still valid when `change` runs.
    */
-  inTurn(change: () => Promise<void>): Promise<void> {
+  inOrder(change: () => Promise<void>): Promise<void> {
     return this.#mutex.run(change);
   }
 
@@ -80,7 +80,7 @@ export class SegmentFiles {
       this.storage.deleted = (this.storage.deleted ?? new Map()).set(integerKey(this.baseOffset), this);
     }
     const after = SUFFIXES.map((file) => this.path(file));
-    this.#renamed = this.inTurn(async () => {
+    this.#renamed = this.inOrder(async () => {
       for (const [at, path] of before.entries()) if (await fs.exists(path)) await fs.rename(path, after[at]!);
     });
     return this.#renamed;
@@ -90,7 +90,7 @@ export class SegmentFiles {
     if (this.#isGone) return Promise.resolve();
     if (this.#suffix === '.deleted') this.storage.deleted?.delete(integerKey(this.baseOffset));
     const paths = SUFFIXES.map((file) => this.path(file));
-    return this.inTurn(async () => {
+    return this.inOrder(async () => {
       await Promise.all(paths.map((path) => this.storage.fs.remove(path)));
     });
   }

@@ -137,7 +137,7 @@ export class SegmentIndex {
     const { offsets, times, transactions } = indexes;
     this.forget();
     this.#writes++;
-    await this.#files.inTurn(async () => {
+    await this.#files.inOrder(async () => {
       const writing = [fs.writeFile(timeIndex, times.bytes, { sync })];
       if (transactions.count > 0 || this.#hasTransactionFile) {
         writing.push(fs.writeFile(transactionIndex, transactions.bytes, { sync }));
@@ -166,7 +166,7 @@ export class SegmentIndex {
 
   #invalidate(): Promise<void> {
     const { fs, directory } = this.#files.storage;
-    return this.#files.inTurn(async () => {
+    return this.#files.inOrder(async () => {
       await fs.remove(this.#files.path('.index'));
       await fs.syncDirectory(directory);
     });

@@ -25,17 +25,17 @@ export const ABORTED_PER_SLICE = 2048;
 const ENTRIES_PER_STEP = 8192;
 
 /** Runs a step of a search once the event loop has time for it. */
-export type InTurn = <T>(step: () => T) => Promise<T>;
+export type WithinBudget = <T>(step: () => T) => Promise<T>;
 
 type IndexedSegments = Iterable<{
   readonly hasTransactions: boolean;
-  transactions(inTurn?: InTurn): Promise<TransactionIndex>;
+  transactions(withinBudget?: WithinBudget): Promise<TransactionIndex>;
 }>;
 
 export interface AbortedCollector {
   /** Is offered an entry of the index. Returns false to end the search. */
   add(index: TransactionIndex, entry: number): boolean;
-  readonly inTurn: InTurn;
+  readonly withinBudget: WithinBudget;
 }
 
 /**
@@ -48,10 +48,10 @@ export async function collectAborted(
   to: number,
   into: AbortedCollector,
 ): Promise<void> {
-  for (const segment of await into.inTurn(() => [...segments].filter((each) => each.hasTransactions))) {
-    const index = await segment.transactions(into.inTurn);
+  for (const segment of await into.withinBudget(() => [...segments].filter((each) => each.hasTransactions))) {
+    const index = await segment.transactions(into.withinBudget);
     for (let entry = index.countBelow(from); entry < index.count; entry += ENTRIES_PER_STEP) {
-      if (await into.inTurn(() => index.collect(entry, to, into))) return;
+      if (await into.withinBudget(() => index.collect(entry, to, into))) return;
     }
   }
 }

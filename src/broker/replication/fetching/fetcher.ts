@@ -148,7 +148,7 @@ export class Fetcher {
   // Sending requests
 
   /**
-   * Resumes fetching a partition. Partitions that resume in the same event loop turn are included in the same request.
+   * Resumes fetching a partition. Partitions that resume in the same event loop iteration are included in the same request.
    */
   #resume(followed: FollowedPartition): void {
     followed.retry = undefined;
@@ -156,7 +156,7 @@ export class Fetcher {
     this.#session.add(followed);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#ports.clock.nextTurn(() => {
+    this.#ports.clock.nextIteration(() => {
       this.#isScheduled = false;
       this.#next();
     });

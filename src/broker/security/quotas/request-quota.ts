@@ -7,7 +7,7 @@ import type { ClientQuotaKind } from './quota-rules.ts';
 export interface QuotaClient {
   readonly principal: Principal;
   readonly clientId: string;
-  /** See `ResponseTurn.pause`. */
+  /** See `ResponseSlot.pause`. */
   pause(ms: number): void;
 }
 

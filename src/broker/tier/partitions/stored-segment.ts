@@ -17,7 +17,7 @@ import { OffsetIndex } from '../../log/segments/offset-index.ts';
 import type { SegmentRead } from '../../log/segments/segment.ts';
 import { rebuildIndexes } from '../../log/segments/segment-index.ts';
 import { TimeIndex, type TimestampOffset } from '../../log/segments/time-index.ts';
-import { type InTurn, TransactionIndex } from '../../log/segments/transaction-index.ts';
+import { TransactionIndex, type WithinBudget } from '../../log/segments/transaction-index.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import { CorruptObject, type IndexType, type SegmentStorage } from '../objects/segment-storage.ts';
 import type { Span } from './lineage.ts';
@@ -95,13 +95,13 @@ export class StoredSegment implements SearchedSegment {
     return !this.#segment.txnIndexEmpty;
   }
 
-  async transactions(inTurn: InTurn = async (step) => step()): Promise<TransactionIndex> {
+  async transactions(withinBudget: WithinBudget = async (step) => step()): Promise<TransactionIndex> {
     const { validated } = this.#storage;
     const transactions = await this.#index('transaction', async (bytes) => {
       const index = new TransactionIndex(bytes);
       // Concurrent reads share a download, so another may have validated it by the time that this step runs.
       const isValid = () => validated.has(bytes) || isValidTransactionIndex(index, this.#segment);
-      if (!(await inTurn(isValid))) return undefined;
+      if (!(await withinBudget(isValid))) return undefined;
       validated.add(bytes);
       return index;
     });

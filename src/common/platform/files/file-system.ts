@@ -165,7 +165,7 @@ export interface File {
   /**
    * Reads from the page cache on the event loop, without waiting for the disk. Returns the number of bytes read. The
    * result is 0 if the data is not cached, if non-blocking reads are not supported, or if the read limit for this event
-   * loop turn has been reached.
+   * loop iteration has been reached.
    */
   readNow(buffer: Buffer, position: number): number;
   /** Whether `sendNow` can be used. It is always false before the first attempt to read from or send the file. */

@@ -3,8 +3,8 @@ import { loadKoffi } from '../native.ts';
 import { type FileSender, loadFileSender } from '../network/send-file.ts';
 import { setImmediate } from '../real-time.ts';
 
-/** The maximum number of bytes to read per event loop turn, so that other work gets a chance to run. */
-const MAX_BYTES_PER_TURN = 2 * 1024 * 1024;
+/** The maximum number of bytes to read per event loop iteration, so that other work gets a chance to run. */
+const MAX_BYTES_PER_ITERATION = 2 * 1024 * 1024;
 /**
  * The magic numbers of tmpfs and ramfs, from linux/magic.h. These file systems do not support RWF_NOWAIT, but their
  * reads never wait for a disk.
@@ -48,7 +48,7 @@ export class PageCache {
   #system: System | undefined;
   /** The zero-copy sender. It is loaded on first use, and is null until then. */
   #sender: FileSender | undefined | null = null;
-  #bytesThisTurn = 0;
+  #bytesThisIteration = 0;
 
   /**
    * Looks up the device that holds `path`.
@@ -107,13 +107,13 @@ export class PageCache {
   }
 
   #mayRead(bytes: number): boolean {
-    if (this.#bytesThisTurn + bytes > MAX_BYTES_PER_TURN) return false;
-    if (this.#bytesThisTurn === 0) {
+    if (this.#bytesThisIteration + bytes > MAX_BYTES_PER_ITERATION) return false;
+    if (this.#bytesThisIteration === 0) {
       setImmediate(() => {
-        this.#bytesThisTurn = 0;
+        this.#bytesThisIteration = 0;
       });
     }
-    this.#bytesThisTurn += bytes;
+    this.#bytesThisIteration += bytes;
     return true;
   }
 }

@@ -173,7 +173,7 @@ export class HttpClient {
 
           // Pause after each chunk. Otherwise, Node would read up to 2 MB per connection before letting other work run.
           incoming.pause();
-          this.#clock.nextTurn(() => incoming.resume());
+          this.#clock.nextIteration(() => incoming.resume());
         });
 
         incoming.on('end', () => {

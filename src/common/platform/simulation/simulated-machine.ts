@@ -172,8 +172,8 @@ export class ProcessClock implements Clock {
     return timer;
   }
 
-  nextTurn(run: () => void): void {
-    this.#clock.nextTurn(() => {
+  nextIteration(run: () => void): void {
+    this.#clock.nextIteration(() => {
       if (!this.#isStopped) run();
     });
   }

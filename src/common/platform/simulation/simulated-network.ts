@@ -152,7 +152,7 @@ export class SimulatedNetwork {
     const { clock, random, delayMs: [min, max] = [0, 0] } = this.#options;
     const addedMs = this.#slow.get(`${from.name}>${to.name}`) ?? 0;
     const delayMs = from === to ? 0 : addedMs + min + (max - min) * random.float();
-    if (delayMs === 0) clock.nextTurn(arrive);
+    if (delayMs === 0) clock.nextIteration(arrive);
     else clock.after(delayMs, arrive);
   }
 

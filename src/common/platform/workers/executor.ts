@@ -75,13 +75,13 @@ export interface Executor {
    * worker dies, or with the abort reason if the signal is aborted.
    */
   run<Input, Output>(job: Job<Input, Output>, input: Input, options?: RunOptions): Promise<Output>;
-  /** Runs `work` in the place of a large job, so that a long job can take its turn among them for a large step. */
+  /** Runs `work` in the place of a large job, so that a long job queues with them for a large step. */
   asLargeJob?(work: () => Promise<void>): Promise<void>;
   /** Terminates all jobs and rejects new ones. */
   close(): Promise<void>;
 }
 
-/** An executor that runs all jobs in the turns of one client. */
+/** An executor that charges all jobs to one client. */
 export interface ClientExecutor {
   runForClient<Input, Output>(job: Job<Input, Output>, input: Input, isLarge?: boolean): Promise<Output>;
 }

@@ -1,6 +1,6 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { nextTurn } from '../real-time.ts';
+import { nextIteration } from '../real-time.ts';
 
 /** How much the memory outside the heap may grow between two collections of the young generation, and two full ones. */
 const MINOR_BYTES = 3 * 1024 ** 2;
@@ -37,8 +37,8 @@ export class GarbageLimit {
 
   async collectAll(): Promise<void> {
     this.#dropCaches();
-    // The target of a `WeakRef` stays alive until the end of the turn in which it was used.
-    await nextTurn();
+    // The target of a `WeakRef` stays alive until the end of the task in which it was used.
+    await nextIteration();
     await this.#run();
     // Buffers are freed in the background, and the next collection waits for that.
     await this.#run({ type: 'minor' });
@@ -48,7 +48,7 @@ export class GarbageLimit {
   async #run(...options: Parameters<Collect>): Promise<void> {
     this.#collect ??= exposeCollector();
     this.#collect?.(...options);
-    await nextTurn();
+    await nextIteration();
     this.#sinceAnyBytes = externalBytes();
   }
 }

@@ -28,7 +28,7 @@ export interface ReadLimits {
   /** How long to wait for the first message. */
   readonly maxWaitMs: number;
   /** A counter that rotates the order of the partitions, so that the same partition is not always read first. */
-  readonly turn: number;
+  readonly rotation: number;
   readonly signal?: AbortSignal | undefined;
   /** A filter that lets the reader skip batches that are not of interest. See `FetchOptions.wants`. */
   readonly wants?: FetchOptions['wants'];
@@ -95,7 +95,7 @@ export class TopicReader implements MessageReader {
     if (isAtEnd) return false;
     // The remaining offsets may contain only transaction markers, so the only way to tell whether a message is left is
     // to try to read one.
-    const next = await this.read({ maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 }).catch(tooLarge);
+    const next = await this.read({ maxMessages: 1, maxBytes: 1, maxWaitMs: 0, rotation: 0 }).catch(tooLarge);
     if (next instanceof KafkaError) return true;
     this.unread(next);
     return next.length > 0;
@@ -116,7 +116,7 @@ export class TopicReader implements MessageReader {
     await this.#findNewPartitions();
 
     for (;;) {
-      const order = rotated(this.#unfinished(), limits.turn);
+      const order = rotated(this.#unfinished(), limits.rotation);
       if (order.length === 0 && this.#options.until !== undefined) {
         this.#hasRest = false;
         return [];

@@ -38,7 +38,13 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const needsDecoding = decode && (!raw || isSearch);
       const reader = needsDecoding ? decoding(opened, request, context, { keepsStored: raw, isSearch }) : opened;
 
-      const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
+      const limits = {
+        maxMessages,
+        maxBytes: httpConsumeMaxBytes,
+        maxWaitMs,
+        rotation: context.nextRotation(),
+        signal,
+      };
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
       const { messages, ...counts }: SearchResult = isSearch
         ? await search(reader, text, { ...limits, decode }, searching)

@@ -66,7 +66,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
   function sendRetryEvent(failure: Error, { headers }: FastifyRequest, reply: FastifyReply): FastifyReply {
     const { status, detail } = problemOf(failure);
     if (headers.accept !== EVENT_STREAM || (status !== 503 && status !== 429)) return reply.send(failure);
-    const retryMs = RETRY_MS + (context.nextTurn() % RETRY_STEPS) * RETRY_STEP_MS;
+    const retryMs = RETRY_MS + (context.nextRotation() % RETRY_STEPS) * RETRY_STEP_MS;
     return reply.type(EVENT_STREAM).send(`retry: ${retryMs}\n: ${detail}\n\n`);
   }
 
@@ -125,7 +125,7 @@ async function streamTopic(
       maxMessages: MAX_MESSAGES_PER_READ,
       maxBytes: config.httpStreamBufferBytes,
       maxWaitMs,
-      turn: context.nextTurn(),
+      rotation: context.nextRotation(),
       signal: life,
     });
     if (!login.holds()) throw loginEnded();

@@ -83,7 +83,7 @@ export class Routes {
     }
   }
 
-  /** Serializes a result. That of a GET is charged as it grows, because concurrent lists are built in turns. */
+  /** Serializes a result. That of a GET is charged as it grows, because concurrent lists are interleaved. */
   async #serialized(request: Request, result: unknown): Promise<Buffer> {
     const { config, timeBudget } = this.#context;
     const memory = this.#context.admitted(request);

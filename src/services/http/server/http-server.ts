@@ -260,7 +260,7 @@ function createContext(parts: ContextParts): HttpContext {
   const poolClientOf = (request: FastifyRequest): string =>
     poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
   const admitted = new WeakMap<FastifyRequest, Reservation>();
-  let turn = 0;
+  let rotation = 0;
   let registry: Promise<SchemaRegistry> | undefined;
 
   return {
@@ -310,7 +310,7 @@ function createContext(parts: ContextParts): HttpContext {
     },
     onReset: (forget) => void resets.push(forget),
     onStop: (finish) => stopping.signal.addEventListener('abort', () => void unfinished.add(finish())),
-    nextTurn: () => turn++,
+    nextRotation: () => rotation++,
     idempotence,
     operations: new OperationRunner(),
   };

@@ -3,7 +3,7 @@
  * during startup are not blocked until loading finishes. Node evaluates all modules of one `import()` without yielding,
  * so each large package is imported separately.
  */
-import { nextTurn } from '../../../common/async/sleep.ts';
+import { nextIteration } from '../../../common/async/sleep.ts';
 import { SystemClock } from '../../../common/platform/clock.ts';
 
 /** The large packages to load ahead of the server. Only Samsa's direct dependencies may be listed here. */
@@ -20,9 +20,9 @@ export async function loadHttpServer(): Promise<typeof import('./http-server.ts'
   const clock = new SystemClock();
   for (const load of PACKAGES) {
     await load();
-    await nextTurn(clock);
+    await nextIteration(clock);
   }
   const { HttpServer } = await import('./http-server.ts');
-  await nextTurn(clock);
+  await nextIteration(clock);
   return HttpServer;
 }

@@ -157,7 +157,7 @@ export class WebSocketConsumer {
 
   /** Reads the next messages. Returns null if the read was interrupted. */
   async #read(reader: TopicReader, maxMessages: number, maxWaitMs: number) {
-    const { config, nextTurn } = this.#options.context;
+    const { config, nextRotation } = this.#options.context;
     const interrupted = new AbortController();
     this.#interrupt = () => interrupted.abort();
     try {
@@ -165,7 +165,7 @@ export class WebSocketConsumer {
         maxMessages,
         maxBytes: config.httpStreamBufferBytes,
         maxWaitMs: Math.min(config.httpStreamHeartbeatMs, maxWaitMs),
-        turn: nextTurn(),
+        rotation: nextRotation(),
         signal: interrupted.signal,
       });
     } catch (failure) {

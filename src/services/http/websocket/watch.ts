@@ -48,15 +48,15 @@ export function watch(options: WatchOptions): void {
     share.release();
   });
   countPartialFrames(options);
-  readInTurns(options);
+  yieldBetweenReads(options);
 }
 
 /**
- * Yields to the event loop between socket reads. Otherwise Node would read up to 2 MB from a connection in one turn,
+ * Yields to the event loop between socket reads. Otherwise Node would read up to 2 MB from a connection in one event loop iteration,
  * which can be 350,000 frames. The `allowSynchronousEvents` option of `ws` is not used, because yielding after every
  * frame would prevent records from being batched.
  */
-function readInTurns({ socket, connection, context }: WatchOptions): void {
+function yieldBetweenReads({ socket, connection, context }: WatchOptions): void {
   let bytes = 0;
   connection.on('data', (piece: Buffer) => {
     bytes += piece.length;

@@ -440,7 +440,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe('COORDINATOR_NOT_AVAILABLE');
   });
 
-  it('spreads slow timers that fire together over event loop turns', async () => {
+  it('spreads slow timers that fire together over event loop iterations', async () => {
     const { runtime, clock, shards } = counters();
     await runtime.elect(0, 0);
     const due: (() => void)[] = [];

@@ -15,7 +15,7 @@ it('completed writes can be garbage collected once their timeout has passed', as
     return new WeakRef(write);
   });
   await clock.advance(5000);
-  // A WeakRef keeps its target alive until the end of the current turn.
+  // A WeakRef keeps its target alive until the end of the current event loop iteration.
   await setImmediate();
   setFlagsFromString('--expose-gc');
   runInNewContext('gc')();

@@ -102,7 +102,7 @@ export class World {
     now: () => this.simulation.time.now() + this.clockSkewMs,
     monotonic: () => this.simulation.time.monotonic(),
     after: (delayMs, run) => this.simulation.time.after(delayMs, run),
-    nextTurn: (run) => this.simulation.time.nextTurn(run),
+    nextIteration: (run) => this.simulation.time.nextIteration(run),
   };
 
   constructor(options: WorldOptions) {
@@ -258,7 +258,7 @@ export class World {
       if (raft.isLeader && this.safety.leads(key.id, raft.epoch)) {
         this.safety.leadsWith(disk.writtenLog.entries, disk.writtenLog.startOffset, key.id, raft.epoch);
         // Random crashes rarely hit the moment after an election, when the votes must already be on disk.
-        if (!this.#isCalm && this.simulation.chance(0.1)) this.simulation.time.nextTurn(() => this.#crashAll());
+        if (!this.#isCalm && this.simulation.chance(0.1)) this.simulation.time.nextIteration(() => this.#crashAll());
       }
       const highWatermark = raft.highWatermark ?? -1;
       if (highWatermark < node.highWatermark) {

@@ -27,7 +27,7 @@ import { consumerAssigning, preferredAssignor } from './targets.ts';
 
 type Next = NextGroup<ConsumerMember, ConsumerGroup>;
 
-export interface Turn {
+export interface MemberUpdate {
   readonly sender: Sender<ConsumerMember>;
   /** The member's updated subscription; the same object as before if nothing changed. */
   readonly subscription: Subscription;
@@ -41,7 +41,7 @@ export interface Turn {
 export function progress(
   state: GroupState,
   group: ConsumerGroup,
-  { sender: { member: before, replaced }, subscription, reported }: Turn,
+  { sender: { member: before, replaced }, subscription, reported }: MemberUpdate,
   records: ModernRecord[],
 ): { readonly epoch: number; readonly current: CurrentAssignment } {
   const { groupId } = group;

@@ -19,7 +19,7 @@ import type { ModernRecord } from '../modern/modern-records.ts';
 import { nextMembers } from '../modern/targets.ts';
 import { checkedTopology, topologyOf } from './check-topology.ts';
 import { leaveGroup, streamsSessions } from './leave.ts';
-import { progress, type Turn, updatedDetails } from './progress.ts';
+import { type MemberUpdate, progress, updatedDetails } from './progress.ts';
 import {
   checkHeartbeat,
   checkReportedTasks,
@@ -51,32 +51,32 @@ export function streamsHeartbeat(
   }
   const { group, records: ofType } = groupFor(state, request);
   const records: ModernRecord[] = [];
-  const turn = turnOf(state, group, request, client, records);
-  const { epoch, member, delay } = progress(state, group, turn, records);
+  const update = readHeartbeat(state, group, request, client, records);
+  const { epoch, member, delay } = progress(state, group, update, records);
   streamsSessions.start(state, groupId, memberId, member.subscription);
   if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
 
   const { config } = state;
-  const { problem, missingTopics } = turn.topology;
+  const { problem, missingTopics } = update.topology;
   const longestIntervalMs = config.groupNumber(groupId, 'streams.heartbeat.interval.ms');
   const phase = problem === null ? phaseOf(member.current, epoch, delay) : 'initializing';
   // If source topics are missing, Kafka Streams waits only two heartbeat intervals before it shuts down, so the
   // interval must not be shortened in that case (ADR 0047).
   const needsAdministrator = problem !== null && !isStatus(problem, 'MISSING_INTERNAL_TOPICS');
-  const hasNewTasks = !areSamePartitions(turn.sender.member.current.assigned, member.current.assigned);
-  const isAcknowledged = group.acknowledge(memberId, turn.reported, member.current);
+  const hasNewTasks = !areSamePartitions(update.sender.member.current.assigned, member.current.assigned);
+  const isAcknowledged = group.acknowledge(memberId, update.reported, member.current);
   // Unlike Kafka, resend the assignment whenever a member reports its tasks, because it may have missed a response (ADR
   // 0047).
-  const areTasksSent = hasNewTasks || turn.reported !== null || !isAcknowledged;
+  const areTasksSent = hasNewTasks || update.reported !== null || !isAcknowledged;
   const response = {
     memberId,
     memberEpoch: member.current.epoch,
     heartbeatIntervalMs: needsAdministrator ? longestIntervalMs : roundInterval(state, phase, longestIntervalMs),
     taskOffsetIntervalMs: config.groupNumber(groupId, 'streams.task.offset.interval.ms'),
     acceptableRecoveryLag: config.groupNumber(groupId, 'streams.acceptable.recovery.lag'),
-    status: statusesOf(state, group, turn, delay, client),
+    status: statusesOf(state, group, update, delay, client),
     ...(areTasksSent ? listedOwned(member.current.assigned) : null),
-    ...endpointsFor(state, group, turn, { member, hasNewTasks }, request.endpointInformationEpoch),
+    ...endpointsFor(state, group, update, { member, hasNewTasks }, request.endpointInformationEpoch),
   };
   return { records: [...ofType, ...records], response: { response, missingTopics, longestIntervalMs } };
 }
@@ -111,13 +111,13 @@ function groupFor(
 }
 
 /** Validates the heartbeat against the group and stores its task offsets. */
-function turnOf(
+function readHeartbeat(
   state: GroupState,
   group: StreamsGroup,
   request: StreamsHeartbeat,
   client: StreamsClient,
   records: ModernRecord[],
-): Turn {
+): MemberUpdate {
   const reported = reportedTasks(request);
   const sender = senderOf(group, request, reported, records);
   checkSize(group, sender, state.config.streamsMaxSize);
@@ -130,7 +130,11 @@ function turnOf(
 }
 
 /** Task offsets are only hints for the assignor, so an implausible number of them is ignored instead of kept in memory. */
-function keepTaskOffsets(group: StreamsGroup, request: StreamsHeartbeat, { subtopologies }: Turn['topology']): void {
+function keepTaskOffsets(
+  group: StreamsGroup,
+  request: StreamsHeartbeat,
+  { subtopologies }: MemberUpdate['topology'],
+): void {
   const count = countOffsets(request);
   if (count > MAX_STALE_OFFSETS) {
     const numTasks = [...subtopologies.values()].reduce((sum, each) => sum + each.numTasks, 0);
@@ -143,7 +147,7 @@ function keepTaskOffsets(group: StreamsGroup, request: StreamsHeartbeat, { subto
 function statusesOf(
   { config }: GroupState,
   { groupId, shutdownRequestedBy }: StreamsGroup,
-  { details: { topologyEpoch, clientTags }, topology: { topology, problem } }: Turn,
+  { details: { topologyEpoch, clientTags }, topology: { topology, problem } }: MemberUpdate,
   delay: Status | null,
   { knowsMissingTags }: StreamsClient,
 ): Status[] {
@@ -173,7 +177,7 @@ function statusesOf(
 function endpointsFor(
   state: GroupState,
   group: StreamsGroup,
-  { sender, topology: { endpoints } }: Turn,
+  { sender, topology: { endpoints } }: MemberUpdate,
   { member, hasNewTasks }: { readonly member: StreamsMember; readonly hasNewTasks: boolean },
   knownEpoch: number,
 ) {

@@ -35,7 +35,7 @@ import { withoutTags } from './topology.ts';
  */
 const ASSIGNED_BY = ['topologyEpoch', 'rackId', 'clientTags', 'processId'] as const;
 
-export interface Turn {
+export interface MemberUpdate {
   readonly sender: Sender<StreamsMember>;
   /** The member's updated details; the same object as before if nothing changed. */
   readonly details: MemberDetails;
@@ -74,14 +74,14 @@ export function updatedDetails(old: MemberDetails, request: StreamsHeartbeat, cl
 export function progress(
   state: GroupState,
   group: StreamsGroup,
-  turn: Turn,
+  update: MemberUpdate,
   records: ModernRecord[],
 ): { readonly epoch: number; readonly member: StreamsMember; readonly delay: Status | null } {
   const { groupId, records: make } = group;
-  const { sender, details, topology, reported } = turn;
+  const { sender, details, topology, reported } = update;
   const { memberId, subscription, current: before } = sender.member;
   if (details !== subscription) records.push(make.subscriptionRecord(groupId, memberId, details));
-  const epoch = updatedEpoch(state, group, turn, records);
+  const epoch = updatedEpoch(state, group, update, records);
   const replacedId = sender.replaced?.memberId ?? null;
   const next = { group, member: { ...sender.member, subscription: details }, replacedId };
   const target = updatedTaskTarget(state, next, epoch, topology, records);
@@ -95,8 +95,8 @@ export function progress(
 }
 
 /** Bumps the group epoch if a change to the member, the topics or the configs requires a new assignment. */
-function updatedEpoch(state: GroupState, group: StreamsGroup, turn: Turn, records: ModernRecord[]): number {
-  const { problem, topology, metadataHash } = turn.topology;
+function updatedEpoch(state: GroupState, group: StreamsGroup, update: MemberUpdate, records: ModernRecord[]): number {
+  const { problem, topology, metadataHash } = update.topology;
   const old = group.metadata();
   const metadata = {
     ...old,
@@ -104,7 +104,7 @@ function updatedEpoch(state: GroupState, group: StreamsGroup, turn: Turn, record
     validatedTopologyEpoch: problem === null ? topology.epoch : -1,
     lastAssignmentConfigs: assignmentConfigs(state, group.groupId),
   };
-  if (!needsAssignment(turn.sender.member.subscription, turn.details) && isDeepStrictEqual(metadata, old)) {
+  if (!needsAssignment(update.sender.member.subscription, update.details) && isDeepStrictEqual(metadata, old)) {
     return old.epoch;
   }
   records.push(metadataRecord(group.groupId, { ...metadata, epoch: old.epoch + 1 }));

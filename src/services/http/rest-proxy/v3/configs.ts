@@ -29,7 +29,7 @@ const change = {
 /**
  * The maximum number of config changes per request, which is more than the number of configs that any resource has. A
  * limit is needed because brokers accept unknown config names, and the controller applies all changes in one event loop
- * turn.
+ * iteration.
  */
 const MAX_CHANGES = 1000;
 const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });

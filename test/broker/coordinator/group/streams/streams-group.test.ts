@@ -118,7 +118,7 @@ describe('tasks', () => {
     await fixture.clock.advance(100);
     await group.beat('a', 1);
     // The time slice for background work is used up, so the next assignment computation has to wait for a later event
-    // loop turn.
+    // loop iteration.
     await fixture.clock.advance(100);
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
     await expect(group.enter('b')).rejects.toMatchObject({ error: 'COORDINATOR_NOT_AVAILABLE' });
