@@ -3,7 +3,7 @@
  * of its preview.
  */
 import { partitionName } from '../../protocol/topic-partition.ts';
-import { adviceLine } from '../../src/common/collections/advice.ts';
+import { adviceLine } from '../../src/common/text/advice.ts';
 import type { Json } from '../api/operations.ts';
 import { patch, post, put } from '../api/request.ts';
 import { parseConfigs } from '../format/configs.ts';

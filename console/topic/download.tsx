@@ -1,6 +1,6 @@
 import { Button } from '@mantine/core';
 import { useEffect, useRef, useState } from 'react';
-import { someOf } from '../../src/common/collections/wording.ts';
+import { someOf } from '../../src/common/text/wording.ts';
 import { canWrite } from '../app/mode.ts';
 import { csv, jsonLines } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';

@@ -1,4 +1,4 @@
-import { someOf } from '../../src/common/collections/wording.ts';
+import { someOf } from '../../src/common/text/wording.ts';
 import type { Partition } from '../api/topics.ts';
 import { count } from '../format/numbers.ts';
 

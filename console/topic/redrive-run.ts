@@ -1,4 +1,4 @@
-import { someOf } from '../../src/common/collections/wording.ts';
+import { someOf } from '../../src/common/text/wording.ts';
 import { count, counted } from '../format/numbers.ts';
 import { Copier, CopyError, type CopyOptions } from './copier.ts';
 import type { CountedMatches } from './redrive-plan.ts';

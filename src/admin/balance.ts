@@ -3,8 +3,8 @@
 import type { Finding } from '../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { suggest } from '../common/collections/advice.ts';
-import { count } from '../common/collections/wording.ts';
+import { suggest } from '../common/text/advice.ts';
+import { count } from '../common/text/wording.ts';
 import type { Layout, Move } from './balancer/layout.ts';
 import { planBalance } from './balancer/plan.ts';
 import { bytesOf } from './balancer/shares.ts';

@@ -10,7 +10,7 @@ import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { listOffsetsOnce } from '../client/consume/offsets.ts';
 import { leadersBytes, sumOf } from '../client/resources/log-dirs.ts';
 import { fromBrokers, readReport } from '../client/samsa/reports.ts';
-import { count } from '../common/collections/wording.ts';
+import { count } from '../common/text/wording.ts';
 
 const TIMEOUT_MS = 2000;
 /**

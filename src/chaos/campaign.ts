@@ -1,4 +1,4 @@
-import { count } from '../common/collections/wording.ts';
+import { count } from '../common/text/wording.ts';
 import { inShard, plan, replay, type Trial } from './faults/plan.ts';
 import { type Setup, splitScope } from './options.ts';
 import { countItems, fieldsOf, isRecord, isWithin } from './outputs/item.ts';

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { styleText } from 'node:util';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
-import { runnable } from '../common/collections/advice.ts';
+import { runnable } from '../common/text/advice.ts';
 
 /**
  * The log level used in a terminal. It is only a default, so `--set samsa.log.level=info` restores the INFO log lines.

@@ -8,10 +8,10 @@ import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../common/async/retry.ts';
 import { nextIteration } from '../common/async/sleep.ts';
-import { someOf } from '../common/collections/wording.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 import type { Timer } from '../common/platform/clock.ts';
+import { someOf } from '../common/text/wording.ts';
 import { type Api, BrokerConnection, type ClientPorts, type SendOptions } from './connection/broker-connection.ts';
 import type { Address, ClientConfig } from './connection/client-config.ts';
 import { type BrokerLink, ConnectionPool } from './connection/connection-pool.ts';

@@ -8,10 +8,10 @@ import {
 } from '../../protocol/records/batch.ts';
 import { controlType } from '../../protocol/records/control.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/samsa/scheduling.ts';
-import { fromBase64 } from '../common/collections/base64.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { IntegerSet } from '../common/collections/safe-keys.ts';
 import { unpackedRecords } from '../common/records/inline.ts';
+import { fromBase64 } from '../common/text/base64.ts';
 
 /** Text, bytes, or one of the wrappers that `samsa consume --json` prints. */
 export type MessageBytes = string | Uint8Array | { readonly base64: string } | { readonly json: unknown };

@@ -9,9 +9,9 @@ import {
 import { partitionName } from '../../protocol/topic-partition.ts';
 import { type Detection, type Stop, showAndSkip, showRecord } from '../broker/diagnostics/detectors/detector.ts';
 import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
-import { commandLines } from '../common/collections/advice.ts';
-import { didYouMean } from '../common/collections/closest-name.ts';
-import { parseRecordJson } from '../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../common/json/untrusted-json.ts';
+import { commandLines } from '../common/text/advice.ts';
+import { didYouMean } from '../common/text/closest-name.ts';
 
 /** A failed wait lists this many. */
 const MAX_LISTED = 5;

@@ -3,7 +3,6 @@ import { CreatedTopics } from '../broker/diagnostics/collectors/created-topics.t
 import { FindingLog } from '../broker/diagnostics/finding-log.ts';
 import { TraceLog } from '../broker/diagnostics/trace.ts';
 import { DefaultExecutor } from '../broker/node/default-executor.ts';
-import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { BrokerConfigs } from '../common/config/config-types.ts';
 import { directoryList } from '../common/config/directory-list.ts';
 import { AdjustableClock } from '../common/platform/adjustable-clock.ts';
@@ -13,6 +12,7 @@ import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts
 import { temporaryDirectory } from '../common/platform/files/temporary-directory.ts';
 import { type Logger, silentLogger } from '../common/platform/logging/logger.ts';
 import { type Executor, InlineExecutor } from '../common/platform/workers/executor.ts';
+import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { InitState } from '../services/init/init-state.ts';
 import { ConnectedConsumers } from './connected-consumers.ts';
 import { type ConsoleLike, loggerOf } from './console-logger.ts';

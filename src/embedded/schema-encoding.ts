@@ -6,7 +6,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster } from '../client/cluster.ts';
 import type { Message } from '../client/messages.ts';
-import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import { RegistryError } from '../services/schema-registry/errors.ts';
 import { SchemaRegistry, SchemaValues } from '../services/schema-registry/load.ts';
 import type { MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';

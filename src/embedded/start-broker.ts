@@ -1,5 +1,5 @@
 import { rejectUnknownKeys } from '../broker/config/warnings.ts';
-import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { EmbeddedBroker } from './embedded-broker.ts';
 import { launchBroker, type StartBrokerOptions } from './launch-broker.ts';
 

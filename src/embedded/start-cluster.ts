@@ -1,5 +1,5 @@
 import { rejectUnknownKeys } from '../broker/config/warnings.ts';
-import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { EmbeddedCluster } from './cluster/embedded-cluster.ts';
 import type { StartClusterOptions } from './cluster/launch-cluster.ts';
 import { provideAsyncDispose } from './lifetime.ts';

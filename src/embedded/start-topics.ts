@@ -2,9 +2,9 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/resources/topics.ts';
-import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { TopicConfigs } from '../common/config/config-types.ts';
 import { rejectUnknownTopicConfigs } from '../common/config/topic-keys.ts';
+import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 
 export type TopicOptions = Omit<NewTopic, 'name' | 'configs'> & { readonly configs?: TopicConfigs };
 /** Maps topic names to a partition count or to topic options. */

@@ -2,7 +2,7 @@ import type { Committer } from '../client/groups/committed-offsets.ts';
 import type { Message } from '../client/messages.ts';
 import { type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
 import type { Transaction as ClientTransaction } from '../client/transactions/transaction.ts';
-import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { CommittedOffset } from './committed-offsets.ts';
 
 const OFFSET_FIELDS = ['topic', 'partition', 'offset'];

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { machineFindings } from '../../src/admin/health/machine-health.ts';
 import type { TopicMetadata } from '../../src/client/cluster.ts';
-import { adviceLine } from '../../src/common/collections/advice.ts';
+import { adviceLine } from '../../src/common/text/advice.ts';
 
 /** Nodes 11 and 12 are on machine m1, 21 and 22 on m2, and so on. */
 const hostsOf = (ids: readonly number[]) => new Map(ids.map((id) => [id, `m${Math.floor(id / 10)}`]));

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { adviceLine, runnable, withRunnableCommands } from '../../src/common/collections/advice.ts';
+import { adviceLine, runnable, withRunnableCommands } from '../../src/common/text/advice.ts';
 
 test.each([
   ['samsa topic create samsa', 'npx samsa-kafka topic create samsa -b kafka:1'],

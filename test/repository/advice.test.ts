@@ -55,7 +55,7 @@ test('findings name commands only through suggest()', () => {
   for (const path of paths) {
     const name = path.replaceAll(sep, '/');
     const source = readFileSync(join(src, path), 'utf8');
-    if (name === 'common/collections/advice.ts' || !BUILDS_FINDINGS.test(source)) continue;
+    if (name === 'common/text/advice.ts' || !BUILDS_FINDINGS.test(source)) continue;
 
     const found = commandsInProse(source);
     expect.soft(found, `${name}:\n${found.join('\n')}\n`).toHaveLength(OTHER_MESSAGES[name] ?? 0);

@@ -18,7 +18,7 @@ const root = join(import.meta.dirname, '../..');
 type ImportRules = Readonly<Record<string, readonly string[]>>;
 
 const shared = ['protocol', 'common'];
-const runtime = ['common/platform', 'common/collections', 'common/async'];
+const runtime = ['common/platform', 'common/collections', 'common/async', 'common/text', 'common/json'];
 const base = ['protocol', ...runtime, 'common/records'];
 const configured = [...base, 'common/config', 'common/patterns'];
 const withMetadata = [...configured, 'broker/config', 'broker/log', 'broker/metadata'];
@@ -82,13 +82,14 @@ const folderRules: ImportRules = {
 
   'common/platform': ['common/async'],
   'common/async': ['common/platform', 'common/collections'],
-  'common/collections': runtime,
-  'common/collections/advice.ts': ['protocol/samsa/advice.ts', 'common/collections'],
+  'common/collections': ['common/platform', 'common/async'],
+  'common/text': ['protocol/samsa/advice.ts'],
+  'common/json': ['common/collections'],
   'common/metrics': [],
   'common/patterns': runtime,
   'common/records': base,
   'common/net': ['protocol/wire', ...runtime],
-  'common/config': ['protocol', 'common/collections'],
+  'common/config': ['protocol', 'common/collections', 'common/text'],
   'common/security': configured,
   'common/storage': base,
 
@@ -121,8 +122,7 @@ const folderRules: ImportRules = {
   // Detectors are pure functions of their evidence.
   'broker/diagnostics/detectors': [
     'protocol',
-    'common/collections/advice.ts',
-    'common/collections/wording.ts',
+    'common/text',
     'broker/diagnostics/error-codes.ts',
     'broker/diagnostics/evidence.ts',
     'broker/diagnostics/libraries.ts',
@@ -255,7 +255,7 @@ const fetchers = [
  * number of values (ADR 0125).
  */
 const jsonParsers = [
-  'common/collections/untrusted-json.ts',
+  'common/json/untrusted-json.ts',
   // Worker threads and sandboxes, or small messages.
   'services/http/search/searched-message.ts',
   'services/schema-registry/formats',
@@ -294,7 +294,7 @@ const restrictedExports: readonly (readonly [module: string, names: readonly str
   ['src/client/consume/partition-reader.ts', ['PartitionReader'], fetchers],
   ['src/client/schemas/schemas-topic.ts', ['readFrom'], fetchers],
   ['src/client/share/dead-letter-log.ts', ['readAt'], fetchers],
-  ['src/common/collections/untrusted-json.ts', ['parseUntrustedJson'], jsonParsers],
+  ['src/common/json/untrusted-json.ts', ['parseUntrustedJson'], jsonParsers],
   // A client in a broker needs the ports that move decompression off the event loop, which `openClient` supplies.
   ['src/client/cluster.ts', ['Cluster'], ['client', 'cli', 'embedded/cluster', 'broker/peers/admin-client.ts']],
 ];

@@ -5,7 +5,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { checkSourceBatch } from '../../../protocol/samsa/mirror.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
-import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
+import { parseUntrustedJson } from '../../common/json/untrusted-json.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { keyOf } from '../../common/storage/manifest.ts';
 import { bytesSource, type PutOptions, type Store, StoreError } from '../../common/storage/store.ts';

@@ -11,7 +11,6 @@ import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
 import { LAST_BACKUP } from '../../common/config/backup-keys.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import {
@@ -21,6 +20,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
+import { count, someOf } from '../../common/text/wording.ts';
 import { type CopyOutcome, CopySummary, deletedBefore } from '../copy/copy-summary.ts';
 import { incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import { withMessagesOf } from '../copy/pending-messages.ts';

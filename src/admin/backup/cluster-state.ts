@@ -6,7 +6,7 @@ import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { someOf } from '../../common/collections/wording.ts';
+import { someOf } from '../../common/text/wording.ts';
 import { aclFinder, aclKey, isPattern, readAcls } from '../copy/acls.ts';
 import { configsOfGroup } from '../copy/group-configs.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';

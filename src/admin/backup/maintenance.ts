@@ -1,6 +1,7 @@
 /** Lists, verifies and prunes the backups in an archive. None of this needs a cluster. */
-import { someOf } from '../../common/collections/wording.ts';
+
 import type { Store } from '../../common/storage/store.ts';
+import { someOf } from '../../common/text/wording.ts';
 import {
   Archive,
   type ArchivedSegment,

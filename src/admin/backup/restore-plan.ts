@@ -5,13 +5,13 @@ import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
 import {
   GROUP_METADATA_TOPIC,
   SCHEDULED_MESSAGES_TOPIC,
   SCHEMAS_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
+import { count, someOf } from '../../common/text/wording.ts';
 import { aclKey, confinerTo, readAcls } from '../copy/acls.ts';
 import type { CopySummary } from '../copy/copy-summary.ts';
 import { type GroupConfigs, incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';

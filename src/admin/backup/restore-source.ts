@@ -3,8 +3,8 @@
 import { AclPermission } from '../../../protocol/acls.ts';
 import { type BatchView, batches, records } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
+import { count } from '../../common/text/wording.ts';
 import { aclKey, confinerTo, isPattern } from '../copy/acls.ts';
 import { deletedBefore } from '../copy/copy-summary.ts';
 import { RegistrySnapshot } from '../copy/registry-snapshot.ts';

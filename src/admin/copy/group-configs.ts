@@ -14,8 +14,8 @@ import { describeConfigs } from '../../client/resources/configs.ts';
 import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
-import { someOf } from '../../common/collections/wording.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
+import { someOf } from '../../common/text/wording.ts';
 import type { GroupOffset } from './group-offsets.ts';
 import { valuesOf } from './topics.ts';
 

@@ -24,9 +24,9 @@ import { scheduledCountsOnce } from '../../client/samsa/scheduling.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
-import { count } from '../../common/collections/wording.ts';
 import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
+import { count } from '../../common/text/wording.ts';
 import { sendMirrorOperation } from '../mirror/partition-writer.ts';
 import { totalLimit } from './limits.ts';
 

@@ -5,7 +5,7 @@ import { isReference } from '../../client/schemas/schema-content.ts';
 import { excessOfRecord, HIGHEST_IDS_KEY, MAX_ID, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { IntegerSet, MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
-import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../common/json/untrusted-json.ts';
 
 /** The latest record of a schema version, a setting or a context. Its key is in Samsa's format. */
 export interface Entry extends SchemaRecord {

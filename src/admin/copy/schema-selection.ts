@@ -4,7 +4,7 @@
  */
 import { highestIdsRecord, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
+import { count, someOf } from '../../common/text/wording.ts';
 import { type Entry, type RegistrySnapshot, raise, unqualified } from './registry-snapshot.ts';
 
 export interface SchemaScope {

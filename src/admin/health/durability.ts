@@ -6,7 +6,7 @@
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { configsOfBrokers } from '../../client/samsa/reports.ts';
-import { suggest } from '../../common/collections/advice.ts';
+import { suggest } from '../../common/text/advice.ts';
 
 const FLUSH_MESSAGES = 'log.flush.interval.messages';
 

@@ -5,8 +5,8 @@ import type { Cluster } from '../../client/cluster.ts';
 import { errorOf } from '../../client/errors.ts';
 import { describeLogDirs, isNearlyFull, type LogDir } from '../../client/resources/log-dirs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
-import { suggest } from '../../common/collections/advice.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
+import { suggest } from '../../common/text/advice.ts';
 import { CAUSES } from './root-causes.ts';
 
 /** A log directory as reported by its broker. */

@@ -3,8 +3,8 @@
 import type { Advice } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
-import { suggest } from '../../common/collections/advice.ts';
-import { shellCommand } from '../../common/collections/wording.ts';
+import { suggest } from '../../common/text/advice.ts';
+import { shellCommand } from '../../common/text/wording.ts';
 import { MIN_ISR, needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
 
 export interface Machines {

@@ -7,10 +7,10 @@ import type { Advice, SuggestedCommand } from '../../../protocol/samsa/advice.ts
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
-import { suggest } from '../../common/collections/advice.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count, shellCommand } from '../../common/collections/wording.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
+import { suggest } from '../../common/text/advice.ts';
+import { count, shellCommand } from '../../common/text/wording.ts';
 import { byRootCause, CAUSES } from './root-causes.ts';
 
 export const MIN_ISR = 'min.insync.replicas';

@@ -2,8 +2,8 @@
 
 import type { SuggestedCommand } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
-import { suggest } from '../../common/collections/advice.ts';
-import { count } from '../../common/collections/wording.ts';
+import { suggest } from '../../common/text/advice.ts';
+import { count } from '../../common/text/wording.ts';
 import { CAUSES } from './root-causes.ts';
 
 /** A metadata log replica, identified by node and directory ID. Timestamps use the active controller's clock. */

@@ -8,8 +8,8 @@ import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { Cluster, ClusterMetadata } from '../../client/cluster.ts';
 import type { Address } from '../../client/connection/client-config.ts';
 import { fromBrokers } from '../../client/samsa/reports.ts';
-import { adviceLine } from '../../common/collections/advice.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
+import { adviceLine } from '../../common/text/advice.ts';
 import { CAUSES } from './root-causes.ts';
 
 /** Most fenced brokers are really down, and waiting for them would delay every health check. */

@@ -15,8 +15,8 @@ import { listOffsets } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { scheduledCount } from '../../client/samsa/scheduling.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
-import { count } from '../../common/collections/wording.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
+import { count } from '../../common/text/wording.ts';
 import {
   type CopyOfTarget,
   copyPending,

@@ -14,7 +14,7 @@ import { alterConfigs, type ConfigChange } from '../../client/resources/configs.
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
-import { someOf } from '../../common/collections/wording.ts';
+import { someOf } from '../../common/text/wording.ts';
 import {
   configsOfGroup,
   type GroupConfigs,

@@ -6,10 +6,10 @@ import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { sumOf } from '../../client/resources/log-dirs.ts';
 import { fromBrokers, readReport } from '../../client/samsa/reports.ts';
-import { suggest } from '../../common/collections/advice.ts';
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count, shellCommand } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorFields, PROMOTION_EXPIRY_MS } from '../../common/config/mirror-keys.ts';
+import { suggest } from '../../common/text/advice.ts';
+import { count, shellCommand } from '../../common/text/wording.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';
 import { gapsOf, listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
 

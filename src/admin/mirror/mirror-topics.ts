@@ -15,10 +15,10 @@ import { alterConfigs, type ConfigChange } from '../../client/resources/configs.
 import { createTopic } from '../../client/resources/topics.ts';
 import { readReport } from '../../client/samsa/reports.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { findTopicKey, isPortableConfig } from '../../common/config/topic-keys.ts';
+import { count, someOf } from '../../common/text/wording.ts';
 import { deletedBefore } from '../copy/copy-summary.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
 

@@ -8,7 +8,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { describeLogDirs } from '../../client/resources/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
-import { someOf } from '../../common/collections/wording.ts';
+import { someOf } from '../../common/text/wording.ts';
 import { type Preview, planAndMove, type RunOptions } from '../balance.ts';
 import type { Plan } from '../balancer/layout.ts';
 import { planRemoval } from '../balancer/plan.ts';

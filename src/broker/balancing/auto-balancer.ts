@@ -8,8 +8,8 @@ import { removeReassignmentThrottles } from '../../admin/reassignment-throttles.
 import { cancelOwnReassignments, cancelReassignments, executeReassignments } from '../../admin/reassignments.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { sleep } from '../../common/async/sleep.ts';
-import { count } from '../../common/collections/wording.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { count } from '../../common/text/wording.ts';
 import { adminBrokerOf } from '../metadata/admin-broker.ts';
 import { ongoingReassignments } from '../metadata/control/reassignment-control.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';

@@ -2,13 +2,13 @@
 
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { abridged } from '../../common/collections/wording.ts';
 import { IMPLEMENTED_KEYS } from '../../common/config/catalogue/implemented.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { directoriesOf } from '../../common/config/directory-list.ts';
 import { parseHttpListeners } from '../../common/config/http-listeners.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { splitList } from '../../common/config/value.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { type BrokerConfig, type PlainFields, STRUCTURED, type StructuredFields } from './broker-config.ts';
 import { checkLimits } from './cross-checks.ts';
 import { buildListeners } from './listener-config.ts';

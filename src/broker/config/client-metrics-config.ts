@@ -4,12 +4,12 @@
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import { clientMetricsKeys } from '../../common/config/catalogue/client-metrics.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
 import { parseValue, splitList } from '../../common/config/value.ts';
 import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
+import { abridged } from '../../common/text/wording.ts';
 
 const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
 

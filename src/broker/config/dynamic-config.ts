@@ -1,10 +1,10 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
 import { findBrokerKey, findThrottleKey, type Settings } from '../../common/config/settings.ts';
 import { parseValue, splitList } from '../../common/config/value.ts';
+import { abridged } from '../../common/text/wording.ts';
 
 /**
  * A dynamic update cannot raise these thread counts to more than double, or lower them to less than half, of their

@@ -5,12 +5,12 @@
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import { parseValue, splitList } from '../../common/config/value.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { assignorNames } from './assignors.ts';
 
 const keys = { ...groupResourceKeys, ...laterGroupKeys };

@@ -1,7 +1,6 @@
 /** Topic configuration: topic overrides layered over broker defaults, which use different names and units. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import type { ImplementedTopicKey } from '../../common/config/catalogue/implemented.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { topicKeys } from '../../common/config/catalogue/topic.ts';
@@ -10,6 +9,7 @@ import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { findTopicKey, inMilliseconds } from '../../common/config/topic-keys.ts';
 import { type ParsedValue, parseValue, splitList } from '../../common/config/value.ts';
+import { abridged } from '../../common/text/wording.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import {

@@ -1,4 +1,3 @@
-import { closestName } from '../../common/collections/closest-name.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
 import { IMPLEMENTED_KEYS } from '../../common/config/catalogue/implemented.ts';
 import { type TopicKey, topicKeys } from '../../common/config/catalogue/topic.ts';
@@ -7,6 +6,7 @@ import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import { CAPPED_WHILE_UNSET } from '../../common/config/samsa-defaults.ts';
 import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { closestName } from '../../common/text/closest-name.ts';
 import { AUTHORIZER_KEYS, STANDARD_AUTHORIZER } from './security/authorizer-config.ts';
 import { SASL_MECHANISMS } from './security/sasl-config.ts';
 

@@ -2,8 +2,8 @@
 
 import { type ErrorName, isRetriable } from '../../../protocol/errors.ts';
 import type { SuggestedCommand } from '../../../protocol/samsa/advice.ts';
-import { suggest } from '../../common/collections/advice.ts';
-import { shellCommand } from '../../common/collections/wording.ts';
+import { suggest } from '../../common/text/advice.ts';
+import { shellCommand } from '../../common/text/wording.ts';
 import { REPEATED_NONCE } from '../security/sasl/scram-server.ts';
 import type { Failure } from './evidence.ts';
 import type { Terms } from './libraries.ts';

@@ -1,12 +1,12 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
+import { abridged } from '../../common/text/wording.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { buildBrokerConfig } from '../config/broker-config-builder.ts';
 import { validateClientMetricsConfigs } from '../config/client-metrics-config.ts';

@@ -6,7 +6,7 @@ import { DELETE_TOPICS, type deleteTopicsRequest } from '../../../protocol/schem
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
-import { abridged } from '../../common/collections/wording.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { deleteTopics as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';

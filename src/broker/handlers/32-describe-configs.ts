@@ -7,7 +7,7 @@ import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
-import { abridged } from '../../common/collections/wording.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { checkConfigAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 import { describeResources } from './shared/described-resources.ts';

@@ -6,7 +6,6 @@
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import {
   isLogLevel,
   LOG_LEVELS,
@@ -14,6 +13,7 @@ import {
   type LogLevelName,
   ROOT_LOGGER,
 } from '../../common/platform/logging/logger-levels.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { incrementalAlterConfigs as decide } from '../metadata/control/config-control.ts';
 import type { AlterConfigsResource } from '../metadata/controller-requests.ts';
 import { handler } from './handler.ts';

@@ -3,8 +3,8 @@
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { LIST_TRANSACTIONS } from '../../../protocol/schema/66-list-transactions.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
+import { abridged } from '../../common/text/wording.ts';
 import type { ListedTransaction } from '../coordinator/transaction/requests.ts';
 import { isAllowed, isAllowedSomewhere, wouldAllow } from './access/access.ts';
 import { handler } from './handler.ts';

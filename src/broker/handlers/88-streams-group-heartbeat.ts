@@ -5,7 +5,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../../protocol/schema/88-streams-group-heartbeat.ts';
-import { someOf } from '../../common/collections/wording.ts';
+import { someOf } from '../../common/text/wording.ts';
 import type { StreamsOutcome } from '../coordinator/group/streams/request.ts';
 import { isStatus, shortened } from '../coordinator/group/streams/status.ts';
 import { checkedTopics } from '../coordinator/group/streams/topology.ts';

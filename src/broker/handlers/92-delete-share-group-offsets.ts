@@ -3,7 +3,7 @@
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
-import { abridged } from '../../common/collections/wording.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';

@@ -3,7 +3,7 @@
  * 0190). The messages omit topic names, because `/ready` is unauthenticated.
  */
 import { NO_LEADER } from '../../../protocol/constants.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DiskStalls } from '../log/directories/disk-stalls.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';

@@ -1,10 +1,10 @@
 import type { Advice } from '../../../protocol/samsa/advice.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
-import { adviceLine, suggest } from '../../common/collections/advice.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { adviceLine, suggest } from '../../common/text/advice.ts';
 
 export interface ExpiryClockOptions {
   readonly clock: Clock;

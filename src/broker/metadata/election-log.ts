@@ -4,10 +4,10 @@
  */
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { count } from '../../common/collections/wording.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { logList } from '../../common/platform/logging/log-list.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { count } from '../../common/text/wording.ts';
 import { isUncleanlyElected, type MetadataDelta, type PartitionRegistration } from './image/image.ts';
 
 interface Changed {

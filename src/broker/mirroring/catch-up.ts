@@ -6,7 +6,7 @@ import type { SyncResult } from '../../admin/mirror/metadata-sync.ts';
 import { nextWriteExpectedByMs, RHYTHM_WINDOW_MS } from '../../admin/mirror/write-rhythm.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { type Isolation, listOffsetsOnce } from '../../client/consume/offsets.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 
 /** By default, the source must receive nothing for at least this long. */
 const MIN_IDLE_MS = 2_000;

@@ -14,9 +14,9 @@ import { gapsOf, type MirrorTopic, promoteTopics } from '../../admin/mirror/mirr
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
 import { type MirrorField, mirrorKey, mirrorTopicState, PROMOTION_EXPIRY_MS } from '../../common/config/mirror-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { count, someOf } from '../../common/text/wording.ts';
 import { CatchUp, endOffsets } from './catch-up.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
 

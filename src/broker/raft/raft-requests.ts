@@ -1,7 +1,7 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { isUpToDate } from './catch-up.ts';
 import { type EpochState, grantsVote } from './epoch-state.ts';
 import type {

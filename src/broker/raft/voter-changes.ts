@@ -1,6 +1,6 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { KafkaError } from '../../../protocol/errors.ts';
-import { abridged } from '../../common/collections/wording.ts';
+import { abridged } from '../../common/text/wording.ts';
 import type { Leader } from './epoch-state.ts';
 import type { Voters } from './logged-batch.ts';
 import type {

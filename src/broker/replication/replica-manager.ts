@@ -3,9 +3,9 @@ import { noReplicaMessage } from '../../../protocol/produce.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
-import { count } from '../../common/collections/wording.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { count } from '../../common/text/wording.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { Log } from '../log/log.ts';
 import {

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../../protocol/json.ts';
 import { memoize } from '../../common/collections/get-or-insert.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 
 /** Binary data is `{base64}`. A row has only a value. The key of a call is its method and path. */
 export interface Item {

@@ -1,6 +1,6 @@
 /** Finds the distinct API calls of an input, each of which may be made by different code (ADR 0141). */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { someOf } from '../../common/collections/wording.ts';
+import { someOf } from '../../common/text/wording.ts';
 import { fieldsOf, type Item } from '../outputs/item.ts';
 import { isWrite } from '../run/http-api.ts';
 

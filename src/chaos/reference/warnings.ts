@@ -1,5 +1,5 @@
 /** Finds the risks that the runs with a fault cannot show. */
-import { adviceLine } from '../../common/collections/advice.ts';
+import { adviceLine } from '../../common/text/advice.ts';
 import type { Problem, Setup } from '../options.ts';
 import { Run } from '../run/run.ts';
 import type { Reference } from './reference.ts';

@@ -1,7 +1,7 @@
 /** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count } from '../../common/collections/wording.ts';
 import { printable } from '../../common/platform/printable.ts';
+import { count } from '../../common/text/wording.ts';
 import { section } from '../options.ts';
 import { describeItem, type Item } from '../outputs/item.ts';
 import type { Warning } from '../reference/warnings.ts';

@@ -1,7 +1,7 @@
 /** Summarizes all runs by property, and decides whether they tested enough to count as a pass. */
 import { groupBy } from '../../common/collections/get-or-insert.ts';
-import { count, someOf } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
+import { count, someOf } from '../../common/text/wording.ts';
 import { STILL_WAITING } from '../faults/steps.ts';
 import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';

@@ -1,5 +1,5 @@
 /** Lists the effects and the input that no fault reaches, because the plan follows the reference. */
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { FEW_RECORDS } from '../input/records.ts';
 import type { ChaosFlags } from '../options.ts';
 import { isInOutput } from '../outputs/scope.ts';

@@ -1,5 +1,5 @@
 /** Each checker decides one property from the evidence, and none overrules another (ADR 0141). */
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { linesToAdd, type Problem } from '../options.ts';
 import { latestByKey, type Reordering, varyingParts } from '../outputs/compare.ts';
 import { flawsOf } from '../outputs/expected.ts';

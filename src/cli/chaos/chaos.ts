@@ -19,8 +19,8 @@ import { junitXml, type Report, reportLines } from '../../chaos/report/format.ts
 import { replayCommand } from '../../chaos/report/result.ts';
 import { whyUndecided } from '../../chaos/report/summary.ts';
 import { StallFreeClock } from '../../chaos/run/stall-free-clock.ts';
-import { runnable } from '../../common/collections/advice.ts';
 import { printable } from '../../common/platform/printable.ts';
+import { runnable } from '../../common/text/advice.ts';
 import { Output, type OutputStream } from '../commands/output.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';

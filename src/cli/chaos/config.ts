@@ -10,7 +10,7 @@ import {
   linesToAdd,
   UntestableError,
 } from '../../chaos/options.ts';
-import { didYouMean } from '../../common/collections/closest-name.ts';
+import { didYouMean } from '../../common/text/closest-name.ts';
 import { validated } from '../../services/init/declarations.ts';
 import type { InitState } from '../../services/init/init-state.ts';
 import { fileSource, objectSource, type Source } from '../../services/init/source.ts';

@@ -9,11 +9,11 @@ import { listBackups as list, prune, verify } from '../../admin/backup/maintenan
 import { restore as restoreFrom } from '../../admin/backup/restore.ts';
 import type { TransferOptions } from '../../admin/backup/transfer.ts';
 import { parseTime } from '../../client/consume/offset-spec.ts';
-import { count } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
 import { directoryOf, openStore } from '../../common/storage/open-store.ts';
 import type { Store } from '../../common/storage/store.ts';
+import { count } from '../../common/text/wording.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printAcls } from './acl.ts';
 import { printNotCopied } from './not-copied.ts';

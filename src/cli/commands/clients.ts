@@ -5,9 +5,9 @@ import { apis } from '../../../protocol/schema/requests.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { connectedClients, readTrace } from '../../client/samsa/diagnostics.ts';
 import { sleep } from '../../common/async/sleep.ts';
-import { didYouMean } from '../../common/collections/closest-name.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { printableLine } from '../../common/platform/printable.ts';
+import { didYouMean } from '../../common/text/closest-name.ts';
 import { type Session, UsageError } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 

@@ -11,7 +11,7 @@ import type { Isolation } from '../../client/consume/offsets.ts';
 import { PartitionReader, type ReadBatch } from '../../client/consume/partition-reader.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import type { ValueFormat } from '../../services/http/json/json-values.ts';
 import { toExportedMessage } from '../../services/http/messages/messages.ts';
 import { ExitCode } from '../exit-code.ts';

@@ -33,11 +33,11 @@ import { BrokerConnection, type ClientPorts } from '../../client/connection/brok
 import type { Address, ClientConfig } from '../../client/connection/client-config.ts';
 import { topicConfigs } from '../../client/resources/configs.ts';
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
-import { suggest } from '../../common/collections/advice.ts';
-import { count } from '../../common/collections/wording.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
 import type { Network } from '../../common/platform/network/network.ts';
+import { suggest } from '../../common/text/advice.ts';
+import { count } from '../../common/text/wording.ts';
 
 const TIMEOUT_MS = 5_000;
 

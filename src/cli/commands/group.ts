@@ -14,7 +14,7 @@ import {
 } from '../../client/groups/reset-offsets.ts';
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { byText, type Output } from './output.ts';
 import { parseOffset, type Session, UsageError } from './session.ts';
 

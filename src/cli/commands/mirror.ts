@@ -8,9 +8,9 @@ import { type MirrorDefinition, sourceConfig } from '../../admin/mirror/definiti
 import { describeMirrors, type MirrorStatus } from '../../admin/mirror/mirror-status.ts';
 import * as mirrors from '../../admin/mirror/mirrors.ts';
 import { Cluster } from '../../client/cluster.ts';
-import { suggest } from '../../common/collections/advice.ts';
-import { count, shellCommand } from '../../common/collections/wording.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+import { suggest } from '../../common/text/advice.ts';
+import { count, shellCommand } from '../../common/text/wording.ts';
 import { rateOf } from './cluster/balance.ts';
 import { printNotCopied } from './not-copied.ts';
 import type { Output } from './output.ts';

@@ -2,9 +2,9 @@ import { styleText } from 'node:util';
 import type { Advice } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
-import { commandLines, type Invocation, withRunnableCommands } from '../../common/collections/advice.ts';
 import { printable, printableLine } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
+import { commandLines, type Invocation, withRunnableCommands } from '../../common/text/advice.ts';
 
 export interface OutputStream {
   readonly isTTY?: boolean;

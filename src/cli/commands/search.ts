@@ -1,6 +1,6 @@
 /** Implements `--search`. As in the console, messages with a schema are searched as JSON. */
 import type { ConsumedMessage } from '../../client/messages.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { filterOf, messageFilterOf } from '../../services/http/search/filter.ts';
 import { fieldsIn, operatorHints, ResultHints } from '../../services/http/search/hints.ts';
 import { contentOf } from '../../services/http/search/searched-message.ts';

@@ -8,7 +8,6 @@ import { identifyProtocol, isCertificateError } from '../../client/connection/ad
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/connection/client-config.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/consume/offset-spec.ts';
 import { MissingTopicError } from '../../client/errors.ts';
-import { programName } from '../../common/collections/advice.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
@@ -16,6 +15,7 @@ import { isTlsRecord } from '../../common/net/other-protocols.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
+import { programName } from '../../common/text/advice.ts';
 import { ExitCode } from '../exit-code.ts';
 import { ProgressBar } from '../progress.ts';
 import { sentence } from '../sentence.ts';

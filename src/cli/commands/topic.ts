@@ -18,8 +18,8 @@ import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/er
 import { withRetriesDeleted } from '../../client/groups/groups.ts';
 import { leadersBytes, sumOf } from '../../client/resources/log-dirs.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
-import { count } from '../../common/collections/wording.ts';
 import { roughly } from '../../common/config/units.ts';
+import { count } from '../../common/text/wording.ts';
 import { ExitCode } from '../exit-code.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
 import { showTransfers } from './cluster/reassignments.ts';

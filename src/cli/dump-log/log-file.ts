@@ -8,7 +8,7 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { writeInt64 } from '../../../protocol/wire/integers.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { batchFault } from '../../broker/log/appends/batch-fault.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { batchLine } from './batch-line.ts';
 import { type FoundBatch, type WalkEnd, walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';

@@ -3,7 +3,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import { OffsetIndex } from '../../broker/log/segments/offset-index.ts';
 import { TimeIndex } from '../../broker/log/segments/time-index.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { lastOffsetText } from './batch-line.ts';
 import { walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';

@@ -2,7 +2,7 @@ import { codec } from '../../../protocol/codec.ts';
 import { producerSnapshot } from '../../../protocol/schema/records/producer-snapshot.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { hasValidChecksum, isValidProducerSnapshot } from '../../broker/log/appends/producer-snapshot.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { optionalLong } from './java-text.ts';
 import type { Verdict } from './verdict.ts';
 

@@ -15,7 +15,7 @@ import {
 } from '../../broker/log/directories/file-names.ts';
 import { META_PROPERTIES, parseMetaProperties } from '../../broker/metadata/directories/meta-properties.ts';
 import { parseQuorumState } from '../../broker/raft/quorum-state.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import type { Verdict } from './verdict.ts';
 
 export type SmallFileDumper = (bytes: Buffer, path: string) => Generator<string, Verdict>;

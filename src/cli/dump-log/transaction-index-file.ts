@@ -1,6 +1,6 @@
 /** Dumps a `.txnindex` file: the aborted transactions of a segment. */
 import { TransactionIndex } from '../../broker/log/segments/transaction-index.ts';
-import { count } from '../../common/collections/wording.ts';
+import { count } from '../../common/text/wording.ts';
 import { int64Text } from './java-text.ts';
 import { Faults, type Verdict } from './verdict.ts';
 

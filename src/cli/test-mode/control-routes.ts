@@ -8,7 +8,7 @@ import { fromJson, type Json, toJson } from '../../../protocol/json.ts';
 import type { FindingCode } from '../../../protocol/samsa/diagnostics.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
-import { didYouMean } from '../../common/collections/closest-name.ts';
+import { didYouMean } from '../../common/text/closest-name.ts';
 import type { ClusterBroker } from '../../embedded/cluster/cluster-node.ts';
 import type { EmbeddedCluster } from '../../embedded/cluster/embedded-cluster.ts';
 import type { EmbeddedBroker } from '../../embedded/embedded-broker.ts';

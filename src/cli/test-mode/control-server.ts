@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { urlOf } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
+import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
 import { stringify } from '../../services/http/json/json-text.ts';
 import { isJsonValue } from '../../services/http/json/json-values.ts';

@@ -1,4 +1,4 @@
-import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 
 /**
  * Provides typed access to the fields of a control request. A null field is treated as absent, so that client libraries

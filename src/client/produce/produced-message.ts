@@ -1,4 +1,4 @@
-import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { isList, type Message } from '../messages.ts';
 import type { ProduceOutcome } from './delivery.ts';
 

@@ -1,7 +1,7 @@
 /** Connection options for a queue. The option names are the same as in kafkajs. */
 
-import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { ClientTls } from '../../common/platform/network/network.ts';
+import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import {
   type ClientConfig,
   ClientConfigError,

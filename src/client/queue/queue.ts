@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Message } from '../messages.ts';
 import { type ProducedMessage, produceMessages } from '../produce/produced-message.ts';

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Delivery, Outcome } from '../share/lock.ts';
 import { ShareConsumer, type ShareConsumerOptions } from '../share/share-consumer.ts';

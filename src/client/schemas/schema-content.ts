@@ -3,7 +3,7 @@
  * Metadata and rule sets are read in canonical form, with defaults filled in and empty members removed.
  */
 import { createHash } from 'node:crypto';
-import { isObject, type JsonObject } from '../../common/collections/json-objects.ts';
+import { isObject, type JsonObject } from '../../common/json/json-objects.ts';
 
 export interface Reference {
   /**

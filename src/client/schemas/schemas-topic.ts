@@ -4,7 +4,7 @@
  */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import { countValues, MAX_RECORD_VALUES } from '../../common/collections/untrusted-json.ts';
+import { countValues, MAX_RECORD_VALUES } from '../../common/json/untrusted-json.ts';
 import type { Cluster } from '../cluster.ts';
 import { type FetchedPartition, Fetcher } from '../consume/fetch.ts';
 import { throwIfFailed } from '../errors.ts';

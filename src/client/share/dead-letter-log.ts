@@ -18,7 +18,7 @@ import {
 } from '../../../protocol/samsa/dead-letters.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
-import { parseRecordJson } from '../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../common/json/untrusted-json.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
 import { QUEUE_MAX_OBJECTS } from '../../common/records/unpacker.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';

@@ -5,8 +5,8 @@ import { ERROR_HEADER, isDeadLetterHeader, TIMESTAMP_HEADER } from '../../../pro
 import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
-import { shellCommand } from '../../common/collections/wording.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import { shellCommand } from '../../common/text/wording.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
 import type { Position } from '../consume/fetch.ts';
 import { requestError } from '../errors.ts';

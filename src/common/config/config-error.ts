@@ -1,4 +1,4 @@
-import { abridged } from '../collections/wording.ts';
+import { abridged } from '../text/wording.ts';
 
 /**
  * Thrown when an invalid configuration prevents the broker from starting. The message names the key, the value and what

@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { didYouMean } from '../collections/closest-name.ts';
+import { didYouMean } from '../text/closest-name.ts';
 import { type TopicKey, topicKeys } from './catalogue/topic.ts';
 import { mirrorTopicCatalogue } from './mirror-keys.ts';
 

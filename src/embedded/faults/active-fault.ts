@@ -1,5 +1,5 @@
-import { count } from '../../common/collections/wording.ts';
 import { type Random, seededRandom } from '../../common/platform/random.ts';
+import { count } from '../../common/text/wording.ts';
 import type { AffectedRequest, Fault } from './fault.ts';
 import { Selection } from './selection.ts';
 

@@ -2,7 +2,7 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
 import type { Around } from '../../broker/dispatch/running-request.ts';
-import { isObject, type JsonObject } from '../../common/collections/json-objects.ts';
+import { isObject, type JsonObject } from '../../common/json/json-objects.ts';
 import type { FaultTarget } from './fault.ts';
 import { type Candidate, selectsPartition } from './selection.ts';
 

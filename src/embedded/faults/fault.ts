@@ -3,7 +3,7 @@ import { ErrorCode, type ErrorName } from '../../../protocol/errors.ts';
 import { isSamsaApi } from '../../../protocol/samsa/schema/define.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
 import { brokerHandlers } from '../../broker/handlers/table.ts';
-import { didYouMean } from '../../common/collections/closest-name.ts';
+import { didYouMean } from '../../common/text/closest-name.ts';
 import type { ApiName } from './api-name.ts';
 
 const DISK_ERRORS = ['ENOSPC', 'EIO'] as const;

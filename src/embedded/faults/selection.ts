@@ -2,7 +2,7 @@ import type { RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
-import { didYouMean } from '../../common/collections/closest-name.ts';
+import { didYouMean } from '../../common/text/closest-name.ts';
 import type { FaultTarget } from './fault.ts';
 
 /** What a fault can select a request by. */

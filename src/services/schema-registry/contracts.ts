@@ -12,7 +12,7 @@ import {
   readRuleSet,
   textOf,
 } from '../../client/schemas/schema-content.ts';
-import { isObject } from '../../common/collections/json-objects.ts';
+import { isObject } from '../../common/json/json-objects.ts';
 import { RegistryError } from './errors.ts';
 
 /**

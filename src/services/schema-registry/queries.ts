@@ -3,8 +3,8 @@
 import { highestIdsRecord } from '../../client/schemas/schemas-topic.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
-import { abridged } from '../../common/collections/wording.ts';
 import { OBJECT_BYTES } from '../../common/records/scan-budget.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { RegistryError } from './errors.ts';
 import { type SchemaVersion, type StoreRecord, schemaKey } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';

@@ -3,8 +3,8 @@
  * default context (the empty name). Unset values are inherited from the scope's context, then from the global context.
  */
 
-import type { JsonObject } from '../../common/collections/json-objects.ts';
-import { abridged } from '../../common/collections/wording.ts';
+import type { JsonObject } from '../../common/json/json-objects.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
 import { checkUnreferenced, filtered, permanentDeletion, type Scan, subjectNotFound, tombstones } from './queries.ts';

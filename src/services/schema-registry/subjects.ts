@@ -2,7 +2,7 @@
  * Subject names. `:.staging:orders-value` is a subject in the context `.staging`, which has its own ID space. Names
  * without such a prefix belong to the default context.
  */
-import { abridged } from '../../common/collections/wording.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { RegistryError } from './errors.ts';
 
 export const DEFAULT_CONTEXT = '.';

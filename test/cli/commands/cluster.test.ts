@@ -3,7 +3,7 @@ import packageJson from '../../../package.json' with { type: 'json' };
 import { logDirFindings } from '../../../src/admin/health/log-dir-health.ts';
 import { partitionFindings } from '../../../src/admin/health/partition-health.ts';
 import { type QuorumReplica, quorumFindings } from '../../../src/admin/health/quorum-health.ts';
-import { adviceLine } from '../../../src/common/collections/advice.ts';
+import { adviceLine } from '../../../src/common/text/advice.ts';
 import { startCluster } from '../../../src/index.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { cli } from './support.ts';

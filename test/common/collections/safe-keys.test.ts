@@ -3,7 +3,7 @@ import { AclOperation, AclPermission, PatternType, ResourceType } from '../../..
 import { aclKey } from '../../../src/broker/metadata/image/acls.ts';
 import { Authorizer } from '../../../src/broker/security/authorizer.ts';
 import { IntegerSet, textKey } from '../../../src/common/collections/safe-keys.ts';
-import { checkPropertyNames } from '../../../src/common/collections/untrusted-json.ts';
+import { checkPropertyNames } from '../../../src/common/json/untrusted-json.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 
 const LONG = 'x'.repeat(16_400);

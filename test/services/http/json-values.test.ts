@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fromBase64 } from '../../../src/common/collections/base64.ts';
+import { fromBase64 } from '../../../src/common/text/base64.ts';
 import { startHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 

@@ -1,9 +1,9 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { abridged } from '../../../common/collections/wording.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Random } from '../../../common/platform/random.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import type { Decision } from '../runtime/decision.ts';
 import type { ShardPorts } from '../runtime/shard.ts';

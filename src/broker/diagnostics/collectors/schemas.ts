@@ -1,5 +1,5 @@
 import { IntegerSet } from '../../../common/collections/safe-keys.ts';
-import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../../common/json/untrusted-json.ts';
 import type { Evidence } from '../evidence.ts';
 import type { DiagnosticsPorts } from '../ports.ts';
 import { MAX_NAME_CHARS } from './recent.ts';

@@ -1,5 +1,5 @@
-import { suggest } from '../../../common/collections/advice.ts';
-import { shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { shellCommand } from '../../../common/text/wording.ts';
 import { type Evidence, type GroupPartition, type GroupView, RECENT_MS } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found } from './detector.ts';

@@ -1,6 +1,6 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { suggest } from '../../../common/collections/advice.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { BlockedQueue } from '../evidence.ts';
 import { type Detection, type Detector, found, seconds, showRecord, stallMs } from './detector.ts';
 

@@ -1,6 +1,6 @@
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
-import { suggest } from '../../../common/collections/advice.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { count, shellCommand } from '../../../common/text/wording.ts';
 import { type FetchHistory, type GroupPartition, type GroupView, type PartitionView, RECENT_MS } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
 import { type Detection, type Detector, found, withMemberReads } from './detector.ts';

@@ -5,8 +5,8 @@
 import type { Advice, FindingAction, SuggestedCommand } from '../../../../protocol/samsa/advice.ts';
 import type { ApplicationFinding } from '../../../../protocol/samsa/diagnostics.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
-import { suggest } from '../../../common/collections/advice.ts';
-import { shellCommand, someOf } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { shellCommand, someOf } from '../../../common/text/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView, Incident } from '../evidence.ts';
 import { isSameClient, type Sender } from '../libraries.ts';
 

@@ -1,5 +1,5 @@
-import { suggest } from '../../../common/collections/advice.ts';
-import { shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { shellCommand } from '../../../common/text/wording.ts';
 import { nameOf } from '../libraries.ts';
 import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
 

@@ -1,7 +1,7 @@
 import type { Advice } from '../../../../protocol/samsa/advice.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { suggest } from '../../../common/collections/advice.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, PartitionView } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found, ownerReads, seconds } from './detector.ts';

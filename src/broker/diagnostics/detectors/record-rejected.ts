@@ -1,7 +1,7 @@
 import type { Advice } from '../../../../protocol/samsa/advice.ts';
 import { WRONG_OFFSETS } from '../../../../protocol/samsa/diagnostics.ts';
-import { suggest } from '../../../common/collections/advice.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { count, shellCommand } from '../../../common/text/wording.ts';
 import { nameOf, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found, type IncidentOf, incidentsOf } from './detector.ts';
 

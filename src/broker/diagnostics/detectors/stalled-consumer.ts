@@ -1,5 +1,5 @@
 import { groupByTopic, partitionName } from '../../../../protocol/topic-partition.ts';
-import { count } from '../../../common/collections/wording.ts';
+import { count } from '../../../common/text/wording.ts';
 import {
   type Evidence,
   type FetchHistory,

@@ -1,6 +1,6 @@
 import { groupByTopic } from '../../../../protocol/topic-partition.ts';
-import { suggest } from '../../../common/collections/advice.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { isSameClient, nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found, ownerReads, SKEW_MS, withMemberReads } from './detector.ts';

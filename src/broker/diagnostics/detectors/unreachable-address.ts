@@ -1,4 +1,4 @@
-import { suggest } from '../../../common/collections/advice.ts';
+import { suggest } from '../../../common/text/advice.ts';
 import { RECENT_MS } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
 import { type Detection, type Detector, found } from './detector.ts';

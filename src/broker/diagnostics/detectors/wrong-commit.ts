@@ -1,6 +1,6 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { suggest } from '../../../common/collections/advice.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
 import {

@@ -1,5 +1,5 @@
-import { suggest } from '../../../common/collections/advice.ts';
-import { count, shellCommand } from '../../../common/collections/wording.ts';
+import { suggest } from '../../../common/text/advice.ts';
+import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { Evidence, GroupView, MissingTopic } from '../evidence.ts';
 import { nameOf } from '../libraries.ts';
 import { type Detection, type Detector, found, isSettled } from './detector.ts';

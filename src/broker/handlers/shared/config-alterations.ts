@@ -6,11 +6,11 @@
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { abridged, someOf } from '../../../common/collections/wording.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
 import { isPortableConfig } from '../../../common/config/topic-keys.ts';
 import type { PatternMatcher } from '../../../common/patterns/pattern-matcher.ts';
+import { abridged, someOf } from '../../../common/text/wording.ts';
 import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
 import type { Decision } from '../../metadata/control/decision.ts';
 import { mirrorConflict } from '../../metadata/control/mirror-control.ts';

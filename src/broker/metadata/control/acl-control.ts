@@ -11,9 +11,9 @@ import {
 } from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
-import { abridged } from '../../../common/collections/wording.ts';
 import { parseAddressRange } from '../../../common/platform/network/address-range.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import { MetadataVersion } from '../features.ts';
 import { type AclFilter, aclKey, matchesAcl } from '../image/acls.ts';
 import type { MetadataImage } from '../image/image.ts';

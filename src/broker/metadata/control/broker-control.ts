@@ -5,8 +5,8 @@
 
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { abridged } from '../../../common/collections/wording.ts';
 import { MAX_NODES } from '../../../common/config/cluster-size.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type {
   BrokerRegistrationRequest,

@@ -1,7 +1,7 @@
 /** Implements AlterClientQuotas, with the same validation as Kafka's `ClientQuotaControlManager`. */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { abridged } from '../../../common/collections/wording.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { AlteredQuotas, QuotaAlteration } from '../controller-requests.ts';
 import { type QuotaEntity, QuotaEntityType, quotaEntityParts, quotaKey } from '../image/client-quotas.ts';
 import type { MetadataImage } from '../image/image.ts';

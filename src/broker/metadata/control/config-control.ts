@@ -6,9 +6,9 @@
 import { AlterConfigOp, ConfigResourceType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
-import { abridged } from '../../../common/collections/wording.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { PENDING_MIN_ISR } from '../../../common/config/topic-keys.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { AlterConfigsResource, AlteredConfigs, LegacyAlterConfigsResource } from '../controller-requests.ts';
 import { type Configs, configKey, type MetadataImage, storedConfigs } from '../image/image.ts';

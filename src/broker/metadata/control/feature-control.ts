@@ -2,7 +2,7 @@
 
 import { ConfigResourceType, UpgradeType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { abridged } from '../../../common/collections/wording.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import {
   ELR_VERSION,
   featureDependencies,

@@ -6,7 +6,7 @@
 import { ElectionType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { abridged } from '../../../common/collections/wording.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';

@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { someOf } from '../../../common/collections/wording.ts';
+import { someOf } from '../../../common/text/wording.ts';
 import { hasOpenDirectory, type MetadataImage } from '../image/image.ts';
 
 /** Validates a replica list that a client has supplied. Throws INVALID_REPLICA_ASSIGNMENT if it is invalid. */

@@ -1,7 +1,7 @@
 /** AlterPartitionReassignments (KIP-455, KIP-860): starts or cancels partition reassignments. */
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { abridged } from '../../../common/collections/wording.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';

@@ -3,9 +3,9 @@
  * racks. Fenced brokers are chosen last, and never as leaders.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { count } from '../../../common/collections/wording.ts';
 import { replicationFactor } from '../../../common/config/cluster-size.ts';
 import type { Random } from '../../../common/platform/random.ts';
+import { count } from '../../../common/text/wording.ts';
 import { type BrokerRegistration, hasOpenDirectory } from '../image/image.ts';
 
 /** Chooses the replicas for new partitions. Throws INVALID_REPLICATION_FACTOR if there are too few brokers. */

@@ -2,7 +2,7 @@
 
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { type ScramMechanism, scramMechanisms, serverKeysOf } from '../../../../protocol/sasl/scram.ts';
-import { abridged } from '../../../common/collections/wording.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { AlteredScramUser, ScramAlterations, ScramDeletion, ScramUpsertion } from '../controller-requests.ts';
 import { MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';

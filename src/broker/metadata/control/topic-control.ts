@@ -3,9 +3,9 @@
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
-import { abridged } from '../../../common/collections/wording.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import { REMOTE_STORAGE_ENABLE } from '../../config/tiered-storage.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type {

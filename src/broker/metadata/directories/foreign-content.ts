@@ -1,7 +1,7 @@
 /** Prevents a node from formatting a directory that is used for something else (ADR 0068). */
 import { join, sep } from 'node:path';
-import { someOf } from '../../../common/collections/wording.ts';
 import { type FileSystem, isFileSystemError, replacedBy } from '../../../common/platform/files/file-system.ts';
+import { someOf } from '../../../common/text/wording.ts';
 import { wasUsed } from '../../log/directories/found-logs.ts';
 import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
 import { NEW_DIRECTORY_ID } from './data-directories.ts';

@@ -6,7 +6,7 @@
 import { QuotaMatchType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
-import { abridged } from '../../../common/collections/wording.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { RecordOf } from './records.ts';
 
 export const QuotaEntityType = { USER: 'user', CLIENT_ID: 'client-id', IP: 'ip' } as const;

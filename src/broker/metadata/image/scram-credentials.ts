@@ -2,7 +2,7 @@
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
-import { abridged } from '../../../common/collections/wording.ts';
+import { abridged } from '../../../common/text/wording.ts';
 
 export interface ScramCredential {
   readonly user: string;

@@ -1,10 +1,10 @@
-import { abridged } from '../../../common/collections/wording.ts';
 import {
   type SaslExchange,
   SaslFailure,
   type SaslIdentity,
   type SaslStep,
 } from '../../../common/security/sasl-mechanism.ts';
+import { abridged } from '../../../common/text/wording.ts';
 
 /**
  * Thrown when a token is rejected. The message is meant for the broker log and never includes any part of the token.

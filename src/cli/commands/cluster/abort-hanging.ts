@@ -4,7 +4,7 @@ import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { abortHangingTransaction, checkTransactions, uncheckableTopics } from '../../../admin/hanging-transactions.ts';
 import { matchPartitions } from '../../../admin/topic-patterns.ts';
 import type { CheckedTransaction } from '../../../client/transactions/open-transactions.ts';
-import { count, someOf } from '../../../common/collections/wording.ts';
+import { count, someOf } from '../../../common/text/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { isConfirmed } from '../confirm.ts';
 import type { Session } from '../session.ts';

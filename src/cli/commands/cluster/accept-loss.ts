@@ -5,7 +5,7 @@ import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { matchPartitions } from '../../../admin/topic-patterns.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
 import { readReport } from '../../../client/samsa/reports.ts';
-import { count } from '../../../common/collections/wording.ts';
+import { count } from '../../../common/text/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { isConfirmed } from '../confirm.ts';
 import type { Session } from '../session.ts';

@@ -6,9 +6,9 @@ import { REASONS } from '../../../admin/balancer/layout.ts';
 import { bytesOf, sharesOf } from '../../../admin/balancer/shares.ts';
 import { valueOnAnyBroker } from '../../../admin/excluded-brokers.ts';
 import { cancelAllReassignments } from '../../../admin/reassignments.ts';
-import { count } from '../../../common/collections/wording.ts';
 import { AUTO_BALANCE } from '../../../common/config/balance-keys.ts';
 import { bytesPerSecondOf, withoutUnit } from '../../../common/config/units.ts';
+import { count } from '../../../common/text/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { type Session, UsageError } from '../session.ts';
 

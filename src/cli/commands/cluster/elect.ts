@@ -1,6 +1,6 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { holdElections, planElections } from '../../../admin/elections.ts';
-import { count } from '../../../common/collections/wording.ts';
+import { count } from '../../../common/text/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { isConfirmed } from '../confirm.ts';
 import type { Session } from '../session.ts';

@@ -10,7 +10,7 @@ import {
 } from '../../../admin/manual-reassignments.ts';
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
-import { count } from '../../../common/collections/wording.ts';
+import { count } from '../../../common/text/wording.ts';
 import { parseAssignment, readText, type Session, UsageError } from '../session.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
 

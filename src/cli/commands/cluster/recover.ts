@@ -17,7 +17,6 @@ import {
 } from '../../../broker/metadata/recovery/quorum-recovery.ts';
 import { type NodeDirectories, pathsOf } from '../../../broker/metadata/recovery/recovery-files.ts';
 import { NO_DIRECTORY } from '../../../broker/raft/replica-key.ts';
-import { count } from '../../../common/collections/wording.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../../common/net/client-socket.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
@@ -27,6 +26,7 @@ import { silentLogger } from '../../../common/platform/logging/logger.ts';
 import type { Network } from '../../../common/platform/network/network.ts';
 import { nodeNetwork } from '../../../common/platform/network/node-network.ts';
 import { printable } from '../../../common/platform/printable.ts';
+import { count } from '../../../common/text/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { environmentOf, settingsOf } from '../../node-options.ts';
 import { namesIn } from '../../nodes/node-directories.ts';

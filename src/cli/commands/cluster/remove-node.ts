@@ -4,7 +4,7 @@ import type { RunEvent } from '../../../admin/balance.ts';
 import { sharesOf } from '../../../admin/balancer/shares.ts';
 import * as removal from '../../../admin/nodes/removal.ts';
 import * as replacement from '../../../admin/nodes/replacement.ts';
-import { count } from '../../../common/collections/wording.ts';
+import { count } from '../../../common/text/wording.ts';
 import type { Session } from '../session.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent, showPlan } from './balance.ts';
 

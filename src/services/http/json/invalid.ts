@@ -1,7 +1,7 @@
 /** Converts validation errors to messages that name the invalid property and explain how to fix it. */
 import type { ErrorObject } from 'ajv';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { closestName } from '../../../common/collections/closest-name.ts';
+import { closestName } from '../../../common/text/closest-name.ts';
 
 interface Schema {
   /** Declared for compatibility with Ajv's type. */

@@ -3,7 +3,7 @@
  * `JSON.stringify` would round numbers, turn 1e999 into null, reorder numeric property names and drop duplicate
  * properties (ADR 0074).
  */
-import { depthChange, JsonScanner, Token } from '../../../common/collections/json-scanner.ts';
+import { depthChange, JsonScanner, Token } from '../../../common/json/json-scanner.ts';
 
 /** A string of this length is still short-lived garbage for V8 once it is escaped. */
 const PIECE_CHARS = 8192;

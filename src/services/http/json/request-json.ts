@@ -5,7 +5,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import { MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
-import { checkPropertyNames, PropertyNameTooLong } from '../../../common/collections/untrusted-json.ts';
+import { checkPropertyNames, PropertyNameTooLong } from '../../../common/json/untrusted-json.ts';
 import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import { parseKeepingText, type Steps } from './json-skeleton.ts';
 import { type IsKept, JsonText } from './json-text.ts';

@@ -1,7 +1,7 @@
 /** Parses the lines that `samsa consume --json` prints and the console exports (ADR 0260). */
 import { isUtf8 } from 'node:buffer';
 import { Ajv } from 'ajv';
-import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
+import { parseRecordJson } from '../../../common/json/untrusted-json.ts';
 import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import { parseKeepingText } from '../json/json-skeleton.ts';
 import { isJsonValue } from '../json/json-values.ts';

@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
-import type { JsonObject } from '../../../common/collections/json-objects.ts';
+import type { JsonObject } from '../../../common/json/json-objects.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
 import {
   configOf,

@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { isGuid, isInteger, isReference } from '../../../client/schemas/schema-content.ts';
-import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
+import { isObject, type JsonObject } from '../../../common/json/json-objects.ts';
 import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
 import { sourceOf } from '../../schema-registry/parser.ts';

@@ -1,5 +1,5 @@
 /** Compares numbers exactly, including decimals and 64-bit integers that have more digits than a double. */
-import { JsonScanner, Token } from '../../../common/collections/json-scanner.ts';
+import { JsonScanner, Token } from '../../../common/json/json-scanner.ts';
 
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 const PARTS = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i;

@@ -1,4 +1,4 @@
-import { countValues, MAX_RECORD_VALUES, parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+import { countValues, MAX_RECORD_VALUES, parseUntrustedJson } from '../../../common/json/untrusted-json.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import { quoteLongNumbers } from './numbers.ts';
 

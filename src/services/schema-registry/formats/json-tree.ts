@@ -1,5 +1,5 @@
 /** A lossless JSON tree for schemas and values. `JSON.parse` would round numbers and reorder numeric property names. */
-import { JsonScanner } from '../../../common/collections/json-scanner.ts';
+import { JsonScanner } from '../../../common/json/json-scanner.ts';
 import { invalidSchema, invalidValue } from '../errors.ts';
 import { checkDepth } from './format.ts';
 

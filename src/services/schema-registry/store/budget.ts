@@ -1,8 +1,8 @@
 import { getHeapStatistics } from 'node:v8';
 import type { ConsumedMessage } from '../../../client/messages.ts';
-import { countValues } from '../../../common/collections/untrusted-json.ts';
-import { count } from '../../../common/collections/wording.ts';
+import { countValues } from '../../../common/json/untrusted-json.ts';
 import { OBJECT_BYTES } from '../../../common/records/scan-budget.ts';
+import { count } from '../../../common/text/wording.ts';
 import { RegistryError } from '../errors.ts';
 import type { StoreRecord } from './records.ts';
 import { indexKey, type RegistryState } from './state.ts';

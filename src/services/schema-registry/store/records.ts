@@ -2,7 +2,7 @@
 
 import { guidOf, isInteger, readSchemaContent, type SchemaContent } from '../../../client/schemas/schema-content.ts';
 import { excessOfRecord, type SchemaRecord } from '../../../client/schemas/schemas-topic.ts';
-import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
+import { isObject, type JsonObject } from '../../../common/json/json-objects.ts';
 import { invalidSchema, invalidValue } from '../errors.ts';
 
 export interface SchemaVersion extends SchemaContent {

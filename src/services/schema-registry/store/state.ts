@@ -2,9 +2,9 @@ import { isInteger, type Reference } from '../../../client/schemas/schema-conten
 import { excessOfRecord } from '../../../client/schemas/schemas-topic.ts';
 import { countWhile } from '../../../common/collections/binary-search.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
-import { isObject, type JsonObject } from '../../../common/collections/json-objects.ts';
 import { digestKey, type IntegerKey, integerKey, MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
-import { parseRecordJson } from '../../../common/collections/untrusted-json.ts';
+import { isObject, type JsonObject } from '../../../common/json/json-objects.ts';
+import { parseRecordJson } from '../../../common/json/untrusted-json.ts';
 import { OBJECT_BYTES } from '../../../common/records/scan-budget.ts';
 import { RegistryError } from '../errors.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher, splitSubject } from '../subjects.ts';

@@ -6,8 +6,8 @@
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
 import { randomUuid } from '../../../../common/platform/random.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import type { Join, Reply } from '../classic/member.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/protocols.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';

@@ -5,7 +5,7 @@
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import { ClassicGroup } from '../classic/group.ts';
 import { groupRecord } from '../classic/group-record.ts';
 import { ClassicMember, EMPTY_ASSIGNMENT } from '../classic/member.ts';

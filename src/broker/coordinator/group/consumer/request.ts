@@ -10,8 +10,8 @@ import {
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { consumerGroupHeartbeatRequest } from '../../../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
 import type { PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
 import { checkNotEmpty, invalidEpoch, invalidJoin, missingInstanceId } from '../modern/members.ts';
 

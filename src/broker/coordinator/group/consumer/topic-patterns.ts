@@ -1,8 +1,8 @@
 /** Regular expression subscriptions. Patterns use RE2 syntax and must match the whole topic name. */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
 import { PatternError, type PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 
 /** Returns the error for a heartbeat that adds this pattern to a group, or null if the pattern is valid. */
 export async function validatePattern(match: PatternMatcher, pattern: string): Promise<KafkaError | null> {

@@ -2,7 +2,7 @@
 
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { OwnedPartitions, ReportedPartitions } from './current-assignment.ts';
 import type { ModernGroup } from './modern-group.ts';

@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineMap, TimelineValue } from '../../runtime/timeline.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import { type Committer, isAnonymous, type PartitionCheck } from '../group.ts';

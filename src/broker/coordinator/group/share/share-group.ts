@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import { type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
 import { toAssignment } from '../assignors/assignor.ts';
 import type { Group } from '../group.ts';

@@ -1,7 +1,7 @@
 /** The records that a share group writes before and after initializing or deleting share state. */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import { UNINITIALIZED } from '../../share/persister.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';

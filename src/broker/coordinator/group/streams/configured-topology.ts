@@ -4,7 +4,7 @@
  */
 
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
-import { someOf } from '../../../../common/collections/wording.ts';
+import { someOf } from '../../../../common/text/wording.ts';
 import { type ExistingCount, IncorrectPartitions, internalPartitionCounts, largest } from './partition-counts.ts';
 import { type Status, status } from './status.ts';
 import {

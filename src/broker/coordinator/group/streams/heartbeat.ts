@@ -9,7 +9,7 @@ import {
   LEAVE_GROUP_MEMBER_EPOCH,
   LEAVE_GROUP_STATIC_MEMBER_EPOCH,
 } from '../../../../../protocol/constants.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { areSamePartitions, type CurrentAssignment, MemberState } from '../modern/current-assignment.ts';

@@ -5,7 +5,7 @@
  */
 
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import { inputsOf, invalidTopology, type Subtopology, type Topology } from './topology.ts';
 
 /**

@@ -7,7 +7,7 @@ import type {
   streamsGroupHeartbeatResponse,
 } from '../../../../../protocol/schema/88-streams-group-heartbeat.ts';
 import type { Decoded, Encodable } from '../../../../../protocol/schema/table.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import { checkNotEmpty, invalidEpoch, invalidJoin, invalidRequest, missingInstanceId } from '../modern/members.ts';
 import { type ConfiguredTopology, MAX_TASKS } from './configured-topology.ts';
 import type { Status } from './status.ts';

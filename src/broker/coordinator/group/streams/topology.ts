@@ -5,8 +5,8 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { abridged, someOf } from '../../../../common/collections/wording.ts';
 import { isInternalTopic } from '../../../../common/config/system-topics.ts';
+import { abridged, someOf } from '../../../../common/text/wording.ts';
 import { invalidTopicName } from '../../../metadata/control/topic-names.ts';
 import type { ValueOf } from '../modern/modern-records.ts';
 

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../../client/messages.ts';
-import { abridged } from '../../../../common/collections/wording.ts';
+import { abridged } from '../../../../common/text/wording.ts';
 import type { IsKept } from '../../json/json-text.ts';
 import { type JsonValue, shownJson } from '../../json/json-values.ts';
 import { conversion } from '../../messages/message-texts.ts';

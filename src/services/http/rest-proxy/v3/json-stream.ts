@@ -1,4 +1,4 @@
-import { depthChange, JsonScanner, Token } from '../../../../common/collections/json-scanner.ts';
+import { depthChange, JsonScanner, Token } from '../../../../common/json/json-scanner.ts';
 
 /** Thrown if an object is too large or the input is not a JSON object. */
 export class JsonStreamError extends Error {

@@ -2,7 +2,6 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { alterConfigs, type DescribedConfig, describeConfigs } from '../../../../client/resources/configs.ts';
-import { didYouMean } from '../../../../common/collections/closest-name.ts';
 import { listenerBaseName, unitSynonyms } from '../../../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../../../common/config/catalogue/key.ts';
 import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../common/config/settings.ts';
@@ -14,6 +13,7 @@ import {
 } from '../../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { ruleOf } from '../../../../common/config/value-rules.ts';
+import { didYouMean } from '../../../../common/text/closest-name.ts';
 import type { HttpContext } from '../../context.ts';
 import { brokerParams, changedConfigs, configChanges, configList } from '../../open-api/configs.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';

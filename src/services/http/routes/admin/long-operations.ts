@@ -5,8 +5,8 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { count } from '../../../../common/collections/wording.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
+import { count } from '../../../../common/text/wording.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import {

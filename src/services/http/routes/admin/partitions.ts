@@ -7,7 +7,7 @@ import { addPartitions, deleteRecordsOfEach, type RecordDeletion } from '../../.
 import { type Cluster, isTransientFailure, type TopicMetadata } from '../../../../client/cluster.ts';
 import { requestError } from '../../../../client/errors.ts';
 import { groupBy } from '../../../../common/collections/get-or-insert.ts';
-import { someOf } from '../../../../common/collections/wording.ts';
+import { someOf } from '../../../../common/text/wording.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { documented, failuresWith } from '../../open-api/schemas.ts';

@@ -1,7 +1,7 @@
 import type { Advice } from '../../../../../protocol/samsa/advice.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
-import { withRunnableCommands } from '../../../../common/collections/advice.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
+import { withRunnableCommands } from '../../../../common/text/advice.ts';
 
 /** Points the commands of findings at a broker of this cluster. */
 export async function runnableFindings<F extends Partial<Advice>>(

@@ -2,8 +2,9 @@
  * Parses client-supplied JSON and rejects very long property names. V8 interns property names in a per-thread hash
  * table, in which very long names cause hash collisions (ADR 0075).
  */
+
+import { MAX_KEY_LENGTH } from '../collections/safe-keys.ts';
 import { JsonScanner, Token } from './json-scanner.ts';
-import { MAX_KEY_LENGTH } from './safe-keys.ts';
 
 /** Thrown if a JSON property name exceeds the length limit. */
 export class PropertyNameTooLong extends SyntaxError {
