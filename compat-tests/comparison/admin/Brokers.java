@@ -1,9 +1,13 @@
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.errors.ApiException;
 
@@ -16,6 +20,8 @@ final class Brokers implements AutoCloseable {
     private static final long COORDINATORS_MS = 60_000;
 
     /** A uuid as Kafka writes it: those of the cluster and of a log dir are each broker's own. */
+    private static final Pattern CONFIG = Pattern.compile("(?<![\\w.])[a-z]+(\\.[a-z]+)+(?!\\.?\\w)");
+    private static final Pattern NAMED = Pattern.compile(" naming <([^>]*)>");
     private static final String ID = "(?<![\\w-])[\\w-]{22}(?![\\w-])";
 
     private static final String ADDRESS = "127\\.0\\.0\\.1:\\d+";
@@ -88,7 +94,7 @@ final class Brokers implements AutoCloseable {
         long end = System.currentTimeMillis() + EVENTUALLY_MS;
         while (true) {
             List<String> answers = List.of(answer(call, pair.samsa), answer(call, pair.kafka));
-            if (answers.get(0).equals(answers.get(1)) || System.currentTimeMillis() >= end) return answers;
+            if (haveSameClasses(answers.get(0), answers.get(1)) || System.currentTimeMillis() >= end) return answers;
             pause();
         }
     }
@@ -105,11 +111,33 @@ final class Brokers implements AutoCloseable {
     private static void tell(String what, String ours, String theirs) {
         ours = ours.replaceAll(ID, "ID").replaceAll(ADDRESS, "ADDRESS");
         theirs = theirs.replaceAll(ID, "ID").replaceAll(ADDRESS, "ADDRESS");
-        if (ours.equals(theirs)) System.err.println("same " + what);
+        if (haveSameClasses(ours, theirs) && namesConfigs(what, ours, theirs)) System.err.println("same " + what);
         else System.err.println("differs " + what + "\t" + ours + "\t" + theirs);
     }
 
-    /** What is answered, or the class of the error. */
+    private static boolean haveSameClasses(String ours, String theirs) {
+        return NAMED.matcher(ours).replaceAll("").equals(NAMED.matcher(theirs).replaceAll(""));
+    }
+
+    /**
+     * Whether Samsa's error names a config of the call wherever Apache Kafka's does. It may be another one, because of
+     * several invalid configs, Apache Kafka reports the first in hash order.
+     */
+    private static boolean namesConfigs(String what, String ours, String theirs) {
+        List<String> sent = configsIn(what);
+        Matcher our = NAMED.matcher(ours);
+        Matcher their = NAMED.matcher(theirs);
+        while (our.find() && their.find()) {
+            if (!Collections.disjoint(sent, configsIn(their.group(1))) && Collections.disjoint(sent, configsIn(our.group(1)))) return false;
+        }
+        return true;
+    }
+
+    private static List<String> configsIn(String text) {
+        return CONFIG.matcher(text).results().map(MatchResult::group).toList();
+    }
+
+    /** What is answered, or the class of the error and the configs that it names. */
     static String answer(Call call, Admin admin) {
         try {
             return String.valueOf(call.on(admin)).replaceAll("\\s+", " ");
@@ -122,8 +150,10 @@ final class Brokers implements AutoCloseable {
 
     static String failed(Throwable failure) {
         String name = failure.getClass().getSimpleName();
-        // Each broker words its errors itself, and the client's timeouts have times in them.
-        if (failure instanceof ApiException || failure instanceof TimeoutException) return name;
+        // The client's timeouts have times in them.
+        if (failure instanceof org.apache.kafka.common.errors.TimeoutException || failure instanceof TimeoutException) return name;
+        // Each broker words its errors itself.
+        if (failure instanceof ApiException) return name + " naming <" + String.join(",", configsIn(String.valueOf(failure.getMessage()))) + ">";
         return (name + ": " + failure.getMessage()).replaceAll("\\s+", " ");
     }
 

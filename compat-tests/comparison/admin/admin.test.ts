@@ -1,6 +1,6 @@
 /**
  * Sends the same generated Java Admin client calls to Samsa and to Apache Kafka, each with its authorizer, and compares
- * results and error classes.
+ * results, error classes and the configs that errors name.
  *
  *   --seeds N,…   each seed selects the calls to new brokers (1)
  *   --calls N     per seed (400)
