@@ -6,7 +6,6 @@
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { configsOfBrokers } from '../../client/samsa/reports.ts';
-import { suggest } from '../../common/text/advice.ts';
 
 const FLUSH_MESSAGES = 'log.flush.interval.messages';
 
@@ -25,8 +24,7 @@ export async function durabilityFindings(cluster: Cluster, brokerId: number, tim
     {
       status: 'warning',
       text: `broker ${brokerId} is the only broker and does not flush records before it acknowledges them, so a power failure can lose them`,
-      advice: `In production, start it with --durable, or set ${FLUSH_MESSAGES}=1.`,
-      commands: [suggest('Start a durable broker', 'samsa start --durable')],
+      advice: `In production, restart it with --durable, or set ${FLUSH_MESSAGES}=1.`,
     },
   ];
 }

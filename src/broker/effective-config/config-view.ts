@@ -203,7 +203,7 @@ export class ConfigView {
       default:
         throw new KafkaError(
           'INVALID_REQUEST',
-          `Cannot describe '${abridged(name)}': resources of type ${resourceType} have no configs.`,
+          `Cannot describe '${abridged(name)}': resources of type ${resourceType} have no configs. Use a topic, a broker, a broker's loggers, a group or a client metrics subscription.`,
         );
     }
   }

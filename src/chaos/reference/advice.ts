@@ -1,5 +1,6 @@
 /** Explains why an application cannot be tested, and suggests configuration based on its observed behaviour. */
 import { roughly } from '../../common/config/units.ts';
+import { adviceLine } from '../../common/text/advice.ts';
 import { type Config, linesToAdd, listLine, section, UntestableError } from '../options.ts';
 import { endOf } from '../processes/application.ts';
 import { portsOf } from '../processes/descendants.ts';
@@ -82,7 +83,7 @@ export async function notWorking(run: Run, ending: WaitOutcome, isRepeated = fal
 }
 
 async function whatTheBrokerSaw(run: Run): Promise<string[]> {
-  const findings = (await run.findings()).flatMap(({ text, code, advice }) => [`${text} [${code}]`, `  ${advice}`]);
+  const findings = (await run.findings()).flatMap((each) => [`${each.text} [${each.code}]`, `  ${adviceLine(each)}`]);
   return [...section('Its last requests:', run.history.lastRequests), ...section('The broker found:', findings)];
 }
 

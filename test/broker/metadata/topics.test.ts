@@ -219,7 +219,7 @@ describe('deleteTopics', () => {
         'gone',
         ZERO_UUID,
         'UNKNOWN_TOPIC_OR_PARTITION',
-        expect.stringMatching(/^This server does not host this topic: 'gone'/),
+        expect.stringMatching(/^This server does not host this topic-partition\. .*'gone'/),
       ],
       [null, 'abcdefghijklmnopqrstuA', 'UNKNOWN_TOPIC_ID', expect.stringMatching(/ID abcdefghijklmnopqrstuA/)],
       ['b', id, 'INVALID_REQUEST', expect.stringMatching(/'b' both by name and by ID/)],
@@ -262,8 +262,8 @@ describe('createPartitions', () => {
   });
 
   it.each<[number, number[][] | null, string, RegExp]>([
-    [2, null, 'INVALID_PARTITIONS', /'grows' from 2 to 2 /],
-    [1, null, 'INVALID_PARTITIONS', /'grows' from 2 to 1 /],
+    [2, null, 'INVALID_PARTITIONS', /^Topic already has 2 .*'grows'.* to 2\./],
+    [1, null, 'INVALID_PARTITIONS', /^Topic already has 2 .*'grows'.* to 1\./],
     [4, [[1]], 'INVALID_REPLICA_ASSIGNMENT', /'grows' from 2 to 4 .*2, not 1/],
   ])('rejects a partition count of %i with assignments %j', async (count, assignments, error, message) => {
     await create(topic('grows', { numPartitions: 2 }));

@@ -27,6 +27,7 @@ test.each<[search: string, hinted: string[]]>([
   ['NOT paid AND error', ['AND', 'NOT']],
   ['"OR" "a OR b" status:OR /OR/', []],
   ['status=paid', ['status=paid']],
+  ['paid|error', ['paid|error']],
   ['level=error', []],
   ['status:pa*', ['status:pa*']],
   ['city:Kraków', ['city']],

@@ -107,7 +107,7 @@ function stateForLeader({ key, stored }: Situation, leaderEpoch: number): Stored
   if (stored === undefined) {
     throw new KafkaError(
       'INVALID_REQUEST',
-      `partition ${key.partition} of topic ${key.topicId} has no share state for this group yet; InitializeShareGroupState must come first`,
+      `partition ${key.partition} of topic ${key.topicId} has no share state for this group yet; retry once the group's coordinator has assigned the partition`,
     );
   }
   if (leaderEpoch >= stored.highestLeaderEpoch) return stored;

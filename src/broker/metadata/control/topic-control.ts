@@ -334,8 +334,8 @@ function checkNothingIsTiered(state: MetadataImage): void {
 
 function resolve(state: MetadataImage, reference: TopicReference): TopicImage | KafkaError {
   if ('name' in reference) {
-    // Aiven's Klaw, among others, looks for the words before the colon to ignore a repeated deletion.
-    const message = `This server does not host this topic: '${abridged(reference.name)}' does not exist.`;
+    // Aiven's Klaw, among others, looks for the first sentence, or a part of it, to ignore a repeated deletion.
+    const message = `This server does not host this topic-partition. Topic '${abridged(reference.name)}' does not exist.`;
     return state.topicsByName.get(reference.name) ?? new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message);
   }
   const topic = state.topicsById.get(reference.topicId);
@@ -405,9 +405,10 @@ function morePartitions(
 
   const present = topic.partitions.size;
   if (count <= present) {
+    // Provisioning scripts for kafkajs and node-rdkafka look for "Topic already has" to ignore a repeated request.
     throw new KafkaError(
       'INVALID_PARTITIONS',
-      `Cannot grow topic '${name}' from ${present} to ${count} partitions. ` +
+      `Topic already has ${present} partitions, so '${name}' cannot grow to ${count}. ` +
         `Request a total above ${present}; partitions cannot be removed.`,
     );
   }

@@ -18,6 +18,7 @@ const OPERATORS: readonly Syntax[] = [
 /** Syntax of other query languages that is also common in messages. It gets a hint only if nothing matches. */
 const LOOKALIKES: readonly Syntax[] = [
   [/^[\p{L}\p{N}_.-]+(?:[<>=]|!=)|^[<>=!]+$/u, 'To compare a field, use field:value, -field:value or field:>5'],
+  [/.\|./, 'To match either of two words, use a regular expression: /one|other/i'],
   [/\*/, 'Instead of a wildcard, use a regular expression: /ord.*7/'],
 ];
 
