@@ -2,7 +2,7 @@
 
 import { chartOf, type Winner } from './chart.ts';
 import type { Results, ScenarioResult } from './results.ts';
-import { median } from './stats.ts';
+import { median, spread } from './stats.ts';
 import { type Figure, number } from './table.ts';
 
 const LABELS = {
@@ -59,6 +59,7 @@ const LABELS = {
 } satisfies Partial<Record<Figure, string>>;
 
 type Metric = keyof typeof LABELS;
+type SummaryRow = [label: string, scenario: string, metric: Metric, unit: string];
 
 /** Each scenario's label in the chart, its description in the tables, and the metrics to show. */
 const WORKLOADS: Record<string, [label: string, workload: string, ...metrics: Metric[]]> = {
@@ -266,39 +267,51 @@ export function chart({ scenarios }: Results): string {
   return chartOf(rows.filter(({ points }) => points.length > 0));
 }
 
-/** The table in the README. */
+/** The table in the README, and a sentence on how much its rounds vary. */
 function summary({ scenarios }: Results): string {
-  const row = (label: string, name: string, metric: Metric, unit: string): string[] => [
-    label,
-    ...valuesOf(scenarios[name]!, metric).map((values) => `${number(median(values))} ${unit}`),
-    winnerOf(scenarios[name]!, metric),
-  ];
-
   const { scenario, compared } = workloadsOf(scenarios).find(({ name }) => name === 'json-produce')!;
   const worstFirst = compared.toSorted((a, b) => advantageOf(scenario, a) - advantageOf(scenario, b));
-  const compressed = (rank: string, metric: Metric): string[] => {
+  const compressed = (rank: string, metric: Metric): SummaryRow => {
     const codecAndSize = LABELS[metric].replace('messages/s, ', '');
-    return row(`Produce compressed JSON, ${rank} case: ${codecAndSize}`, 'json-produce', metric, 'messages/s');
+    return [`Produce compressed JSON, ${rank} case: ${codecAndSize}`, 'json-produce', metric, 'messages/s'];
   };
 
-  const rows = [
-    row('Start to first record, without HTTP', 'start', 'firstRecordMs', 'ms'),
-    row('Idle memory, without HTTP', 'start', 'idleMb', 'MB'),
-    row('Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'),
-    row('Produce with a load generator', 'produce-12p-1k', 'mbPerSecond', 'MB/s'),
+  const shown: SummaryRow[] = [
+    ['Start to first record, without HTTP', 'start', 'firstRecordMs', 'ms'],
+    ['Idle memory, without HTTP', 'start', 'idleMb', 'MB'],
+    ['Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'],
+    ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
+    ['End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'],
+    ['A transaction of 100 records', 'transactions-100', 'p50Ms', 'ms'],
     compressed('best', worstFirst.at(-1)!),
     compressed('worst', worstFirst[0]!),
-    row('Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'),
-    row('Consume with a load generator', 'consume-4-readers', 'mbPerSecond', 'MB/s'),
-    row('End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'),
-    row(
+    [
       'Produce while another client floods the broker, without quotas',
       'quota-neighbour',
       'besideFloodPerSecond',
       'requests/s',
-    ),
+    ],
   ];
-  return table(['Median'], rows, ['Better']);
+
+  const rows = shown.map(([label, name, metric, unit]) => {
+    const [samsa = 0, kafka = 0] = mediansOf(scenarios[name]!, metric);
+    return [label, `${twoDigits(samsa)} ${unit}`, `${twoDigits(kafka)} ${unit}`, twoDigits(samsa / kafka)];
+  });
+  const rounds = shown.flatMap(([, name, metric]) => valuesOf(scenarios[name]!, metric));
+  return `${table(['Median'], rows, ['Samsa / Kafka'])}\n\n${variation(rounds)}`;
+}
+
+/** @param rounds the values of each figure's rounds */
+function variation(rounds: number[][]): string {
+  const percents = rounds.map((values) => 100 * spread(values)!);
+  const typical = Math.round(median(percents)!);
+  const largest = Math.round(Math.max(...percents));
+  return `A figure's highest and lowest rounds typically differ by ${typical}% of its median, and by up to ${largest}%, so small differences may be noise.`;
+}
+
+/** Formats a value with two significant digits, such as 0.11, 4.0 or 5,100. */
+function twoDigits(value: number): string {
+  return value.toLocaleString('en-US', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
 }
 
 /** How many times better Samsa's median is than Kafka's. Below 1, it is worse. */

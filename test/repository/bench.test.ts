@@ -88,19 +88,40 @@ test.each([
 });
 
 test.each([
-  [[70, 80], 'Apache Kafka', 'Samsa'],
-  [[80, 90], 'Tie', 'Tie'],
-  [[105, 200], 'Tie', 'Tie'],
-  [[120, 130], 'Samsa', 'Apache Kafka'],
-])('the summary names a winner only if the ranges do not overlap: %j against 90 to 110', (values, ofRate, ofMemory) => {
+  [[70, 80], '#d55e00'],
+  [[80, 90], '#8c8c8c'],
+  [[105, 200], '#8c8c8c'],
+  [[120, 130], '#0072b2'],
+])('the chart shows a winner only if the ranges do not overlap: %j against 90 to 110', (values, colour) => {
   const results = published();
-  const round = (value: number) => ({ mbPerSecond: value, idleMb: value, firstRecordMs: value });
-  for (const name of ['start', 'produce-12p-1k']) {
-    results.scenarios[name].brokers = { samsa: values.map(round), kafka: [90, 110].map(round) };
-  }
+  results.scenarios['produce-small-16'].brokers = { samsa: rates(...values), kafka: rates(90, 110) };
+  const row = /Produce in small requests.*?<text/s.exec(chart(results))![0];
+  expect(row.match(/(?<=<circle[^>]* fill=")[^"]+/g)).toEqual([colour]);
+});
+
+test('the summary shows medians and their ratio with two significant digits', () => {
+  const results = published();
+  results.scenarios.start.brokers = {
+    samsa: [1, 559, 600].map((firstRecordMs) => ({ firstRecordMs, idleMb: 3.96 })),
+    kafka: [{ firstRecordMs: 5103, idleMb: 2 }],
+  };
   const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
-  expect(report).toContain(` MB | ${ofMemory} |`);
-  expect(/Produce with a load generator.*/.exec(report)?.[0]).toContain(`| ${ofRate} |`);
+  expect(report.match(/(?<=without HTTP ).*/g)).toEqual(['| 560 ms | 5,100 ms | 0.11 |', '| 4.0 MB | 2.0 MB | 2.0 |']);
+});
+
+test('the summary says how much the rounds of its figures vary', () => {
+  const results: Results = published();
+  for (const { brokers } of Object.values(results.scenarios)) {
+    for (const [broker, [first]] of Object.entries(brokers)) {
+      const round = (value: number) => Object.fromEntries(Object.keys(first!).map((metric) => [metric, value]));
+      brokers[broker] = [95, 100, 105].map(round);
+    }
+  }
+  Object.assign(results.scenarios.start!.brokers.kafka![2]!, { idleMb: 145 });
+  // The summary does not show this scenario.
+  Object.assign(results.scenarios.failover!.brokers.kafka![2]!, { brokerKilledMs: 900 });
+  const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
+  expect(report).toContain('typically differ by 10% of its median, and by up to 50%');
 });
 
 test('the summary shows the best and the worst case of compressed JSON', () => {
@@ -111,7 +132,7 @@ test('the summary shows the best and the worst case of compressed JSON', () => {
   };
   const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
   expect(report.match(/(?<=compressed JSON, ).*/g)).toEqual([
-    'best case: gzip, batches of 100 | 300 messages/s | 100 messages/s | Samsa |',
-    'worst case: lz4, batches of 2,500 | 500 messages/s | 800 messages/s | Apache Kafka |',
+    'best case: gzip, batches of 100 | 300 messages/s | 100 messages/s | 3.0 |',
+    'worst case: lz4, batches of 2,500 | 500 messages/s | 800 messages/s | 0.63 |',
   ]);
 });
