@@ -15,6 +15,7 @@ export const guards: Guard[] = [
   { scenario: 'consumers-1000', figure: 'deliverSeconds', ratio: { max: 3 } },
   { scenario: 'consumers-1000', figure: 'rebalanceSeconds', ratio: { max: 2 } },
   { scenario: 'peak-rate', figure: 'messagesPerSecond', ratio: { min: 0.6 } },
+  { scenario: 'peak-rate-2x2', figure: 'messagesPerSecond', ratio: { min: 0.5 } },
   { scenario: 'produce-12p-1k', figure: 'mbPerSecond', ratio: { min: 0.9 } },
   { scenario: 'produce-12p-1k', figure: 'brokerCpuPerGb', ratio: { max: 0.8 } },
   { scenario: 'produce-12p-1k', figure: 'residentMb', ratio: { max: 0.35 } },

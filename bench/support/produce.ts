@@ -3,7 +3,7 @@ import { until } from '../../compat-tests/harness/wait.ts';
 import type { BenchBroker } from './brokers.ts';
 import type { BatchShape, CapturedBatch } from './frames.ts';
 import { holdMemory } from './held-memory.ts';
-import { figuresOf, runLoads } from './load.ts';
+import { figuresOf, type LoadSpec, runLoads } from './load.ts';
 import type { Scenario, Timing } from './scenarios.ts';
 import type { Topic } from './topics.ts';
 
@@ -45,17 +45,26 @@ export async function runProduceLoad(
   return figuresOf(run);
 }
 
-/** Defines a scenario with one producer and one consumer that tails the same partition. */
-export function tailScenario({ title, ...load }: Options): Scenario {
+/**
+ * Defines a scenario with `pairs` pairs of a producer and a consumer that tails it. Each pair has its own process, and
+ * its own topic with one partition.
+ */
+export function tailScenario({ title, pairs, ...load }: Options & { readonly pairs: number }): Scenario {
   return {
     title,
     async run(broker, timing, { folder }) {
       holdMemory(folder);
-      const topic = await broker.topics.create(1);
-      const options = { ...load, address: broker.address, topicId: topic.topicId };
-      const run = await runLoads(broker, [['tail', options]], timing);
-      await verifyAll(topic, run.stopped);
-      await topic.delete();
+      const topics: Topic[] = [];
+      while (topics.length < pairs) topics.push(await broker.topics.create(1));
+
+      const specs = topics.map(({ topicId }): LoadSpec => ['tail', { ...load, address: broker.address, topicId }]);
+      const run = await runLoads(broker, specs, timing);
+
+      for (const [index, topic] of topics.entries()) {
+        await verifyAll(topic, [run.stopped[index]!]);
+        await topic.delete();
+      }
+
       const figures = figuresOf(run);
       const cpuPerMillion = run.brokerCpuSeconds / (figures.messagesPerSecond * run.seconds * 1e-6);
       return { ...figures, cpuPerMillion, batchBytes: run.reports[0]!.batchBytes! };

@@ -145,7 +145,13 @@ const WORKLOADS: Record<string, [label: string, workload: string, ...metrics: Me
   ],
   'peak-rate': [
     'Peak rate',
-    'Load generator: produce and consume 1 MB lz4 batches',
+    'Load generator: one producer and one consumer of 1 MB lz4 batches',
+    'messagesPerSecond',
+    'cpuPerMillion',
+  ],
+  'peak-rate-2x2': [
+    'Peak rate, two producers and two consumers',
+    'Load generator: two producers and two consumers of 1 MB lz4 batches',
     'messagesPerSecond',
     'cpuPerMillion',
   ],
@@ -228,7 +234,7 @@ const MIN_ROUNDS = 3;
 /** A faster flood is neither a win nor a loss, so it appears only in the full table. */
 const NEUTRAL: Metric = 'floodPerSecond';
 
-const SECTIONS = { summary, losses, results: allResults };
+const SECTIONS = { summary, losses, results: allResults, peak };
 
 /** @throws if the results are not one complete run of one commit */
 export function checkPublishable({ commit, startedAt, scenarios }: Results): void {
@@ -357,9 +363,24 @@ function allResults({ commit, startedAt, machine, node, java, kafka, scenarios }
   return `${table(['Workload', 'Metric'], rows)}\n\n${versions}\nMachine: ${machine}.`;
 }
 
-/** `compared` are the metrics that can be won or lost against Apache Kafka. */
+/** The medians of the peak rate scenarios. */
+function peak({ scenarios }: Results): string {
+  const rows = workloadsOf(scenarios)
+    .filter(({ name }) => name.startsWith('peak-rate'))
+    .map(({ workload, scenario }) => [
+      workload,
+      ...mediansOf(scenario, 'messagesPerSecond').map((rate) => (rate / 1e6).toFixed(1)),
+    ]);
+  return table(['Million messages per second'], rows);
+}
+
+/**
+ * Returns the workloads that were measured: the published run lacks any scenario that was added after it. `compared`
+ * are the metrics that can be won or lost against Apache Kafka.
+ */
 function workloadsOf(scenarios: Results['scenarios']) {
-  return Object.entries(WORKLOADS).map(([name, [label, workload, ...metrics]]) => {
+  const measured = Object.entries(WORKLOADS).filter(([name]) => name in scenarios);
+  return measured.map(([name, [label, workload, ...metrics]]) => {
     const scenario = scenarios[name]!;
     const compared = metrics.filter(
       (metric) => metric !== NEUTRAL && valuesOf(scenario, metric).every((values) => values.length > 0),

@@ -8,7 +8,7 @@ async function bench(...args: string[]): Promise<void> {
   console.log(await outputOf(typescript(folder('../bench/bench.ts'), ...args)));
 }
 
-test.each(isShort ? ['produce-small-16', 'peak-rate'] : [])('%s', (scenario) =>
+test.each(isShort ? ['produce-small-16', 'peak-rate-2x2'] : [])('%s', (scenario) =>
   bench(scenario, '--against=none', '--rounds=1', '--seconds=1', '--warmup=0'),
 );
 
