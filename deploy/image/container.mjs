@@ -29,7 +29,7 @@ export function isStart([first]) {
 export function refuseRedpanda(args) {
   if (!/^(redpanda|rpk)\b|--(smp|overprovisioned|(advertise-)?kafka-addr)\b/.test(args.join(' '))) return;
   throw new ContainerError(
-    'this is a command for Redpanda. Replace it as shown under "Coming from Redpanda" in docs/guides/operating/docker.md',
+    'this is a command for Redpanda. Replace it as shown in docs/getting-started/coming-from/redpanda.md',
   );
 }
 

@@ -23,6 +23,7 @@ import {
 import { folder } from '../../harness/install.ts';
 import { installProgram } from '../../harness/programs.ts';
 import { suiteOptions } from '../../harness/suite.ts';
+import { codeBlock } from '../support.ts';
 
 interface ComposeFile {
   services: Record<string, { container_name?: string }>;
@@ -51,8 +52,7 @@ for (const file of given ?? readdirSync(projects).map((name) => join(projects, n
 
 if (given === undefined) {
   test("the guide's replacement for Redpanda", async () => {
-    const guide = readFileSync(join(root, 'docs', 'guides', 'operating', 'docker.md'), 'utf8');
-    const services: unknown = parse(/# Coming from Redpanda.*?```yaml\n(.*?)```/s.exec(guide)![1]!);
+    const services: unknown = parse(codeBlock('docs/getting-started/coming-from/redpanda.md', 'yaml', 'redpanda:'));
     const file = join(home, 'guide.yaml');
     writeFileSync(
       file,

@@ -103,13 +103,15 @@ describe('the start command', () => {
   });
 
   test("points to the guide for Redpanda's command", () => {
-    expect(readFileSync(join(project, 'docs/guides/operating/docker.md'), 'utf8')).toContain('# Coming from Redpanda');
+    expect(readFileSync(join(project, 'docs/getting-started/coming-from/redpanda.md'), 'utf8')).toContain(
+      '# Coming from Redpanda',
+    );
     for (const args of [
       ['redpanda', 'start'],
       ['redpanda start', '--smp 1'],
       ['start', '--kafka-addr=0.0.0.0:9092'],
     ]) {
-      expect(() => refuseRedpanda(args)).toThrow('"Coming from Redpanda" in docs/guides/operating/docker.md');
+      expect(() => refuseRedpanda(args)).toThrow('docs/getting-started/coming-from/redpanda.md');
     }
     expect(() => refuseRedpanda(['topic', 'list', '-b', 'redpanda:9092'])).not.toThrow();
   });

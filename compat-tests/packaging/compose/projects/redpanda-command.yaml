@@ -1,5 +1,5 @@
 # Samsa does not emulate Redpanda's command. The suite also runs the replacement from the guide.
-x-test: { refusal: '"Coming from Redpanda" in docs/guides/operating/docker.md' }
+x-test: { refusal: 'docs/getting-started/coming-from/redpanda.md' }
 services:
   redpanda:
     image: samsa
