@@ -7,6 +7,7 @@ import { samsaKeys } from '../../../src/common/config/catalogue/samsa.ts';
 import { type TopicKey, topicKeys } from '../../../src/common/config/catalogue/topic.ts';
 import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
 import { defaultText } from '../../../src/common/config/settings.ts';
+import { describeTopicDefault } from '../../../src/common/config/topic-keys.ts';
 import { ruleOf } from '../../../src/common/config/value-rules.ts';
 
 type Row = readonly string[];
@@ -46,12 +47,16 @@ ${table(
 
 ## Broker keys
 
-These keys are described in [Kafka's documentation](https://kafka.apache.org/documentation/#brokerconfigs). The last column shows whether you can change a key
-at runtime, per broker or cluster-wide, or only with a restart.
+The update mode shows whether you can change a key at runtime, per broker or cluster-wide, or only with a restart. For keys without a description, see
+[Kafka's documentation](https://kafka.apache.org/documentation/#brokerconfigs).
 
 ${table(
-  ['Key', 'Type', 'Default', 'Valid values', 'Update mode'],
-  implemented.map((name) => [...row(name, broker[name]!), broker[name]!.update ?? 'restart']),
+  ['Key', 'Type', 'Default', 'Valid values', 'Update mode', 'Description'],
+  implemented.map((name) => [
+    ...row(name, broker[name]!),
+    broker[name]!.update ?? 'restart',
+    broker[name]!.description ?? describeTopicDefault(name) ?? '',
+  ]),
 )}
 
 ## Topic keys

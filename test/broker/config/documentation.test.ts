@@ -21,6 +21,27 @@ test("docs/reference/differences.md lists every default that differs from Kafka'
   expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
 });
 
+test('docs/reference/configuration.md describes every broker key that a guide uses', () => {
+  const read = (path: string) => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
+  const pages = ['README.md', ...guides()].filter((path) => !/^docs\/(reference|maintainers)\//.test(path));
+  const text = pages.map(read).join('\n');
+  const variables = new Set(text.match(/\bKAFKA_[A-Z_]+/g));
+  const words = text.match(/[a-z]\w*(\.\w+)*/g)!;
+  // A key may have a listener prefix, or be spelled as an environment variable.
+  const isUsed = (key: string) =>
+    words.some((word) => word === key || (word.startsWith('listener.name.') && word.endsWith(`.${key}`))) ||
+    ['KAFKA_', 'KAFKA_CFG_'].some((prefix) => variables.has(prefix + key.toUpperCase().replaceAll('.', '_')));
+
+  const table = /^## Broker keys$.*?^## /ms.exec(configurationDoc())![0];
+  const rows = Array.from(table.matchAll(/^\| `(.+?)` .*\|(.*)\|$/gm), ([, key, description]) => ({
+    key: key!,
+    description: description!.trim(),
+  }));
+  const used = rows.filter(({ key }) => isUsed(key));
+  expect(used.map(({ key }) => key)).toContain('advertised.listeners');
+  expect(used.filter(({ description }) => description === '')).toEqual([]);
+});
+
 test('every config key that is listed as implemented is read somewhere in the source code', () => {
   const source = readSources(join(import.meta.dirname, '../../../src'));
   const throughTopics = IMPLEMENTED_TOPIC_KEYS.flatMap((name) => findTopicKey(name)!.brokerKeys ?? []);

@@ -5,7 +5,12 @@ import type { ConfigKey } from './key.ts';
  * Apache Kafka.
  */
 export const logKeys = {
-  'auto.create.topics.enable': { type: 'BOOLEAN', default: 'true', importance: 'HIGH' },
+  'auto.create.topics.enable': {
+    type: 'BOOLEAN',
+    default: 'true',
+    importance: 'HIGH',
+    description: 'Whether a topic is created when a client first asks for it.',
+  },
   'compression.gzip.level': {
     type: 'INT',
     default: '-1',
@@ -38,7 +43,11 @@ export const logKeys = {
     update: 'per-broker',
     description: 'Log directories that receive no new partitions, for example before a disk is removed.',
   },
-  'default.replication.factor': { type: 'INT', default: '1' },
+  'default.replication.factor': {
+    type: 'INT',
+    default: '1',
+    description: 'The number of replicas of a new topic whose creator does not choose one.',
+  },
   'log.cleaner.backoff.ms': {
     type: 'LONG',
     default: '15000',
@@ -110,9 +119,21 @@ export const logKeys = {
     valid: '[compact, delete]',
     update: 'cluster-wide',
   },
-  'log.dir': { type: 'LIST', default: '/tmp/kafka-logs', importance: 'HIGH', nonEmpty: true },
+  'log.dir': {
+    type: 'LIST',
+    default: '/tmp/kafka-logs',
+    importance: 'HIGH',
+    nonEmpty: true,
+    description: 'The data directory, if log.dirs is unset.',
+  },
   'log.dir.failure.timeout.ms': { type: 'LONG', default: '30000', importance: 'LOW', valid: '[1,...]' },
-  'log.dirs': { type: 'LIST', default: null, importance: 'HIGH', nonEmpty: true },
+  'log.dirs': {
+    type: 'LIST',
+    default: null,
+    importance: 'HIGH',
+    nonEmpty: true,
+    description: 'The data directories, usually one per disk. New partitions are spread over them.',
+  },
   'log.flush.interval.messages': {
     type: 'LONG',
     default: '9223372036854775807',
@@ -218,7 +239,12 @@ export const logKeys = {
     update: 'cluster-wide',
   },
   'min.insync.replicas': { type: 'INT', default: '1', importance: 'HIGH', valid: '[1,...]', update: 'cluster-wide' },
-  'num.partitions': { type: 'INT', default: '1', valid: '[1,...]' },
+  'num.partitions': {
+    type: 'INT',
+    default: '1',
+    valid: '[1,...]',
+    description: 'The number of partitions of a new topic whose creator does not choose one.',
+  },
   'num.recovery.threads.per.data.dir': {
     type: 'INT',
     default: '2',

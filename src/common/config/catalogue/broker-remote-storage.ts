@@ -82,6 +82,7 @@ export const remoteStorageKeys = {
     default: '9223372036854775807',
     valid: '[1,...]',
     update: 'cluster-wide',
+    description: 'The maximum rate at which a broker reads from remote storage for consumers.',
   },
   'remote.log.manager.fetch.quota.window.num': {
     type: 'INT',
@@ -176,5 +177,9 @@ export const remoteStorageKeys = {
     valid: 'non-empty string',
     ignored: true,
   },
-  'remote.log.storage.system.enable': { type: 'BOOLEAN', default: 'false' },
+  'remote.log.storage.system.enable': {
+    type: 'BOOLEAN',
+    default: 'false',
+    description: 'Whether topics on this broker can use tiered storage.',
+  },
 } as const satisfies Record<string, ConfigKey>;

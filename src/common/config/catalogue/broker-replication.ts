@@ -22,7 +22,11 @@ export const replicationKeys = {
     ignored: true,
   },
   'fetch.purgatory.purge.interval.requests': { type: 'INT', default: '1000', ignored: true },
-  'inter.broker.listener.name': { type: 'STRING', default: null },
+  'inter.broker.listener.name': {
+    type: 'STRING',
+    default: null,
+    description: 'The listener that brokers use to reach each other, for example for replication.',
+  },
   'num.replica.alter.log.dirs.threads': { type: 'INT', default: null, importance: 'HIGH', ignored: true },
   'num.replica.fetchers': {
     type: 'INT',
@@ -39,7 +43,12 @@ export const replicationKeys = {
   'replica.fetch.response.max.bytes': { type: 'INT', default: '10485760', valid: '[0,...]' },
   'replica.fetch.wait.max.ms': { type: 'INT', default: '500', importance: 'HIGH' },
   'replica.high.watermark.checkpoint.interval.ms': { type: 'LONG', default: '5000', importance: 'HIGH' },
-  'replica.lag.time.max.ms': { type: 'LONG', default: '30000', importance: 'HIGH' },
+  'replica.lag.time.max.ms': {
+    type: 'LONG',
+    default: '30000',
+    importance: 'HIGH',
+    description: 'How long a follower can stay behind its leader before it is removed from the in-sync replicas.',
+  },
   'replica.selector.class': { type: 'STRING', default: null },
   'replica.socket.receive.buffer.bytes': { type: 'INT', default: '65536', importance: 'HIGH', ignored: true },
   'replica.socket.timeout.ms': { type: 'INT', default: '30000', importance: 'HIGH', ignored: true },

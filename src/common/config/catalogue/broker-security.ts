@@ -5,9 +5,21 @@ import type { ConfigKey } from './key.ts';
  * Kafka.
  */
 export const securityKeys = {
-  'authorizer.class.name': { type: 'STRING', default: '', importance: 'LOW', valid: 'non-null string' },
+  'authorizer.class.name': {
+    type: 'STRING',
+    default: '',
+    importance: 'LOW',
+    valid: 'non-null string',
+    description:
+      'Set to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs. Otherwise, every client may do everything.',
+  },
   'connection.failed.authentication.delay.ms': { type: 'INT', default: '100', importance: 'LOW', valid: '[0,...]' },
-  'connections.max.reauth.ms': { type: 'LONG', default: '0' },
+  'connections.max.reauth.ms': {
+    type: 'LONG',
+    default: '0',
+    description:
+      'How long a SASL session lasts. A client that has not reauthenticated by then is disconnected. 0 means no limit.',
+  },
   'delegation.token.expiry.check.interval.ms': {
     type: 'LONG',
     default: '3600000',
@@ -24,8 +36,19 @@ export const securityKeys = {
     ignored: true,
   },
   'sasl.client.callback.handler.class': { type: 'CLASS', default: null, ignored: true },
-  'sasl.enabled.mechanisms': { type: 'LIST', default: 'GSSAPI', update: 'per-broker' },
-  'sasl.jaas.config': { type: 'PASSWORD', default: null, update: 'per-broker' },
+  'sasl.enabled.mechanisms': {
+    type: 'LIST',
+    default: 'GSSAPI',
+    update: 'per-broker',
+    description: 'The SASL mechanisms that clients may use: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER.',
+  },
+  'sasl.jaas.config': {
+    type: 'PASSWORD',
+    default: null,
+    update: 'per-broker',
+    description:
+      'The options of one SASL mechanism, such as the PLAIN users. Prefix the key with the listener and the mechanism.',
+  },
   'sasl.kerberos.kinit.cmd': {
     type: 'STRING',
     default: '/usr/bin/kinit',
@@ -92,11 +115,17 @@ export const securityKeys = {
   },
   'sasl.login.retry.backoff.max.ms': { type: 'LONG', default: '10000', importance: 'LOW', ignored: true },
   'sasl.login.retry.backoff.ms': { type: 'LONG', default: '100', importance: 'LOW', ignored: true },
-  'sasl.mechanism.controller.protocol': { type: 'STRING', default: 'GSSAPI', importance: 'HIGH' },
+  'sasl.mechanism.controller.protocol': {
+    type: 'STRING',
+    default: 'GSSAPI',
+    importance: 'HIGH',
+    description: 'The SASL mechanism that this node uses to authenticate to the controllers.',
+  },
   'sasl.mechanism.inter.broker.protocol': {
     type: 'STRING',
     default: 'GSSAPI',
     update: 'per-broker',
+    description: 'The SASL mechanism that this broker uses to authenticate to other brokers.',
   },
   'sasl.oauthbearer.allow.unverified.audience': { type: 'BOOLEAN', default: 'false' },
   'sasl.oauthbearer.allow.unverified.issuer': { type: 'BOOLEAN', default: 'false' },
@@ -128,12 +157,26 @@ export const securityKeys = {
   'sasl.oauthbearer.client.credentials.client.id': { type: 'STRING', default: null },
   'sasl.oauthbearer.client.credentials.client.secret': { type: 'PASSWORD', default: null },
   'sasl.oauthbearer.clock.skew.seconds': { type: 'INT', default: '30', importance: 'LOW' },
-  'sasl.oauthbearer.expected.audience': { type: 'LIST', default: '', importance: 'HIGH' },
-  'sasl.oauthbearer.expected.issuer': { type: 'STRING', default: null, importance: 'HIGH' },
+  'sasl.oauthbearer.expected.audience': {
+    type: 'LIST',
+    default: '',
+    importance: 'HIGH',
+    description: 'The accepted audiences. The aud claim of a token must contain one of them.',
+  },
+  'sasl.oauthbearer.expected.issuer': {
+    type: 'STRING',
+    default: null,
+    importance: 'HIGH',
+    description: 'The value that the iss claim of a token must have.',
+  },
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': { type: 'LONG', default: '3600000', importance: 'LOW' },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': { type: 'LONG', default: '10000', importance: 'LOW' },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': { type: 'LONG', default: '100', importance: 'LOW', ignored: true },
-  'sasl.oauthbearer.jwks.endpoint.url': { type: 'STRING', default: null },
+  'sasl.oauthbearer.jwks.endpoint.url': {
+    type: 'STRING',
+    default: null,
+    description: 'Where the broker gets the public keys that verify tokens.',
+  },
   'sasl.oauthbearer.jwt.retriever.class': {
     type: 'CLASS',
     default: 'org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever',
@@ -144,8 +187,17 @@ export const securityKeys = {
   },
   'sasl.oauthbearer.scope': { type: 'STRING', default: null },
   'sasl.oauthbearer.scope.claim.name': { type: 'STRING', default: 'scope', importance: 'LOW' },
-  'sasl.oauthbearer.sub.claim.name': { type: 'STRING', default: 'sub', importance: 'LOW' },
-  'sasl.oauthbearer.token.endpoint.url': { type: 'STRING', default: null },
+  'sasl.oauthbearer.sub.claim.name': {
+    type: 'STRING',
+    default: 'sub',
+    importance: 'LOW',
+    description: 'The token claim that becomes the principal name.',
+  },
+  'sasl.oauthbearer.token.endpoint.url': {
+    type: 'STRING',
+    default: null,
+    description: 'Where this node gets its own token, if nodes authenticate with OAUTHBEARER.',
+  },
   'sasl.server.callback.handler.class': { type: 'CLASS', default: null, ignored: true },
   'sasl.server.max.receive.size': { type: 'INT', default: '524288' },
   'security.inter.broker.protocol': {
@@ -162,6 +214,8 @@ export const securityKeys = {
     default: 'none',
     valid: '[required, requested, none]',
     update: 'per-broker',
+    description:
+      'Whether TLS clients must present a certificate (required), may present one (requested), or are not asked for one (none).',
   },
   'ssl.enabled.protocols': { type: 'LIST', default: 'TLSv1.2,TLSv1.3', update: 'per-broker' },
   'ssl.endpoint.identification.algorithm': {
@@ -180,10 +234,31 @@ export const securityKeys = {
   },
   'ssl.keystore.certificate.chain': { type: 'PASSWORD', default: null, update: 'per-broker' },
   'ssl.keystore.key': { type: 'PASSWORD', default: null, update: 'per-broker' },
-  'ssl.keystore.location': { type: 'STRING', default: null, update: 'per-broker' },
-  'ssl.keystore.password': { type: 'PASSWORD', default: null, update: 'per-broker' },
-  'ssl.keystore.type': { type: 'STRING', default: 'JKS', update: 'per-broker' },
-  'ssl.principal.mapping.rules': { type: 'STRING', default: 'DEFAULT', importance: 'LOW' },
+  'ssl.keystore.location': {
+    type: 'STRING',
+    default: null,
+    update: 'per-broker',
+    description: 'The file with the private key and the certificate chain of this node.',
+  },
+  'ssl.keystore.password': {
+    type: 'PASSWORD',
+    default: null,
+    update: 'per-broker',
+    description: 'The password of a JKS or PKCS12 keystore.',
+  },
+  'ssl.keystore.type': {
+    type: 'STRING',
+    default: 'JKS',
+    update: 'per-broker',
+    description: 'The keystore format: PEM, PKCS12 or JKS.',
+  },
+  'ssl.principal.mapping.rules': {
+    type: 'STRING',
+    default: 'DEFAULT',
+    importance: 'LOW',
+    description:
+      'Rules that turn the distinguished name of a client certificate into a principal name. The first match applies.',
+  },
   'ssl.protocol': { type: 'STRING', default: 'TLSv1.3', update: 'per-broker' },
   'ssl.provider': { type: 'STRING', default: null, update: 'per-broker', ignored: true },
   'ssl.secure.random.implementation': {
@@ -200,7 +275,17 @@ export const securityKeys = {
     ignored: true,
   },
   'ssl.truststore.certificates': { type: 'PASSWORD', default: null, update: 'per-broker' },
-  'ssl.truststore.location': { type: 'STRING', default: null, update: 'per-broker' },
+  'ssl.truststore.location': {
+    type: 'STRING',
+    default: null,
+    update: 'per-broker',
+    description: 'The file with the CA certificates that verify clients and other nodes.',
+  },
   'ssl.truststore.password': { type: 'PASSWORD', default: null, update: 'per-broker' },
-  'ssl.truststore.type': { type: 'STRING', default: 'JKS', update: 'per-broker' },
+  'ssl.truststore.type': {
+    type: 'STRING',
+    default: 'JKS',
+    update: 'per-broker',
+    description: 'The truststore format: PEM, PKCS12 or JKS.',
+  },
 } as const satisfies Record<string, ConfigKey>;

@@ -5,7 +5,14 @@ import type { ConfigKey } from './key.ts';
  * Kafka.
  */
 export const serverKeys = {
-  'advertised.listeners': { type: 'LIST', default: null, importance: 'HIGH', nonEmpty: true },
+  'advertised.listeners': {
+    type: 'LIST',
+    default: null,
+    importance: 'HIGH',
+    nonEmpty: true,
+    description:
+      'The addresses that clients and other nodes are told to connect to. Set them if they differ from listeners, as in a container.',
+  },
   'alter.config.policy.class.name': { type: 'CLASS', default: null, importance: 'LOW', ignored: true },
   'background.threads': {
     type: 'INT',
@@ -35,8 +42,16 @@ export const serverKeys = {
     default: 'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
     importance: 'LOW',
     update: 'per-broker',
+    description: 'The security protocol of each listener, as NAME:PROTOCOL.',
   },
-  listeners: { type: 'LIST', default: 'PLAINTEXT://:9092', importance: 'HIGH', nonEmpty: true, update: 'per-broker' },
+  listeners: {
+    type: 'LIST',
+    default: 'PLAINTEXT://:9092',
+    importance: 'HIGH',
+    nonEmpty: true,
+    update: 'per-broker',
+    description: 'The addresses that this node listens on, as NAME://host:port. An empty host means all interfaces.',
+  },
   'max.connection.creation.rate': {
     type: 'INT',
     default: '2147483647',
@@ -64,7 +79,13 @@ export const serverKeys = {
     update: 'cluster-wide',
     description: 'Per-address connection limits, such as host:100,10.0.0.7:200.',
   },
-  'max.incremental.fetch.session.cache.slots': { type: 'INT', default: '1000', valid: '[0,...]' },
+  'max.incremental.fetch.session.cache.slots': {
+    type: 'INT',
+    default: '1000',
+    valid: '[0,...]',
+    description:
+      'The maximum number of fetch sessions. A consumer without one lists all its partitions in every fetch.',
+  },
   'max.request.partition.size.limit': { type: 'INT', default: '2000', valid: '[1,...]' },
   'metric.reporters': {
     type: 'LIST',
@@ -92,7 +113,11 @@ export const serverKeys = {
     update: 'cluster-wide',
     ignored: true,
   },
-  'queued.max.request.bytes': { type: 'LONG', default: '-1' },
+  'queued.max.request.bytes': {
+    type: 'LONG',
+    default: '-1',
+    description: 'The memory for unfinished requests. When it is used up, the broker pauses reading. -1 means 128 MiB.',
+  },
   'queued.max.requests': { type: 'INT', default: '500', importance: 'HIGH', valid: '[1,...]', ignored: true },
   'quota.window.num': { type: 'INT', default: '11', importance: 'LOW', valid: '[1,...]' },
   'quota.window.size.seconds': { type: 'INT', default: '1', importance: 'LOW', valid: '[1,...]' },
