@@ -52,6 +52,10 @@ for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs
   test(`docs/guides/testing/testing.md: ${file} passes with node:test`, () =>
     runExample('docs/guides/testing/testing.md', file, nodeTest));
 }
+test('docs/guides/testing/testing.md: security.test.mjs passes with node:test', () => {
+  run('sh', ['-c', codeBlock('docs/guides/testing/testing.md', 'sh', 'openssl req')], { cwd: project });
+  runExample('docs/guides/testing/testing.md', 'security.test.mjs', nodeTest);
+});
 for (const [runner, runIt, files] of [
   ['vitest', vitest, ['vitest.config.mjs', 'kafka-setup.mjs']],
   ['jest', jest, ['jest.config.cjs', 'kafka-setup.cjs', 'kafka-teardown.cjs']],
