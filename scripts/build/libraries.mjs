@@ -175,6 +175,7 @@ function settings(imported) {
     },
     // Keep the package small. Names stay, so stack traces remain readable, and Node prints only a short line with them.
     minifyWhitespace: true,
+    minifySyntax: true,
     lineLimit: 200,
     legalComments: 'none',
     metafile: true,
