@@ -12,6 +12,9 @@ export async function buildTypes(entries) {
   cpSync(await cached('types', key, (into) => bundleTypes(entries, into)), join(root, 'dist'), { recursive: true });
 }
 
+/** Since TypeScript 6, a project loads `@types/node` only if its `types` option or a declaration file refers to it. */
+const banner = '/// <reference types="node" />';
+
 /** Re-indents the compiler's output from four spaces to the two that the sources use. */
 const twoSpaces = {
   name: 'two-spaces',
@@ -44,7 +47,7 @@ async function bundleTypes(entries, dir) {
     });
     for (const extension of ['d.ts', 'd.cts']) {
       const names = { entryFileNames: `[name].${extension}`, chunkFileNames: `types/shared-[hash].${extension}` };
-      refuseLibraries((await bundle.write({ dir, minifyInternalExports: false, ...names })).output);
+      refuseLibraries((await bundle.write({ dir, banner, minifyInternalExports: false, ...names })).output);
     }
   } finally {
     rmSync(single, { recursive: true, force: true });

@@ -226,7 +226,8 @@ function compile(moduleResolution: 'node16' | 'bundler' | 'node10'): void {
     exactOptionalPropertyTypes: true,
     skipLibCheck: false,
     target: 'es2022',
-    types: ['node'],
+    // The default of TypeScript 7. The package's declarations must load Node's types themselves.
+    types: [],
     module,
     moduleResolution,
   };
