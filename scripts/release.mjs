@@ -11,12 +11,13 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { SEPARATOR } from './build/packages.mjs';
 import { ensureBuilt, ensureInstalled } from './common/bootstrap.mjs';
 import { npm, root, stop } from './common/project.mjs';
 import { buildImageRoot } from './release/image-root.mjs';
 import { buildJvm } from './release/jvm.mjs';
 import { manifest } from './release/manifest.mjs';
-import { nodeOf, programOf, version } from './release/program.mjs';
+import { LEGAL_FILES, nodeOf, programOf, version } from './release/program.mjs';
 import { componentsOfPackage, componentsOfSingleFile, sbomOf, systemComponents } from './release/sbom.mjs';
 import { buildSingleFile } from './release/single-file.mjs';
 import { fileNameOf, ownTarget, releasedTargets, targetNamed, targets } from './release/targets.mjs';
@@ -85,7 +86,10 @@ async function singleFile(target) {
   await buildSingleFile(target, program, path);
   const components = componentsOfSingleFile(program, await nodeOf(target));
   writeSbom(fileNameOf(target), components);
-  singleFiles.set(target, { program, path, components });
+  // The executable's own copies are compressed, and cannot be read without running it.
+  const licenses = `${path}.licenses.txt`;
+  writeFileSync(licenses, LEGAL_FILES.map((name) => program.files.get(name)).join(SEPARATOR));
+  singleFiles.set(target, { program, path, components, licenses });
   return singleFiles.get(target);
 }
 
@@ -105,9 +109,9 @@ function buildPlainWheel() {
  * @param {string} target
  */
 async function buildWheel(target) {
-  const { path, components } = await singleFile(target);
+  const { path, components, licenses } = await singleFile(target);
   const { wheel } = targetNamed(target);
-  pipWheel({ WHEEL_EXECUTABLE: path, WHEEL_PLATFORM: wheel });
+  pipWheel({ WHEEL_EXECUTABLE: path, WHEEL_LICENSES: licenses, WHEEL_PLATFORM: wheel });
   // Search for the wheel instead of deriving its name from `version`, because Python formats prerelease versions
   // differently.
   for (const name of readdirSync(out)) if (name.endsWith(`-${wheel}.whl`)) writeSbom(name, components);

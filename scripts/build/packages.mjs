@@ -6,6 +6,11 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../common/project.mjs';
 
+export const SEPARATOR = `\n${'-'.repeat(80)}\n\n`;
+
+/** A license file at any depth, because a package may contain another project's code. Nested packages have their own. */
+const LICENSE_FILE = /^(?!node_modules)(.*[/\\])?(licen[cs]e|notice|copying)[^/\\]*$/i;
+
 /**
  * Returns the packages that the given build inputs belong to. Each package is identified by its path in the lock file,
  * such as `node_modules/a/node_modules/b`.
@@ -31,10 +36,10 @@ export function licensesOf(packages) {
       (license === 'MIT' && author && mitLicense(author.name ?? author)) ||
       // A few AWS SDK packages are published without their repository's license file, so use the one from `client-s3`.
       (license === 'Apache-2.0' && name.startsWith('@aws-sdk/') && licenseTextIn(join(directory, '..', 'client-s3')));
-    if (!text) throw new Error(`${name} has no license text, so it cannot be bundled`);
+    if (!text) throw new Error(`${name} has no license text, so it cannot be shipped`);
     return `${name} ${version}\n\n${text}\n`;
   });
-  return [...new Set(texts)].join(`\n${'-'.repeat(80)}\n\n`);
+  return [...new Set(texts)].join(SEPARATOR);
 }
 
 /**
@@ -43,14 +48,15 @@ export function licensesOf(packages) {
  * @param {string} directory
  */
 function licenseTextIn(directory) {
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();
   /** @param {RegExp} pattern */
   const read = (pattern) =>
-    readdirSync(directory)
+    files
       .filter((file) => pattern.test(file))
       .map((file) => readFileSync(join(directory, file), 'utf8').trim())
       .join('\n\n');
   const inReadme = /^#+ Licen[cs]e\s+(Copyright.*)/ims;
-  return read(/^(licen[cs]e|notice|copying)/i) || (inReadme.exec(read(/^readme/i))?.[1] ?? '');
+  return read(LICENSE_FILE) || (inReadme.exec(read(/^readme/i))?.[1] ?? '');
 }
 
 /**

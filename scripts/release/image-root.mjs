@@ -6,7 +6,6 @@ import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   copyFileSync,
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -16,7 +15,9 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
+import { packagesOf } from '../build/packages.mjs';
 import { root } from '../common/bootstrap.mjs';
+import { LEGAL_FILES } from './program.mjs';
 
 /** The Dockerfile's `SAMSA_CACHE_DIR`. The program is pre-extracted there, so the root file system can be read-only. */
 const CACHE = '/usr/local/lib/samsa';
@@ -101,6 +102,8 @@ const ETC = {
   '/etc/nsswitch.conf': 'hosts: files dns\n',
 };
 
+const COMMON_LICENSES = '/usr/share/common-licenses';
+
 /** The Debian packages whose programs the image has. Every Debian and Ubuntu system has them. */
 const PROGRAM_PACKAGES = ['bash', 'coreutils', 'findutils', 'grep', 'gzip', 'hostname', 'mawk', 'sed', 'tar'];
 
@@ -132,6 +135,7 @@ export function buildImageRoot(singleFile, program, directory) {
 function addSamsa(to, singleFile, { name, files }) {
   to.copy(singleFile, '/usr/local/bin/samsa');
   for (const [path, content] of files) to.write(`${CACHE}/${name}/${path}`, content);
+  for (const file of LEGAL_FILES) to.link(`../../../..${CACHE}/${name}/${file}`, `/usr/share/doc/samsa/${file}`);
   const scripts = join(root, 'deploy', 'image');
   for (const script of readdirSync(scripts).filter((each) => each.endsWith('.mjs'))) {
     const path = `${CACHE}/${name}/image/${script}`;
@@ -164,7 +168,7 @@ function addSamsa(to, singleFile, { name, files }) {
 /** Bundles Kafka's tools with the parts of Samsa's client that they use, outside the npm package. */
 export function bundleTools() {
   const require = createRequire(import.meta.url);
-  const { outputFiles } = require('esbuild').buildSync({
+  const { outputFiles, metafile } = require('esbuild').buildSync({
     entryPoints: [join(root, 'deploy', 'image', 'tools', 'main.ts')],
     external: Object.keys(require('../../package.json').dependencies),
     absWorkingDir: root,
@@ -172,9 +176,13 @@ export function bundleTools() {
     format: 'esm',
     platform: 'node',
     write: false,
+    metafile: true,
     // The bundled CommonJS libraries require Node's modules.
     banner: { js: "var require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
   });
+  const licensed = JSON.parse(readFileSync(join(root, 'dist', '.packages.json'), 'utf8'));
+  const missing = packagesOf(Object.keys(metafile.inputs)).find((path) => !licensed.includes(path));
+  if (missing !== undefined) throw new Error(`the image's tools bundle ${missing}, whose license Samsa does not ship`);
   return outputFiles[0].text;
 }
 
@@ -205,6 +213,10 @@ function addSystem(to, binaries) {
   for (const path of libraries) to.copy(path, path);
   for (const [path, text] of Object.entries(ETC)) to.write(path, text);
   to.write('/etc/os-release', readFileSync('/etc/os-release'));
+  // Debian's copyright files refer to this directory for the texts of the GPL and other common licenses.
+  for (const name of readdirSync(COMMON_LICENSES)) {
+    to.write(`${COMMON_LICENSES}/${name}`, readFileSync(join(COMMON_LICENSES, name)));
+  }
   const owners = output('dpkg-query', ['--search', ...libraries.map((path) => `*/${basename(path)}`)]);
   const architecture = output('dpkg', ['--print-architecture']).trim();
   const names = [...owners.matchAll(new RegExp(`^([^:\\s]+):${architecture}: `, 'gm'))].flatMap(
@@ -214,7 +226,7 @@ function addSystem(to, binaries) {
     const status = output('dpkg-query', ['--status', `${name}:${architecture}`]);
     to.write(`/var/lib/dpkg/status.d/${name}`, status);
     const copyright = `/usr/share/doc/${name}/copyright`;
-    if (existsSync(copyright)) to.write(copyright, readFileSync(copyright));
+    to.write(copyright, readFileSync(copyright));
     return { name, version: /^Version: (.*)$/m.exec(status)?.[1] ?? '' };
   });
 }

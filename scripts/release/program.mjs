@@ -7,12 +7,16 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { root } from '../common/bootstrap.mjs';
 import { installed } from './install.mjs';
+import { thirdPartyLicenses } from './licenses.mjs';
 import { manifest } from './manifest.mjs';
 import { targetNamed } from './targets.mjs';
 
 /** @typedef {{ name: string, files: Map<string, Buffer> }} Program */
 
 export const { version } = manifest;
+
+/** The files of a program that must accompany every copy of it. */
+export const LEGAL_FILES = ['LICENSE', 'NOTICE', 'THIRD-PARTY-LICENSES.txt'];
 
 /**
  * Files left out of the executable: type declarations, CommonJS entry points, browser builds, and musl builds (the
@@ -45,12 +49,15 @@ export async function programOf(target) {
   const dependencies = await installed(`dependencies-${target}`, root, only);
   // Node's Windows package has no license file, so use the Linux one.
   const withLicense = await nodeOf(os === 'win32' ? 'linux-x64' : target);
+  const packages = new Map(filesIn(dependencies, 'node_modules'));
+  const licenses = thirdPartyLicenses(packages, readFileSync(join(withLicense.directory, 'LICENSE'), 'utf8'));
   const files = new Map([
     ...filesIn(root, 'dist'),
-    ...filesIn(dependencies, 'node_modules'),
+    ...packages,
     ['package.json', readFileSync(join(root, 'package.json'))],
     ['LICENSE', readFileSync(join(root, 'LICENSE'))],
-    ['LICENSE-node', readFileSync(join(withLicense.directory, 'LICENSE'))],
+    ['NOTICE', readFileSync(join(root, 'NOTICE'))],
+    ['THIRD-PARTY-LICENSES.txt', Buffer.from(licenses)],
     ['import.cjs', Buffer.from(IMPORT)],
     ['confine.cjs', readFileSync(join(import.meta.dirname, 'confine.cjs'))],
   ]);

@@ -112,6 +112,7 @@ test('each bundled package has a permissive license, and its notice is included'
     expect(notices).toContain(`${name} ${version}\n`);
   }
   expect(notices).toContain(read('node_modules/pino/LICENSE').trim());
+  expect(notices).toContain(read('node_modules/protobufjs/google/LICENSE').trim());
   // A warranty disclaimer shows that the notice contains the full license text.
   expect(notices.split(/^-{80}$/m).filter((notice) => !/warrant/i.test(notice))).toEqual([]);
 });

@@ -24,6 +24,24 @@ test('release: provides checksums and SBOMs', () => {
   assert.ok(ofImage.includes('libc6') && ofImage.includes('node'));
 });
 
+test('release: the package, the executable and the image have the NOTICE and the third-party licenses', () => {
+  const packed = (path: string) => run('tar', ['-xOf', `samsa-kafka-${version}.tgz`, `package/${path}`], { cwd: out });
+  assert.match(packed('NOTICE'), /Apache Kafka/);
+  assert.match(packed('dist/THIRD-PARTY-LICENSES.txt'), /^fastify \d/m);
+
+  const licenses = readFileSync(join(out, `${fileNameOf(ownTarget())}.licenses.txt`), 'utf8');
+  assert.ok(licenses.includes(packed('NOTICE')));
+  for (const name of ['fastify', 'koffi', 'snappy', 'zstd', 'liblz4', 'Node.js']) {
+    assert.match(licenses, new RegExp(`^${name}\\b`, 'm'));
+  }
+
+  const share = (layer: string, path: string) => join(out, 'image-root', layer, 'usr', 'share', path);
+  assert.ok(licenses.endsWith(readFileSync(share('samsa', 'doc/samsa/THIRD-PARTY-LICENSES.txt'), 'utf8')));
+  assert.match(readFileSync(share('samsa', 'doc/samsa/NOTICE'), 'utf8'), /Apache Kafka/);
+  assert.match(readFileSync(share('system', 'doc/bash/copyright'), 'utf8'), /common-licenses\/GPL-3/);
+  assert.match(readFileSync(share('system', 'common-licenses/GPL-3'), 'utf8'), /GNU GENERAL PUBLIC LICENSE/);
+});
+
 fullTest('workflows: pass actionlint', () => {
   installProgram('actionlint');
   run('actionlint', []);

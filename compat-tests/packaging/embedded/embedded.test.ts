@@ -103,7 +103,15 @@ testOnNode('24', 'lts');
 function pack() {
   const clone = join(project, 'clone');
   mkdirSync(clone);
-  const files = ['LICENSE', 'README.md', 'CHANGELOG.md', 'package.json', 'package-lock.json', 'tsconfig.json'];
+  const files = [
+    'LICENSE',
+    'NOTICE',
+    'README.md',
+    'CHANGELOG.md',
+    'package.json',
+    'package-lock.json',
+    'tsconfig.json',
+  ];
   for (const name of [...files, 'CONTRIBUTING.md', 'console', 'dist', 'docs', 'protocol', 'scripts', 'src']) {
     cpSync(join(root, name), join(clone, name), { recursive: true });
   }

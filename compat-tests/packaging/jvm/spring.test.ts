@@ -34,6 +34,7 @@ beforeAll(() => {
 });
 
 test('release: builds the jar, its sources, its Javadoc and its POM', () => {
+  assert.match(run('jar', ['tf', artifact('.jar')]), /META-INF\/NOTICE/);
   assert.match(run('jar', ['tf', artifact('-sources.jar')]), /SamsaTest\.java/);
   assert.match(run('jar', ['tf', artifact('-javadoc.jar')]), /SamsaTest\.html/);
   const pom = readFileSync(artifact('.pom'), 'utf8');
