@@ -776,7 +776,7 @@ const packaging: Suites = {
     files: ['packaging/platforms/platforms.test.ts'],
   },
   'release-checks': {
-    does: 'the checks that block a release: the audit, against a stub registry, and the test of the installed package',
+    does: 'the checks that block a release: the audits, against a stub registry, and the test of the installed package',
     tier: 'nightly',
     files: ['packaging/release-checks.test.ts'],
   },

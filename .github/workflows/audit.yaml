@@ -18,6 +18,10 @@ jobs:
         with: { node-version: 24 }
       - name: Audit what Samsa ships
         run: node scripts/run.mjs scripts/release/audit.mjs
+      # A new Node release must not fail the checks of a commit, which also call this workflow.
+      - name: Check the Node version in the executables
+        if: ${{ !cancelled() && github.event_name == 'schedule' }}
+        run: node scripts/release/audit-node.mjs
       - name: Report on the development tools
         continue-on-error: ${{ github.event_name != 'schedule' }}
         run: npm audit --audit-level=moderate
@@ -28,4 +32,5 @@ jobs:
           if [ -n "$tag" ]; then
             git checkout --quiet "$tag"
             node scripts/run.mjs scripts/release/audit.mjs
+            node scripts/release/audit-node.mjs
           fi

@@ -35,6 +35,15 @@ jobs:
     uses: ./.github/workflows/ci.yaml
     with: { version: '${{ inputs.version }}' }
 
+  node:
+    name: Check the Node version in the executables
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      - run: node scripts/release/audit-node.mjs
+
   # No other job needs this one, so it cannot block or delay the release.
   platforms:
     needs: version
@@ -127,7 +136,7 @@ jobs:
   draft:
     name: Draft the release
     if: github.event_name == 'push'
-    needs: [ci, build, jvm]
+    needs: [ci, node, build, jvm]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

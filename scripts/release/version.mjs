@@ -6,7 +6,7 @@
  *   builds                  prints the matrix of the release workflow's build job
  */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { stop } from '../common/project.mjs';
 import { firstReleaseEdits, optionalRegistryEdits, UNPUBLISHED, withPublishedNames } from './first-release.mjs';
 import { fileNameOf, releasedTargets, targetNamed } from './targets.mjs';
@@ -89,6 +89,10 @@ function check(tag, repository) {
   }
   if (manifest.repository?.url !== gitUrlOf(repository)) {
     refuse(`npm's provenance needs ${gitUrlOf(repository)} as repository.url in package.json`);
+  }
+  if (!existsSync(`test/golden/releases/${version}.json.gz`)) {
+    const record = `node scripts/run.mjs test/upgrade/record-main.ts ${version}`;
+    stop(`the upgrade test has no data directory of ${version}. Run \`${record}\`, and commit the recording.`);
   }
 }
 

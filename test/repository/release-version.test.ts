@@ -1,6 +1,6 @@
 /** Runs the script behind `npm version` and the release workflow's version check, on a copy of the files that it edits. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
@@ -20,6 +20,12 @@ function prepare(version: string, optionalRegistries: object): void {
   expect(run('prepare', 'git@github.com:Gregor/samsa.git')).toMatchObject({ status: 0, stderr: '' });
 }
 
+function record(version: string): void {
+  const recordings = join(cwd, 'test', 'golden', 'releases');
+  mkdirSync(recordings, { recursive: true });
+  writeFileSync(join(recordings, `${version}.json.gz`), '');
+}
+
 beforeEach(() => {
   cwd = mkdtempSync(join(tmpdir(), 'samsa-version-'));
   const filter = (path: string): boolean => !['node_modules', 'adr', 'target', '.venv'].includes(basename(path));
@@ -34,7 +40,13 @@ test('a prepared release has its version in the examples, and passes the check',
   expect(read('docs/recipes/spring-boot/pom.xml')).toContain('<version>7.8.9</version>');
   expect(read('examples/spring-boot/pom.xml')).toContain('<version>7.8.9</version>');
   expect(read('deploy/chart/Chart.yaml')).toContain('appVersion: 7.8.9');
+  record('7.8.9');
   expect(run('check', 'v7.8.9', 'Gregor/samsa')).toMatchObject({ status: 0, stderr: '' });
+});
+
+test('the check refuses a version whose data directory has not been recorded', () => {
+  record('7.8.8');
+  expect(run('check', 'v7.8.9', 'Gregor/samsa')).toMatchObject(refusal('record-main.ts 7.8.9'));
 });
 
 test('the check refuses another tag, another repository, and a changelog without this version and its date', () => {
