@@ -663,10 +663,10 @@ const packaging: Suites = {
     isSandboxed: true,
     short: '--short',
   },
-  'git-install': {
-    does: 'a project installs Samsa from a git URL, and runs the test of the README',
+  'npm-versions': {
+    does: 'the command and the package install from a fresh clone as documented, with npm 10, 11 and 12',
     tier: 'nightly',
-    files: ['packaging/git-install.test.ts'],
+    files: ['packaging/npm-versions.test.ts'],
   },
   npx: {
     does: 'the packed npm package runs with npx in an empty directory',

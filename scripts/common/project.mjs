@@ -23,9 +23,8 @@ export function npm(given, cwd) {
   const stdio = ['ignore', 2, 2];
   const done = spawnSync(command, viaNpm ? [cli, ...args] : args, {
     cwd,
-    // Turn off npm's dry-run and global options, which this process inherits when it is run as a script by `npm pack
-    // --dry-run` or `npm install --global .`.
-    env: { ...process.env, npm_config_dry_run: 'false', npm_config_global: 'false' },
+    // Turn off npm's dry-run option, which this process inherits when it is run as a script by `npm pack --dry-run`.
+    env: { ...process.env, npm_config_dry_run: 'false' },
     stdio,
     shell: !viaNpm && command !== 'npm',
   });

@@ -6,7 +6,8 @@
 /** The sentence that says that Samsa is not published. */
 export const UNPUBLISHED = /(?<=^|\. )[^.\n]*not published yet.*?[.:](?=\s)/m;
 const INSTALL_SECTION = /(?<=^## Install\n\n).*?(?=\n\n## )/ms;
-const GLOBAL_FROM_CLONE = /(?<=npm install --global )\.` in a clone/;
+const GLOBAL_FROM_CLONE = /`npm run build` and `npm install --global \.`( in a clone)?/;
+const GLOBAL = '`npm install --global samsa-kafka`';
 const START = 'npx samsa-kafka';
 
 /** @param {string[]} lines */
@@ -78,13 +79,12 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
       /Save this kafkajs example in the clone/,
       'Run `npm install kafkajs`, and save this example',
     ],
-    ['docs/getting-started/quick-start.md', /(?<=npm install --global )\./, 'samsa-kafka'],
+    ['docs/getting-started/quick-start.md', GLOBAL_FROM_CLONE, GLOBAL],
     ['docs/index.md', /^Samsa is not published yet.*/m, 'With Node 20.19 or later, add Samsa to your project:'],
     ['docs/index.md', /(?<=^ {2}command: ).*(\n {4}.*)+/m, START],
-    ['docs/index.md', /git\+REPOSITORY_URL/, 'samsa-kafka'],
-    ['docs/getting-started/installing.md', /REPOSITORY_URL/, `${url}.git`],
-    ['docs/getting-started/installing.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],
-    ['integrations/python/README.md', GLOBAL_FROM_CLONE, 'samsa-kafka`'],
+    ['docs/index.md', /^npm pack .*\n.*/m, 'npm install --save-dev samsa-kafka'],
+    ['docs/getting-started/installing.md', GLOBAL_FROM_CLONE, GLOBAL],
+    ['integrations/python/README.md', GLOBAL_FROM_CLONE, GLOBAL],
     ['docs/guides/operating/docker.md', /\[Build the image\]\S+ then run/, 'Run'],
     ['docs/getting-started/coming-from/testcontainers.md', / First \[build the image\]\S+/, ''],
     [

@@ -30,6 +30,11 @@ test('no production dependency has an install script', () => {
   expect(withScripts.map(([path]) => path)).toEqual([]);
 });
 
+// npm 12 blocks these scripts, and also `prepare` for a package that comes from a file, a directory or git.
+test('the package has no install script', () => {
+  expect(Object.keys(packageJson.scripts).filter((name) => /^(pre|post)?(install|prepare)$/.test(name))).toEqual([]);
+});
+
 test('the koffi binaries have the same version as the koffi package that the tests use', () => {
   expect(locked['node_modules/koffi']?.optionalDependencies).toMatchObject(packageJson.optionalDependencies);
 });
