@@ -17,7 +17,7 @@ export function installed(name, source, args = []) {
   const lock = readFileSync(join(source, 'package-lock.json'));
   return cached(name, createHash('sha256').update(lock).digest('hex'), (directory) => {
     for (const file of ['package.json', 'package-lock.json']) copyFileSync(join(source, file), join(directory, file));
-    npm(['ci', '--ignore-scripts', '--no-bin-links', '--prefer-offline', ...args], directory);
+    npm(['ci', '--ignore-scripts', '--no-bin-links', ...args], directory);
   });
 }
 
