@@ -741,6 +741,12 @@ const packaging: Suites = {
     tier: 'nightly',
     files: ['packaging/recipes/go.test.ts'],
   },
+  'recipe-confluent-javascript': {
+    does: 'the recipe for @confluentinc/kafka-javascript; needs a C++ compiler if it cannot download its binary',
+    tier: 'nightly',
+    files: ['packaging/recipes/confluent-javascript.test.ts'],
+    isAlone: true,
+  },
   compose: {
     does: 'Compose files for other Kafka images, with their health checks, start scripts and init jobs; needs root; `-- --file PATH` runs your own',
     tier: 'nightly',
