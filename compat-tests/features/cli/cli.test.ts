@@ -102,17 +102,37 @@ async function script(address: string): Promise<Results> {
     return JSON.parse(args[0] === 'consume' ? `[${out.trimEnd().split('\n')}]` : out);
   };
   const failure = async (...args: string[]) => (await run(address, args, { expected: 1 })).errors;
+  /** Returns only the error code, because each broker words its errors itself. Samsa's message must have the facts. */
+  const errorCode = async (facts: RegExp, ...args: string[]) => {
+    const errors = await failure(...args);
+    if (address === samsa.address) assert.match(errors, facts);
+    return /^samsa: ([A-Z_]+): /.exec(errors)![1];
+  };
 
   await json('topic', 'create', 'orders', '-p', '3', '-c', 'retention.ms=86400000', '-c', 'cleanup.policy=delete');
   responses['topic create for an existing topic'] = await failure('topic', 'create', 'orders');
-  responses['topic create with a bad config'] = await failure('topic', 'create', 'x', '-c', 'retention.ms=soon');
-  responses['topic create with a bad name'] = await failure('topic', 'create', 'a b');
+  responses['topic create with a bad config'] = await errorCode(
+    /retention\.ms=soon/,
+    'topic',
+    'create',
+    'x',
+    '-c',
+    'retention.ms=soon',
+  );
+  responses['topic create with a bad name'] = await errorCode(/'a b'/, 'topic', 'create', 'a b');
   await eventually(async () =>
     (await json('topic', 'list')).some(({ topic, bytes }) => topic === 'orders' && bytes === 0),
   );
   responses['topic list'] = await json('topic', 'list');
   await json('topic', 'alter', 'orders', '-p', '4');
-  responses['topic alter to fewer partitions'] = await failure('topic', 'alter', 'orders', '-p', '1');
+  responses['topic alter to fewer partitions'] = await errorCode(
+    /4 .*'orders'.* 1/,
+    'topic',
+    'alter',
+    'orders',
+    '-p',
+    '1',
+  );
 
   const lines = Array.from({ length: 100 }, (_, i) => `key-${i}:value ${i} äöü\n`).join('');
   await eventually(
@@ -164,7 +184,7 @@ async function script(address: string): Promise<Results> {
   await json('user', 'add', 'alice', '--mechanism', 'SCRAM-SHA-256', '--password', 'alice-256', '--iterations', '8192');
   await eventually(async () => (await json('user', 'list')).length === 2);
   responses['user list'] = await json('user', 'list');
-  responses['user remove for an unknown user'] = await failure('user', 'remove', 'nobody');
+  responses['user remove for an unknown user'] = await errorCode(/'nobody'/, 'user', 'remove', 'nobody');
   await json('user', 'quota', '-u', 'alice', 'producer_byte_rate=1048576');
   await eventually(async () => (await json('user', 'quota', '-u', 'alice')).length === 1);
   responses['user quota'] = await json('user', 'quota', '-u', 'alice');
