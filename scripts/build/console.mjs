@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
+import { gzipSync } from 'node:zlib';
 import { cached, root } from '../common/project.mjs';
 import { licensesOf, packagesOf } from './packages.mjs';
 
@@ -74,8 +74,6 @@ async function bundle(esbuild, directory) {
     const gzip = gzipSync(contents, { level: 9 });
     compressedBytes += gzip.length;
     writeFileSync(join(directory, `${basename(path)}.gz`), gzip);
-    const params = { [constants.BROTLI_PARAM_SIZE_HINT]: contents.length };
-    writeFileSync(join(directory, `${basename(path)}.br`), brotliCompressSync(contents, { params }));
   }
   writeFileSync(join(directory, 'index.html'), page(metafile.outputs));
   const packages = packagesOf(Object.keys(metafile.inputs));

@@ -125,7 +125,7 @@ function pack() {
   const stray = paths.filter(
     (path) =>
       !linked.includes(path) &&
-      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|br|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|README\.md|CHANGELOG\.md|LICENSE|package\.json)$/.test(
+      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|README\.md|CHANGELOG\.md|LICENSE|package\.json)$/.test(
         path,
       ),
   );

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { brotliDecompressSync, gunzipSync } from 'node:zlib';
+import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { sharedHttp } from './support.ts';
 
@@ -38,11 +38,11 @@ test('the browser must revalidate the console page, which is resent only if it h
 
 test('assets are served precompressed and can be cached forever', async () => {
   const { url } = await startHttp();
-  const name = readdirSync(directory).find((file) => /^main-.*\.js\.br$/.test(file))!;
-  const wanted = brotliDecompressSync(readFileSync(join(directory, name)));
-  const path = `${url}/console/${name.slice(0, -'.br'.length)}`;
+  const name = readdirSync(directory).find((file) => /^main-.*\.js\.gz$/.test(file))!;
+  const wanted = gunzipSync(readFileSync(join(directory, name)));
+  const path = `${url}/console/${name.slice(0, -'.gz'.length)}`;
   for (const [accepted, encoding, decode] of [
-    ['gzip, deflate, br', 'br', brotliDecompressSync],
+    ['gzip, deflate, br', 'gzip', gunzipSync],
     ['gzip', 'gzip', gunzipSync],
     ['identity', undefined, (bytes: Buffer) => bytes],
   ] as const) {

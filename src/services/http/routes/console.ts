@@ -56,11 +56,10 @@ export function consoleRoutes(app: FastifyInstance, { config: { httpConsole } }:
     async (request, reply) => {
       const { file } = request.params;
       const accepted = request.headers['accept-encoding'] ?? '';
-      const brotli = /\bbr\b/.test(accepted) ? await readPackageFile(`${DIRECTORY}/${file}.br`) : undefined;
-      const content = brotli ?? (await readPackageFile(`${DIRECTORY}/${file}.gz`));
+      const content = await readPackageFile(`${DIRECTORY}/${file}.gz`);
       if (content === undefined) throw missing(`the console has no file ${file}; reload the page`);
-      const isPlain = brotli === undefined && !/\bgzip\b/.test(accepted);
-      if (!isPlain) reply.header('content-encoding', brotli === undefined ? 'gzip' : 'br');
+      const isPlain = !/\bgzip\b/.test(accepted);
+      if (!isPlain) reply.header('content-encoding', 'gzip');
       return safely(reply)
         .type(TYPES[file.slice(file.lastIndexOf('.') + 1)]!)
         .headers({ vary: 'accept-encoding', 'cache-control': 'private, max-age=31536000, immutable' })
