@@ -69,7 +69,7 @@ function runIfProgram([command]) {
   if (program !== undefined) process.execve(program, args);
 }
 
-/** For `ready.mjs`. It works with any listeners and logins, and only while the event loop iterations. */
+/** For `ready.mjs`. It works with any listeners and logins, and only while the event loop is running. */
 function answerHealthChecks() {
   const server = createServer((socket) => socket.on('error', () => {}).end('ready'));
   const warn = (failure) => console.error(`samsa: health checks will fail: ${failure.message}`);

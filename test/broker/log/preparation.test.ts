@@ -55,7 +55,7 @@ function noise(bytes: number): Buffer {
 
 const finished = (preparations: Preparation[]) => preparations.filter(({ done }) => done === undefined);
 
-test('the small batches of all clients together get 10 ms of each turn, and the rest wait for later turns', async () => {
+test('the small batches of all clients together get 10 ms of each event loop iteration, and the rest wait for later ones', async () => {
   const { begin, endTurn } = slowBroker();
   const preparations = [...begin(zeros()), ...begin(zeros())];
   for (let count = 3; count < preparations.length; count += 3) {

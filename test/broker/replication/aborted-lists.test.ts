@@ -134,7 +134,7 @@ describe('searches for aborted transactions', () => {
   it.each([
     ['transaction indexes', true],
     ['many segments', false],
-  ])('in %s wait for a later turn once the time is spent, and clients take turns', async (_, hasAborted) => {
+  ])('in %s wait for a later iteration once the time is spent, and clients take turns', async (_, hasAborted) => {
     let nowMs = 0;
     const turns: (() => void)[] = [];
     const clock = Object.assign(new SimulatedClock(), {

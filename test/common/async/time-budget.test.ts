@@ -18,7 +18,7 @@ it('the scheduler runs one long work item per event loop iteration, in FIFO orde
   }
 });
 
-it('the scheduler runs several short work items in the same event loop iteration as a long one, and runs the remaining items in order in later turns', async () => {
+it('the scheduler runs several short work items in the same event loop iteration as a long one, and runs the remaining items in order in later iterations', async () => {
   const timeBudget = new TimeBudget(new SystemClock());
   const ran: number[] = [];
   let longParts = 0;
