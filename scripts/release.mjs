@@ -8,7 +8,7 @@
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SEPARATOR } from './build/packages.mjs';
@@ -70,7 +70,9 @@ function buildPackage() {
 }
 
 function buildChart() {
-  const chart = join(root, 'deploy', 'chart');
+  const chart = join(out, 'chart', 'samsa');
+  cpSync(join(root, 'deploy', 'chart'), chart, { recursive: true });
+  for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(chart, name));
   const args = ['package', chart, '--version', version, '--app-version', version, '--destination', join(out, 'chart')];
   execFileSync(toolOf('chart', ['helm']), args);
   // Rename the chart archive, because Helm's name for it is easily mistaken for the npm tarball.

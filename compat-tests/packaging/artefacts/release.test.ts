@@ -24,6 +24,12 @@ test('release: provides checksums and SBOMs', () => {
   assert.ok(ofImage.includes('libc6') && ofImage.includes('node'));
 });
 
+test('release: the chart has the license and the NOTICE', () => {
+  const packed = (name: string) => run('tar', ['-xOf', `samsa-chart-${version}.tgz`, `samsa/${name}`], { cwd: out });
+  assert.match(packed('LICENSE'), /Apache License/);
+  assert.match(packed('NOTICE'), /Apache Kafka/);
+});
+
 test('release: the package, the executable and the image have the NOTICE and the third-party licenses', () => {
   const packed = (path: string) => run('tar', ['-xOf', `samsa-kafka-${version}.tgz`, `package/${path}`], { cwd: out });
   assert.match(packed('NOTICE'), /Apache Kafka/);
