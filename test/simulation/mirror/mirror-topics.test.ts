@@ -77,7 +77,7 @@ describe('a mirror topic', () => {
     const send = (records: Buffer) => world.finish(sendMirrorOperation(client, ORDERS, 'append', records));
     await expect(send(batch(['again']))).rejects.toThrow('expected offset 1');
     await expect(send(batch(['early'], { baseOffset: 2 }))).rejects.toThrow('expected offset 1');
-    await expect(send(batch(['corrupt'], { baseOffset: 1 }).fill(7, 70, 71))).rejects.toThrow('corrupt');
+    await expect(send(batch(['corrupt'], { baseOffset: 1 }).fill(7, 70, 71))).rejects.toThrow(/orders-0.*checksum/);
     expect(logs().map((log) => log.logEndOffset)).toEqual([1, 1, 1]);
   });
 
