@@ -55,7 +55,7 @@ export class KafkaReport {
       }
     }
     for (const [path, pairs] of this.#notFound) {
-      yield `Index entries without a matching record in ${path}`;
+      yield `The following indexed offsets are not found in :${path}`;
       for (const [index, log] of pairs) yield `Indexed offset: ${index}, found log offset: ${log}`;
     }
     for (const [path, pairs] of this.#gaps) {
