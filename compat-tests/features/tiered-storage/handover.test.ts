@@ -254,7 +254,11 @@ async function responsesOf(raw: Raw, kind: Kind) {
   const refusals: object[] = [];
   const note = (configs: Configs, { errorCode, errorMessage }: Outcome) => {
     assert.notEqual(errorCode, 0, `${JSON.stringify(configs)} was accepted`);
-    refusals.push({ configs, errorCode, errorMessage });
+    // Each broker words its errors itself, so only the config at fault is compared.
+    const atFault = Object.keys(configs).find(
+      (name) => name !== 'remote.storage.enable' && errorMessage?.includes(name),
+    );
+    refusals.push({ configs, errorCode, atFault });
   };
   for (const configs of WRONG_CONFIGS) note(configs, await createTopic(raw, 'refused', configs));
   for (const configs of [...WRONG_CONFIGS, { 'remote.storage.enable': false }]) {
