@@ -93,7 +93,7 @@ test('no link, anchor or image reference is broken', () => {
 test('the home page has the install command, a link to the repository, and a link preview', () =>
   onPage(url, async (page) => {
     const content = page.locator('.VPHome');
-    assert.match(await content.innerText(), /npm install --save-dev (git\+|samsa-kafka)/);
+    assert.match(await content.innerText(), /npm install --save-dev (PATH\/)?samsa-kafka/);
     assert.match(await page.locator('.VPHero').innerText(), /npm start|npx samsa-kafka/);
     const link = content.getByRole('link', { name: 'GitHub' });
     assert.equal(await link.getAttribute('href'), 'https://github.com/Gregor/samsa');
