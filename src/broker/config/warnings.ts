@@ -7,6 +7,7 @@ import { CAPPED_WHILE_UNSET } from '../../common/config/samsa-defaults.ts';
 import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { closestName } from '../../common/text/closest-name.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { AUTHORIZER_KEYS, STANDARD_AUTHORIZER } from './security/authorizer-config.ts';
 import { SASL_MECHANISMS } from './security/sasl-config.ts';
 
@@ -117,7 +118,7 @@ export function rejectUnknownKeys(keys: readonly string[]): void {
 export function requireKnownKey(file: string, keys: readonly string[]): void {
   const [first] = keys;
   if (first === undefined || keys.some(isKnown)) return;
-  const shown = first.length > MAX_SHOWN ? `${first.slice(0, MAX_SHOWN)}…` : first;
+  const shown = abridged(first, MAX_SHOWN);
   throw new ConfigError(
     `The configuration file ${file} contains no broker settings. Does it belong to another program? Its first key is ${shown}: ${noSuchKey(first)}`,
   );

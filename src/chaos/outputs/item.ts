@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../../protocol/json.ts';
 import { memoize } from '../../common/collections/get-or-insert.ts';
-import { count } from '../../common/text/wording.ts';
+import { abridged, count } from '../../common/text/wording.ts';
 
 /** Binary data is `{base64}`. A row has only a value. The key of a call is its method and path. */
 export interface Item {
@@ -204,7 +204,7 @@ export function describeItem(item: Item, others: readonly Item[] = []): string {
   const { topic, key, value, headers, request } = item;
   const shown = (part: Json): string => {
     const text = typeof part === 'string' ? part : JSON.stringify(part);
-    return text.length > 200 ? `${text.slice(0, 200)}…` : text;
+    return abridged(text, 200);
   };
   const hasTwin = others.some((other) => isDeepStrictEqual([other.topic, other.key, other.value], [topic, key, value]));
   return [

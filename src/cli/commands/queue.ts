@@ -4,7 +4,7 @@ import { listGroupsForDisplay } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
 import { jobCounts, topicsOfQueue } from '../../client/share/job-counts.ts';
-import { count } from '../../common/text/wording.ts';
+import { abridged, count } from '../../common/text/wording.ts';
 import { fromBytes } from '../../services/http/json/json-values.ts';
 import { ExitCode } from '../exit-code.ts';
 import { byText } from './output.ts';
@@ -63,7 +63,7 @@ export async function showDeadLetters(
 }
 
 function preview(text: string): string {
-  return text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH)}…` : text;
+  return abridged(text, PREVIEW_LENGTH);
 }
 
 export const retryDeadLetters = resolving('retry', 'retried');

@@ -8,9 +8,9 @@ export function count(number: number, one: string, many = `${one}s`): string {
 /** Longer than any valid topic name. */
 const MAX_SHOWN_CHARACTERS = 300;
 
-/** Truncates a value that a client has sent, so that it cannot crowd out the rest of an error message. */
-export function abridged(value: string): string {
-  return value.length > MAX_SHOWN_CHARACTERS ? `${value.slice(0, MAX_SHOWN_CHARACTERS)}…` : value;
+/** Truncates a value, such as one that a client has sent, so that it cannot crowd out the rest of a message. */
+export function abridged(value: string, maxCharacters = MAX_SHOWN_CHARACTERS): string {
+  return value.length > maxCharacters ? `${value.slice(0, maxCharacters)}…` : value;
 }
 
 /** Lists the first `max` names, such as `a, b, c and 2 more`. */

@@ -2,10 +2,12 @@
  * Defines the sandbox tasks that do all processing of schemas and values (ADR 0076). Inputs and outputs are plain data.
  * The size of every output is limited, because it is copied on the main thread.
  */
+
 import { createHash } from 'node:crypto';
 import { bufferOf } from '../../common/collections/kept-copy.ts';
 import type { Task } from '../../common/platform/workers/sandbox.ts';
 import type { TaskCache } from '../../common/platform/workers/task-cache.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { invalidSchema, messageOf, RegistryError } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
 import { type Incompatibility, type ParsedSchema, type Source, ValueTooLargeError } from './formats/format.ts';
@@ -240,5 +242,5 @@ function digest(text: string): string {
 }
 
 function cut(text: string): string {
-  return text.length > MAX_MESSAGE_LENGTH ? `${text.slice(0, MAX_MESSAGE_LENGTH)}…` : text;
+  return abridged(text, MAX_MESSAGE_LENGTH);
 }

@@ -1,7 +1,9 @@
 /** Converts validation errors to messages that name the invalid property and explain how to fix it. */
+
 import type { ErrorObject } from 'ajv';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { closestName } from '../../../common/text/closest-name.ts';
+import { abridged } from '../../../common/text/wording.ts';
 
 interface Schema {
   /** Declared for compatibility with Ajv's type. */
@@ -76,5 +78,5 @@ function shown(value: unknown): string {
   if (Array.isArray(value)) return 'a list';
   if (typeof value === 'object' && value !== null) return 'an object';
   if (typeof value !== 'string') return String(value);
-  return JSON.stringify(value.length > MAX_SHOWN ? `${value.slice(0, MAX_SHOWN)}…` : value);
+  return JSON.stringify(abridged(value, MAX_SHOWN));
 }

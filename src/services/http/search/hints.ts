@@ -8,9 +8,11 @@ const MAX_FIELDS = 4;
 
 type Syntax = readonly [written: RegExp, advice: string];
 
+const INSTEAD_OF_OR = 'To match either of two words, use a regular expression: /one|other/i';
+
 /** Operators of other query languages. They distort the results even if the search finds something. */
 const OPERATORS: readonly Syntax[] = [
-  [/^(?:OR|or|\|\|?)$/, 'To match either of two words, use a regular expression: /one|other/i'],
+  [/^(?:OR|or|\|\|?)$/, INSTEAD_OF_OR],
   [/^(?:AND|&&)$/, 'Leave it out, because all terms must match anyway'],
   [/^NOT$/, 'To exclude a term, put a minus sign before it: -word'],
 ];
@@ -18,7 +20,7 @@ const OPERATORS: readonly Syntax[] = [
 /** Syntax of other query languages that is also common in messages. It gets a hint only if nothing matches. */
 const LOOKALIKES: readonly Syntax[] = [
   [/^[\p{L}\p{N}_.-]+(?:[<>=]|!=)|^[<>=!]+$/u, 'To compare a field, use field:value, -field:value or field:>5'],
-  [/.\|./, 'To match either of two words, use a regular expression: /one|other/i'],
+  [/.\|./, INSTEAD_OF_OR],
   [/\*/, 'Instead of a wildcard, use a regular expression: /ord.*7/'],
 ];
 

@@ -92,7 +92,7 @@ export function checkedTopics({ subtopologies }: Topology): string[] {
   const invalid = names.filter((name) => invalidTopicName(name) !== undefined);
   if (invalid.length > 0) {
     throw invalidTopology(
-      `the topology has illegal topic names: ${someOf(invalid.map(abridged))}; use up to 249 letters, digits, dots, underscores and hyphens`,
+      `the topology has illegal topic names: ${someOf(invalid.map((name) => abridged(name)))}; use up to 249 letters, digits, dots, underscores and hyphens`,
     );
   }
   return names;
