@@ -174,8 +174,9 @@ describe('SCRAM server', () => {
   });
 
   test('processes a message in linear time', () => {
-    // With a message this long, a quadratic algorithm would take hours.
-    const long = 5_000_000;
+    // A quadratic algorithm would exceed the test timeout. This is four times the default `sasl.server.max.receive.size`.
+    // From about 3 MB, V8 overflows its backtracking stack in a process that has compiled many regular expressions.
+    const long = 2_000_000;
     for (const evil of ['=2C', 'a', 'a=b,', 'n=', ',r=']) {
       expect(() => say(server(), `n,,n=${evil.repeat(long / evil.length)}`)).toThrow(SaslFailure);
     }
