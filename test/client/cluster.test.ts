@@ -58,7 +58,7 @@ describe('cluster client', () => {
       isClosed = true;
       throw new ConnectionError('the connection was lost');
     };
-    const cluster = clusterAt(1, { 'default.api.timeout.ms': '60000' }, async () => {
+    const cluster = clusterAt(1, { 'default.api.timeout.ms': '1000' }, async () => {
       if (isClosed) throw new ConnectionError('no connection');
       return {
         get isClosed() {
