@@ -51,6 +51,7 @@ export default defineConfig({
     globalSetup: ['scripts/test/ensure-built.mjs'],
     setupFiles: [
       'test/support/property-seed.ts',
+      'test/support/report-hangs.ts',
       ...(process.env.SAMSA_TEST_DISK ? ['test/support/disk-profiles/setup.ts'] : []),
     ],
     // The build disables this warning too, but tests load the AWS SDK from node_modules.
