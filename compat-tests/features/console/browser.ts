@@ -38,7 +38,9 @@ export async function onPage<T>(
   const page = await context.newPage();
   page.on('pageerror', (error) => faults.push(error.stack ?? error.message));
   page.on('console', (message) => {
-    if (['error', 'warning'].includes(message.type()) && !permits(message.text())) faults.push(message.text());
+    if (['error', 'warning'].includes(message.type()) && !permits(message.text())) {
+      faults.push(`${message.text()} (${message.location().url})`);
+    }
   });
   try {
     const startedMs = performance.now();

@@ -1,5 +1,6 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
+import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { ALICE, allowAlice, ask, BOB, sharedSasl, WITH_ACLS } from './logins.ts';
@@ -49,4 +50,16 @@ test('GET /topics/{name} requires only the DESCRIBE permission, but includes the
   expect((await ask(http, '/topics/hers', ALICE)).body).toMatchObject({ partitions: [{ latest: 0 }], configs: null });
   await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE_CONFIGS]]);
   expect((await ask(http, '/topics/hers', ALICE)).body.configs).toEqual({ 'retention.ms': '5000' });
+});
+
+test.each([
+  ['NOT_LEADER_OR_FOLLOWER', 'a new leader'],
+  ['UNKNOWN_TOPIC_OR_PARTITION', 'a new partition'],
+] as const)('GET /topics/{name} retries after %s, as for %s', async (error, _) => {
+  const broker = await startBroker({ topics: { t: 1 }, configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  onTestFinished(() => broker.close());
+  await broker.produce('t', { value: 'a' });
+  broker.faults.inject({ api: 'ListOffsets', error, count: 1 });
+  const response = await fetch(`${broker.httpUrl}/topics/t`);
+  expect(await response.json()).toMatchObject({ partitions: [{ earliest: 0, latest: 1 }] });
 });

@@ -27,6 +27,8 @@ type Topic = FromSchema<typeof topicSummary>;
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
 
 const LEADERS_TIMEOUT_MS = 10_000;
+/** Long enough for a broker to apply a leader change or a new partition that this broker already knows about. */
+const DESCRIBE_RETRY_MS = 2_000;
 
 export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get<{ Querystring: { readonly sizes: boolean } }>(
@@ -92,7 +94,10 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       params: topicParams,
       response: { 200: { description: 'The topic', ...topicDetails } },
     }),
-    async (request) => describe(context.clientOf(request), request.params.name, context),
+    async (request) => {
+      const client = context.clientOf(request);
+      return client.cluster.retrying(() => describe(client, request.params.name, context), DESCRIBE_RETRY_MS);
+    },
   );
 
   app.delete<TopicRoute>(
