@@ -102,6 +102,7 @@ test('verify does not need memory for each backup that shares a segment', { tags
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(Archive.prototype, 'contents').mockResolvedValue({ ids, clusterId: 'c', damagedIndex: undefined });
   vi.spyOn(Archive.prototype, 'readBackup').mockResolvedValue(backup);
+  vi.spyOn(Archive.prototype, 'isPruning').mockResolvedValue(false);
   const before = heapBytes();
   let used: number | undefined;
   vi.spyOn(Archive.prototype, 'readSegment').mockImplementation(async () => {
