@@ -48,19 +48,32 @@ beforeAll(async () => {
   return () => samsa.kill('SIGKILL');
 });
 
-/** Like a deployment, this goes on after a grace period. kafkajs can hang if it disconnects while it is restarting. */
-function stop(actor: Actor) {
-  return Promise.race([actor.stop().catch(() => {}), sleep(GRACE_MS)]);
+/**
+ * Starts an instance of an application, in the library's `shared` process if possible. kafkajs needs a process for each
+ * instance: if a consumer disconnects just after the set of brokers has changed, it loops forever without yielding.
+ */
+async function startInstance(shared: Actors, library: Library, command: ActorCommand) {
+  const actors = library === 'kafkajs' ? await startActors(library) : shared;
+  const actor = actors.start(command);
+  return {
+    ...actor,
+    /** Like a deployment, this goes on after a grace period. */
+    async stop() {
+      await Promise.race([actor.stop().catch(() => {}), sleep(GRACE_MS)]);
+      if (actors !== shared) await actors.kill();
+    },
+  };
 }
 
 /** Like a readiness probe. On a slow machine, instances would otherwise be replaced before they have done anything. */
-function untilReady(actor: Actor, event: ActorEvent) {
+function untilReady(actor: Pick<Actor, 'count'>, event: ActorEvent) {
   const hasWorked = async () => actor.count(event) > 0 || sleep(250, false);
   return until(event, hasWorked, GRACE_MS).catch(() => {});
 }
 
 async function runApplication(actors: Actors, library: Library, protocol: Protocol, endMs: number) {
   const name = `${library}.${protocol}`;
+  const start = (command: ActorCommand) => startInstance(actors, library, command);
   await post(`${controlUrl}/topics`, { name, numPartitions: 6 });
   const producing: ActorCommand = {
     do: 'produce',
@@ -72,7 +85,7 @@ async function runApplication(actors: Actors, library: Library, protocol: Protoc
     count: 1e6,
   };
   if (protocol === 'consumer') producing.transaction = name;
-  let producer = actors.start(producing);
+  let producer = await start(producing);
   const consuming = (at: number): ActorCommand => ({
     do: 'consume',
     id: `${name}-${at}`,
@@ -81,7 +94,7 @@ async function runApplication(actors: Actors, library: Library, protocol: Protoc
     topics: name,
     protocol,
   });
-  const instances = Array.from({ length: INSTANCES }, (_, at) => actors.start(consuming(at)));
+  const instances = await Promise.all(Array.from({ length: INSTANCES }, (_, at) => start(consuming(at))));
   let restarts = 0;
   let sent = 0;
   let records = 0;
@@ -90,17 +103,17 @@ async function runApplication(actors: Actors, library: Library, protocol: Protoc
     await pause;
     pause = sleep(INSTANCE_RESTART_MS);
     const at = restarts % INSTANCES;
-    await stop(instances[at]!);
+    await instances[at]!.stop();
     records += instances[at]!.count('record');
-    instances[at] = actors.start(consuming(at));
+    instances[at] = await start(consuming(at));
     await untilReady(instances[at], 'record');
     if (at > 0) continue;
-    await stop(producer);
+    await producer.stop();
     sent += producer.count('sent');
-    producer = actors.start(producing);
+    producer = await start(producing);
     await untilReady(producer, 'sent');
   }
-  await stop(producer);
+  await producer.stop();
   sent += producer.count('sent');
   // A classic group can stall for as long as the restarts last. If a member leaves during a rebalance and the
   // coordinator then moves, the new one still knows that member, and waits for its session to expire, which takes
