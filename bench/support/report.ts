@@ -374,13 +374,9 @@ function peak({ scenarios }: Results): string {
   return table(['Million messages per second'], rows);
 }
 
-/**
- * Returns the workloads that were measured: the published run lacks any scenario that was added after it. `compared`
- * are the metrics that can be won or lost against Apache Kafka.
- */
+/** Returns each workload with its results. `compared` are the metrics that can be won or lost against Apache Kafka. */
 function workloadsOf(scenarios: Results['scenarios']) {
-  const measured = Object.entries(WORKLOADS).filter(([name]) => name in scenarios);
-  return measured.map(([name, [label, workload, ...metrics]]) => {
+  return Object.entries(WORKLOADS).map(([name, [label, workload, ...metrics]]) => {
     const scenario = scenarios[name]!;
     const compared = metrics.filter(
       (metric) => metric !== NEUTRAL && valuesOf(scenario, metric).every((values) => values.length > 0),

@@ -43,12 +43,7 @@ test('the chart shows the published results', () => {
 });
 
 test('the published results are one complete run', () => {
-  const results = published();
-  // This one run predates `peak-rate-2x2`. Any run that replaces it must have every scenario.
-  if (results.startedAt === '2027-01-03T01:14:52.864Z') {
-    results.scenarios['peak-rate-2x2'] = results.scenarios['peak-rate'];
-  }
-  expect(() => checkPublishable(results)).not.toThrow();
+  expect(() => checkPublishable(published())).not.toThrow();
 });
 
 test.each<[string, (results: Results) => unknown]>([
