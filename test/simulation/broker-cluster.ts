@@ -44,6 +44,8 @@ export class BrokerCluster extends World {
   protected readonly logger: Logger = silentLogger;
   /** The disk capacity of machines that boot from now on. Default: unlimited. */
   diskBytes: number | undefined;
+  /** The nodes that `restart` is shutting down. They may still respond to requests. */
+  readonly stopping = new Set<Node>();
   readonly #nodes = new Map<SimulatedMachine, Node>();
   #client: Cluster | undefined;
 
@@ -99,9 +101,11 @@ export class BrokerCluster extends World {
     if (this.#nodes.get(machine) !== node) return;
     this.tell(`${machine.name} stops`);
     this.#nodes.delete(machine);
+    this.stopping.add(node);
     broker.stop().then(
       () =>
         this.time.nextIteration(() => {
+          this.stopping.delete(node);
           machine.kill();
           this.startLater(machine);
         }),

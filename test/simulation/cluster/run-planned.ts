@@ -1,13 +1,15 @@
 /**
- * Simulates planned operations under clients that behave like Kafka's with default settings. Nothing is excused: a client
- * may see only retriable errors, no record is stored twice, and no committed offset goes back (ADR 0067).
+ * Simulates planned operations under clients that behave like Kafka's with default settings. A client may see only
+ * retriable errors, no record is stored twice, and no committed offset goes back, except on a deposed coordinator
+ * (ADR 0067).
  */
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../../src/client/cluster.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
-import { commitOffsets, committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
+import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
-import { BrokerCluster } from '../broker-cluster.ts';
+import { BrokerCluster, imageOf } from '../broker-cluster.ts';
 import { faultsOf, throwIfAny } from '../transactions/check-history.ts';
 import { Recorder } from '../transactions/recorder.ts';
 import { TransactionalProducer } from '../transactions/transactional-producer.ts';
@@ -21,10 +23,13 @@ const VARIANT: Variant = {
 };
 const ORDERS = [0, 1].map((partition) => ({ topic: 'orders', partition }));
 const COORDINATORS = ['__consumer_offsets', '__transaction_state'].map((topic) => ({ topic, partition: 0 }));
+const GROUP = 'readers';
 const OPERATION_COUNT = 4;
 const MAX_IN_FLIGHT = 5;
 const PAUSE_MS = 2000;
 const PREFERRED_ELECTION = 0;
+/** The last OffsetFetch version that takes a single group. */
+const SINGLE_GROUP_VERSION = 7;
 /** How long the clients retry, and how long an operation may take. This is Java's `delivery.timeout.ms`. */
 const TIMEOUT_MS = 120_000;
 const CLIENT_PROPERTIES = { 'default.api.timeout.ms': String(TIMEOUT_MS) };
@@ -218,12 +223,41 @@ async function commitAndFetch(workload: Workload): Promise<void> {
   const place = ORDERS[0]!;
 
   for (let offset = 0; !workload.isOver; offset++) {
-    await commitOffsets(client, 'readers', [{ ...place, offset }]);
+    await commitOffsets(client, GROUP, [{ ...place, offset }]);
+    const committedEpoch = Math.max(...coordinatorClaims(world).map(({ leaderEpoch }) => leaderEpoch));
+
     for (let left = world.count(1, 4); left > 0; left--) {
       await world.sleep(world.between([0, 400]));
-      const fetched = await committedOffsets(client, 'readers', [place], { isStable: false });
-      const found = fetched.get(partitionName(place))?.offset;
-      if (found !== offset) throw new Violation(`stale offset: ${offset} was committed, but ${found} was fetched`);
+      const { found, claim } = await fetchOffset(world, client, place);
+      // A coordinator that was replaced while it was paused serves its old state until it learns of that. So does
+      // Apache Kafka's (`compat-tests/faults/planned/FINDINGS.md`).
+      const isDeposed = claim !== undefined && claim.leaderEpoch < committedEpoch;
+      if (found === offset || isDeposed) continue;
+      throw new Violation(`stale offset: ${offset} was committed, but ${found} was fetched`);
     }
   }
+}
+
+/** Fetches the group's offset. `claim` is what the responding node believed when the request was sent. */
+function fetchOffset(world: BrokerCluster, client: Cluster, { topic: name, partition }: TopicPartition) {
+  return client.retrying(async () => {
+    const { nodeId } = await client.findCoordinator(GROUP);
+    const coordinator = await client.broker(nodeId);
+    const claim = coordinatorClaims(world).find(({ leader }) => leader === nodeId);
+
+    const body = { groupId: GROUP, topics: [{ name, partitionIndexes: [partition] }] };
+    const response = await coordinator.send(api.offsetFetch, body, { maxVersion: SINGLE_GROUP_VERSION });
+    throwIfFailed(response, 'OffsetFetch');
+    const fetched = response.topics[0]!.partitions[0]!;
+    throwIfFailed(fetched, 'OffsetFetch');
+    return { found: fetched.committedOffset, claim };
+  });
+}
+
+/** The state of the offsets partition on each node that believes it is the leader. */
+function coordinatorClaims(world: BrokerCluster) {
+  return [...world.nodes, ...world.stopping].flatMap((node) => {
+    const state = imageOf(node).topicsByName.get('__consumer_offsets')?.partitions.get(0);
+    return state?.leader === node.id ? [state] : [];
+  });
 }
