@@ -157,8 +157,9 @@ export function runReassignments(
     onCopying(0);
   };
   if (moves.length > 0) onCopying(0);
-  const onRemoved = asSteps(onEvent);
-  return executeReassignments(cluster, moves, { bytesPerSecond, signal, mayResize, onProgress, onCopying, onRemoved });
+  const onStep = asSteps(onEvent);
+  const listeners = { onProgress, onCopying, onRemoved: onStep, onOtherRate: onStep };
+  return executeReassignments(cluster, moves, { bytesPerSecond, signal, mayResize, ...listeners });
 }
 
 /** Returns a function that emits each line as a step of the operation. */

@@ -6,6 +6,7 @@ import { partitionName, type TopicPartition } from '../../protocol/topic-partiti
 import type { Cluster } from '../client/cluster.ts';
 import { unlessDeleted } from '../client/errors.ts';
 import { alterConfigs, type ConfigChange, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
+import { count } from '../common/text/wording.ts';
 import type { Move } from './balancer/layout.ts';
 import { listReassignments } from './replicas.ts';
 
@@ -24,17 +25,24 @@ type Copy = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>;
  * Adds the moving replicas to their topics' throttled replica lists, and sets the throttle rates on all live brokers.
  * @param bytesPerSecond each broker's maximum send rate and maximum receive rate for these moves
  * @param sparesOthers keep any rate that is already set on a broker
+ * @returns a line for the operator if another rate was kept
  */
 export async function throttleReassignments(
   cluster: Cluster,
   moves: readonly Copy[],
   bytesPerSecond: number,
   sparesOthers = false,
-): Promise<void> {
+): Promise<string | undefined> {
   const copying = moves.filter(isCopy);
-  if (copying.length === 0) return;
+  if (copying.length === 0) return undefined;
   const value = `${bytesPerSecond}`;
-  await changeRates(cluster, AlterConfigOp.SET, value, (own) => !sparesOthers || own === undefined);
+  let keptRate: string | null = null;
+  await changeRates(cluster, AlterConfigOp.SET, value, (own) => {
+    if (!sparesOthers || own === undefined) return true;
+    if (own !== value) keptRate = own;
+    return false;
+  });
+
   const topics = [...new Set(copying.map(({ topic }) => topic))];
   for (const name of [SOURCES, TARGETS]) {
     for (const [topic, before] of await topicConfigs(await cluster.any(), topics, name)) {
@@ -47,6 +55,18 @@ export async function throttleReassignments(
       await changeTopic(cluster, topic, [{ name, value: replicas.join(), configOperation: AlterConfigOp.APPEND }]);
     }
   }
+
+  if (keptRate === null) return undefined;
+  return `the existing throttle of ${count(Number(keptRate), 'byte')} per second applies; \`samsa cluster throttle set\` changes it`;
+}
+
+/** Whether a live broker has a throttled replica that catches up without a reassignment, as on a replaced disk. */
+export async function isRefilling(cluster: Cluster): Promise<boolean> {
+  const lagging = await catchingUp(cluster, []);
+  if (lagging.length === 0) return false;
+  const moving = new Set((await listReassignments(cluster)).map(partitionName));
+  const live = new Set((await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId));
+  return lagging.some((each) => live.has(each.broker) && !moving.has(partitionName(each)));
 }
 
 interface Removal {
@@ -116,8 +136,8 @@ function removalFrom(
   return [{ name, value: gone.join(), configOperation }];
 }
 
-/** The partitions with a throttled follower that is out of sync, other than the new replicas of `ended`. */
-async function catchingUp(cluster: Cluster, ended: readonly Copy[]): Promise<TopicPartition[]> {
+/** The throttled followers that are out of sync, other than the new replicas of `ended`. */
+async function catchingUp(cluster: Cluster, ended: readonly Copy[]): Promise<(TopicPartition & { broker: number })[]> {
   const added = new Set(ended.flatMap((move) => addedBy(move).map((id) => `${partitionName(move)}:${id}`)));
   const lagging = (await cluster.metadata(null)).topics.flatMap(({ name, partitions }) =>
     partitions.flatMap(({ partitionIndex: partition, replicaNodes, isrNodes }) =>

@@ -10,6 +10,7 @@ import { lastCopyCheck } from './last-copies.ts';
 import { electLeaders } from './partitions.ts';
 import {
   addedBy,
+  isRefilling,
   type OnRemoved,
   removeReassignmentThrottles,
   throttleReassignments,
@@ -49,6 +50,8 @@ export interface ReassignmentOptions {
   /** Called every few seconds with the bytes copied so far by ongoing reassignments. */
   readonly onCopying?: (copiedBytes: number) => void;
   readonly onRemoved?: OnRemoved;
+  /** Receives a line for the operator if another operation's rate applies instead of `bytesPerSecond`. */
+  readonly onOtherRate?: (text: string) => void;
 }
 
 /** A move that was skipped or cancelled. `why` gives the reason, as a sentence without a trailing period. */
@@ -82,9 +85,18 @@ export async function executeReassignments(
   moves: readonly Transfer[],
   options: ReassignmentOptions,
 ): Promise<void> {
-  const { bytesPerSecond, sparesOthers, mayResize, signal, onProgress, onRemoved } = options;
+  const { bytesPerSecond, sparesOthers, mayResize, signal, onProgress, onRemoved, onOtherRate } = options;
   const removal = { moves, bytesPerSecond: sparesOthers === true ? bytesPerSecond : undefined, onRemoved };
   const unthrottle = () => cluster.retrying(() => removeReassignmentThrottles(cluster, removal));
+
+  let reported: string | undefined;
+  const throttle = async (next: readonly Transfer[]): Promise<void> => {
+    // A broker has one rate for all its throttled replicas, so a new rate would also apply to a running replacement.
+    const keepsRate = sparesOthers === true || (await isRefilling(cluster));
+    const notice = await throttleReassignments(cluster, next, bytesPerSecond, keepsRate);
+    if (notice !== undefined && notice !== reported) onOtherRate?.(notice);
+    reported = notice ?? reported;
+  };
 
   const done: Transfer[] = [];
   const dropped: Dropped[] = [];
@@ -101,7 +113,7 @@ export async function executeReassignments(
       dropped.push(...outdated);
       batch = next.filter((move) => !outdated.some((each) => each.move === move));
 
-      await cluster.retrying(() => throttleReassignments(cluster, batch, bytesPerSecond, sparesOthers));
+      await cluster.retrying(() => throttle(batch));
       const targets = batch.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
       await cluster.retrying(() => alterReassignments(cluster, targets, mayResize));
 

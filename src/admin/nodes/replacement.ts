@@ -185,7 +185,8 @@ async function awaitReplicas(
   onEvent({ type: 'step', text: `node ${id} is copying ${count(all.length, 'replica')}` });
 
   try {
-    await cluster.retrying(() => throttleReassignments(cluster, all.map(copyOf), bytesPerSecond, true));
+    const notice = await cluster.retrying(() => throttleReassignments(cluster, all.map(copyOf), bytesPerSecond, true));
+    if (notice !== undefined) onEvent({ type: 'step', text: notice });
     for (let left = all; left.length > 0; ) {
       await sleep(cluster.ports.clock, POLL_MS, signal);
       left = await behind();

@@ -181,6 +181,17 @@ test('other commands keep the throttle of a running replacement, which removes i
     expect(await world.finish(listThrottles(world.client))).toEqual(throttles);
   }
 
+  const assignments = [{ partitionIndex: 0, brokerIds: [1] }];
+  const empty = { name: 'empty', numPartitions: -1, replicationFactor: -1, assignments };
+  await world.finish(world.client.any().then((link) => link.send(api.createTopics, { topics: [empty] })));
+  await world.run(INTERVAL_MS);
+  const move: Command = (client, options) =>
+    runManualReassignments(client, [{ topic: 'empty', partition: 0, replicas: [1, 2] }], options);
+  const events: RunEvent[] = [];
+  await run(world, move, { ...OPTIONS, onEvent: (event) => events.push(event) });
+  expect(await world.finish(listThrottles(world.client))).toEqual(throttles);
+  expect(events).toContainEqual({ type: 'step', text: expect.stringContaining('throttle of 10 bytes per second') });
+
   stopping.abort();
   expect(await world.finish(replacing)).toBe(stopping.signal.reason);
   await world.run(INTERVAL_MS);
