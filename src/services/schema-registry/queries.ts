@@ -53,8 +53,9 @@ export const LATEST = -1;
 export function parseVersion(text: string): number {
   if (text === 'latest' || text === '-1') return LATEST;
   if (/^\d{1,10}$/.test(text) && Number(text) > 0 && Number(text) < 2 ** 31) return Number(text);
-  const why = `'${abridged(text)}' is not a version; use latest, or a number from 1 to ${2 ** 31 - 1}`;
-  throw new RegistryError('INVALID_VERSION', why);
+  // confluent-kafka-python's tests match this sentence.
+  const problem = `The specified version '${abridged(text)}' is not a valid version id`;
+  throw new RegistryError('INVALID_VERSION', `${problem}; use latest, or a number from 1 to ${2 ** 31 - 1}`);
 }
 
 export function subjectNotFound(subject: string): RegistryError {

@@ -38,7 +38,8 @@ function only(supported: unknown): Check {
 function checkedLevel(value: unknown): string {
   const level = typeof value === 'string' ? value.toUpperCase() : '';
   if (LEVELS.includes(level)) return level;
-  const why = `${abridged(String(JSON.stringify(value)))} is not a compatibility level; use one of ${LEVELS.join(', ')}`;
+  // confluent-kafka-python's tests match "Invalid compatibility level".
+  const why = `Invalid compatibility level ${abridged(String(JSON.stringify(value)))}; use one of ${LEVELS.join(', ')}`;
   throw new RegistryError('INVALID_COMPATIBILITY_LEVEL', why);
 }
 

@@ -80,7 +80,7 @@ describe('subjects', () => {
     expect(await ask(route, body)).toEqual({ status, body: { error_code: errorCode, message: expect.any(String) } });
   });
 
-  test('error messages contain the words that Kafka UI, rpk, Redpanda Connect and setup scripts match', async () => {
+  test('error messages contain the words that Kafka UI, rpk, Redpanda Connect, scripts and tests match', async () => {
     const message = async (route: string, body?: unknown) => (await response(route, body)).message;
     for (const each of [V1, V2]) await register('a', each);
 
@@ -88,6 +88,8 @@ describe('subjects', () => {
       /^Schema being registered is incompatible with an earlier schema for subject "a".* details: \[\{errorType:/,
     );
     expect(await message('GET /subjects/b/versions')).toMatch(/Subject .* not found/);
+    expect(await message('GET /subjects/a/versions/x')).toMatch(/The specified version .*is not a valid version id/);
+    expect(await message('PUT /config', { compatibility: 'INVALID' })).toContain('Invalid compatibility level');
     expect(await message('GET /mode/a')).toContain('does not have subject-level mode configured');
     expect(await message('GET /config/a')).toContain('does not have subject-level compatibility configured');
 
