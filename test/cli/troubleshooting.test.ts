@@ -2,11 +2,14 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePort } from '../../compat-tests/harness/ports.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
 import { createFacade } from '../../src/broker/node/create-facade.ts';
+import { dumpLogFiles } from '../../src/cli/dump-log/dump-log.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { HttpServer } from '../../src/services/http/server/http-server.ts';
 import { startTestBroker } from '../support/test-broker.ts';
@@ -34,6 +37,50 @@ it('no check is green if the report of a broker fails', async () => {
     expect(stdout).not.toContain('replicas in sync');
     expect(code).toBe(1);
   }
+});
+
+it("the cluster is not green for a user who may not read the brokers' reports", async () => {
+  const { port } = await startTestBroker({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  });
+  const allow = (operations: string) =>
+    cli(port, `acl add --cluster --principal ANONYMOUS -o ${operations}`.split(' '));
+  await cli(port, ['topic', 'create', 'orders']);
+
+  await allow('describe,alter');
+  await expect.poll(async () => (await cli(port, ['cluster'])).code).toBe(1);
+  const { stdout } = await cli(port, ['cluster']);
+  expect(stdout).toContain('needs DescribeConfigs on the cluster');
+  expect(stdout).not.toContain('replicas in sync');
+
+  await allow('describe-configs');
+  await expect.poll(async () => (await cli(port, ['cluster'])).code).toBe(0);
+});
+
+it('a node serves its records again after its meta.properties has been written by hand', async () => {
+  const first = await startTestBroker();
+  await cli(first.port, ['produce', 'orders'], { stdin: 'first' });
+  const { clusterId } = JSON.parse((await cli(first.port, ['cluster', '--json'])).stdout);
+  await first.stop();
+  const path = join(first.directory, 'meta.properties');
+  rmSync(path);
+  await expect(startTestBroker({}, first.directory)).rejects.toThrow('Write meta.properties again');
+
+  const output = new PassThrough();
+  const dump = text(output);
+  const metadataLog = join(first.directory, '__cluster_metadata-0');
+  await dumpLogFiles([metadataLog], { clusterMetadataDecoder: true }, { stdout: output, stderr: output });
+  output.end();
+  const file = /```properties\n(version=1[^`]+)```/
+    .exec(guide)![1]!
+    .replace('NODE_ID', '1')
+    .replace('CLUSTER_ID', clusterId)
+    .replace('DIRECTORY_ID', /REGISTER_BROKER_RECORD.*"logDirs":\["(.+?)"/.exec(await dump)![1]!);
+  writeFileSync(path, file);
+
+  const { port } = await startTestBroker({}, first.directory);
+  expect((await cli(port, ['consume', 'orders', '-e'])).stdout).toBe('first\n');
 });
 
 it('the read in "Damaged files" repairs a batch at which a consumer is stuck', async () => {

@@ -44,7 +44,8 @@ function failedReportFindings(responses: readonly BrokerResponse<unknown>[]): Fi
     if (failure === undefined) return [];
     if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') {
       const text = "the brokers' own reports, such as those of lost records, were not checked";
-      return [{ status: 'warning', text, advice: 'Reading them needs DescribeConfigs on the cluster.' }];
+      const advice = 'Reading them needs DescribeConfigs on the cluster.';
+      return [{ status: 'warning', text, advice, cause: CAUSES.reportsDenied }];
     }
     const reason = failure instanceof Error ? failure.message : String(failure);
     return [
@@ -61,7 +62,7 @@ function failedReportFindings(responses: readonly BrokerResponse<unknown>[]): Fi
 /** Whether one of these brokers has not responded or its report has failed, so that nothing may be called healthy. */
 export function isAnyUnknown(findings: readonly Finding[], brokerIds: Iterable<number>): boolean {
   const causes = new Set(findings.map(({ cause }) => cause));
-  return [...brokerIds].some((id) => causes.has(CAUSES.unresponsive(id)));
+  return causes.has(CAUSES.reportsDenied) || [...brokerIds].some((id) => causes.has(CAUSES.unresponsive(id)));
 }
 
 /**

@@ -179,7 +179,7 @@ function refuseUnidentifiedLogs(
   if (unknown !== undefined) {
     throw new DirectoryError(
       `${unknown} has logs but no meta.properties, which identifies their cluster and node: restore that file. If they belong to this node, ` +
-        '`samsa format --ignore-formatted` writes a new one',
+        'run `samsa format --ignore-formatted` with its configuration to write a new one',
     );
   }
 }

@@ -40,8 +40,8 @@ export async function checkMetadataLog(
   if (holders.length === 1) {
     if (formatted.has(metadataLogDir)) return;
     throw new DirectoryError(
-      `${metadataLogDir} holds a metadata log but no meta.properties: restore that file from a backup. To start a new ` +
-        'cluster, use other, empty directories',
+      `${metadataLogDir} holds a metadata log but no meta.properties: restore that file from a backup, or write it ` +
+        'again (see "Write meta.properties again" in docs/guides/operating/troubleshooting.md). To start a new cluster, use other, empty directories',
     );
   }
 

@@ -2,6 +2,7 @@
 
 import { clusterHealth } from '../../../admin/health/cluster-health.ts';
 import { quorumOf } from '../../../admin/health/controllers.ts';
+import { isAnyUnknown } from '../../../admin/health/reported-findings.ts';
 import { isFailing } from '../../../admin/health/root-causes.ts';
 import { errorOf } from '../../../client/errors.ts';
 import { describeLogDirs as logDirsOf } from '../../../client/resources/log-dirs.ts';
@@ -33,7 +34,9 @@ export async function describeCluster({ cluster, output }: Pick<Session, 'cluste
     endpoint === null || state === 'down' ? [] : [{ broker: id, ...endpoint, rack }],
   );
   output.json({ clusterId, controllerId, brokers, nodes, findings: output.runnable(findings) });
-  const code = findings.some(isFailing) || all.some(({ state }) => state !== 'up') ? ExitCode.FAILED : ExitCode.OK;
+  const isHealthy = all.every(({ state }) => state === 'up') && !findings.some(isFailing);
+  // This command gates a rolling upgrade, so it also fails for a user who may not read the brokers' reports.
+  const code = isHealthy && !isAnyUnknown(findings, live) ? ExitCode.OK : ExitCode.FAILED;
   if (output.isJson) return code;
   output.line(`cluster ${output.style('bold', clusterId)}`);
   output.table(nodes, ['node', 'roles', 'address', 'rack', 'state', 'leads', 'replicas', 'version']);
