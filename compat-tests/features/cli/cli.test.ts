@@ -290,7 +290,7 @@ test('samsa doctor distinguishes TLS, SASL and controller listeners', async () =
     return out;
   };
   assert.match(await advice(ports.TLS), /requires TLS/);
-  assert.match(await advice(ports.TLS, 'security.protocol=SSL'), /self-signed: set ssl\.truststore\.location/);
+  assert.match(await advice(ports.TLS, 'security.protocol=SSL'), /is self-signed.*: set ssl\.truststore\.location/);
   assert.match(await advice(ports.SASL), /A listener with SASL closes the connection here/);
   assert.match(
     await advice(
