@@ -39,9 +39,13 @@ test('a redrive loses and duplicates nothing when a leader dies between an appen
   const replicatedBytes = () => statSync(join(own.data, `orders-${partition}`, '00000000000000000000.log')).size;
 
   const work = async (page: Page) => {
+    const retrying = page.getByText(/Retrying/).waitFor({ timeout: HANG_MS });
     let requests = 0;
     await page.route('**/produce', async (route) => {
-      if (++requests !== 2) return route.continue();
+      requests++;
+      // Hold the retry, because the page would otherwise report it for less time than Playwright needs to notice.
+      if (requests === 3) await retrying;
+      if (requests !== 2) return route.continue();
 
       // While one follower is paused, the leader appends and replicates the batch, but cannot acknowledge it.
       const bytesBefore = replicatedBytes();
@@ -55,7 +59,7 @@ test('a redrive loses and duplicates nothing when a leader dies between an appen
     await page.getByRole('button', { name: 'Send to a topic' }).click();
     await page.getByRole('combobox', { name: 'Topic', exact: true }).selectOption('orders');
     await page.getByRole('button', { name: 'Send 6,000 messages' }).click();
-    await page.getByText(/Retrying/).waitFor({ timeout: HANG_MS });
+    await retrying;
     await page.getByText('Sent 6,000 messages to orders', { exact: true }).waitFor({ timeout: HANG_MS });
   };
   await onPage(`${url}/#/topics/dead`, work, { permits: (fault) => /status of 50[034]/.test(fault) });
