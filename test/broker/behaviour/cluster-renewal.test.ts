@@ -107,7 +107,7 @@ test('bad renewals are refused with a warning, until a good one follows', { tags
   const validity = { notBefore: new Date(Date.now() + DAY_MS), notAfter: new Date(Date.now() + 2 * DAY_MS) };
   for (const [issued, trusted, reason] of [
     [ca.issue(NODE, undefined, { usage: 'serverAuth' }), ca, 'clientAuth'],
-    [nextCa.issue(NODE), ca, 'UNABLE_TO_VERIFY_LEAF_SIGNATURE'],
+    [nextCa.issue(NODE), ca, 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY'],
     [ca.issue(NODE, undefined, { validity }), ca, 'valid only from'],
     [nextCa.issue(NODE), nextCa, 'the current certificate'],
   ] as const) {
