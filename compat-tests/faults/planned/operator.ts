@@ -15,6 +15,14 @@ const KAFKA_GRACE_MS = 10_000;
 
 type Assignment = EntryOf<'AlterPartitionReassignments', 'topics'> & { name: string };
 
+/** What a client does during an election. */
+interface ElectionSteps {
+  /** Runs just before the follower pauses. */
+  before(): Promise<void>;
+  /** Runs as soon as the new leaders lead, without waiting for the follower. */
+  after(): Promise<void>;
+}
+
 interface Partition {
   readonly leaderId: number;
   readonly replicaNodes: number[];
@@ -53,7 +61,7 @@ export class Operator {
   }
 
   /** Gives every partition a new preferred leader, and elects it. */
-  async electPreferredLeaders(): Promise<void> {
+  async electPreferredLeaders(steps?: ElectionSteps): Promise<void> {
     const follower = await this.#follower(this.#nodes);
     const topics = await this.#assignments(({ leaderId, replicaNodes }) => {
       const preferred = replicaNodes.find((id) => id !== leaderId && id !== follower.id)!;
@@ -61,13 +69,15 @@ export class Operator {
     });
     await this.#reassign(topics);
 
+    await steps?.before();
     await this.#whilePaused(follower, async () => {
       const response = await this.#request('ElectLeaders', 2, { topicPartitions: null, timeoutMs: HANG_MS });
       expectSuccess([response, ...response.replicaElectionResults.flatMap(({ partitionResult }) => partitionResult)]);
+      await until('the preferred leaders to lead', async () =>
+        (await this.#partitions()).every(({ leaderId, replicaNodes }) => leaderId === replicaNodes[0]),
+      );
+      await steps?.after();
     });
-    await until('the preferred leaders to lead', async () =>
-      (await this.#partitions()).every(({ leaderId, replicaNodes }) => leaderId === replicaNodes[0]),
-    );
     await this.awaitInSync();
   }
 

@@ -1,7 +1,7 @@
 /**
  * Runs planned operations under clients with default settings, and excuses nothing: a scenario fails on any anomaly in
  * the history, on a non-retriable error, on an offset that goes back, and on a client that does not resume.
- * See FINDINGS.md.
+ * One scenario has a producer with a long `linger.ms` instead, to stage a race. See FINDINGS.md.
  *
  *   --against KIND   `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
  *   --rounds N       how often a scenario repeats its operation (10)
@@ -22,6 +22,7 @@ import { isShort, scenarioCluster, suiteOptions } from '../../harness/suite.ts';
 import { eventually, timed } from '../../harness/wait.ts';
 import { summarize } from '../nemesis/history.ts';
 import { DefaultClients, RESUME_TIMEOUT_MS } from './clients.ts';
+import { LingeringProducer } from './lingering.ts';
 import { expectSuccess, Operator, REPLICAS } from './operator.ts';
 
 const TOPICS = ['records', 'transactions'];
@@ -59,6 +60,32 @@ if (isShort) {
     test(`clients do not notice ${operation} while a follower pauses`, () => run({ pausesFollower: true }, rounds));
   }
 }
+
+// This cluster is otherwise idle. With any other traffic, the followers would learn each high watermark at once.
+test('a transaction survives a move of its coordinator while a follower pauses', async () => {
+  const cluster = await scenarioCluster(kindsOf(options.against, REPLICAS), { settings: BROKER_SETTINGS });
+  const operator = new Operator(cluster, true);
+  await operator.createTopics(['transactions'], PARTITIONS);
+  const producer = new LingeringProducer(cluster, 'transactions', PARTITIONS);
+  onTestFinished(() => producer.kill());
+
+  // The first transaction creates `__transaction_state`.
+  await producer.begin('first');
+  await producer.commit();
+  await operator.awaitInSync();
+
+  const values = Array.from({ length: isShort ? 2 : Number(options.rounds) }, (_, round) => `round-${round}`);
+  for (const value of values) {
+    await operator.electPreferredLeaders({ before: () => producer.begin(value), after: () => producer.commit() });
+  }
+
+  for (const { messages } of await readAll(cluster, 'transactions')) {
+    assert.deepEqual(
+      messages.map(({ value }) => value),
+      ['first', ...values],
+    );
+  }
+});
 
 /** Runs the operations on a new cluster. The same clients work through all of them. */
 async function run({ pausesFollower }: { pausesFollower: boolean }, operations: Operation[]): Promise<void> {
