@@ -321,8 +321,8 @@ describe('long-lived connections', () => {
     expect((await stream.messages(1)).values).toEqual(['x']);
     await alterScramUser(http, 'carol', null);
     let last = await stream.next();
-    while (last?.event === undefined) last = await stream.next();
-    expect([last.event, JSON.parse(last.data!).error]).toEqual(['error', 'SASL_AUTHENTICATION_FAILED']);
+    while (last !== undefined && last.event !== 'error') last = await stream.next();
+    expect([last?.event, JSON.parse(last!.data!).error]).toEqual(['error', 'SASL_AUTHENTICATION_FAILED']);
     expect(await stream.next()).toBeUndefined();
     expect((await EventReader.open(`http://${hers}/stream`)).response.statusCode).toBe(401);
   });

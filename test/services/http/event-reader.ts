@@ -50,7 +50,7 @@ export class EventReader {
       const event = await this.next();
       if (event === undefined) throw new Error(`the stream ended after ${values.length} messages`);
       id = event.id ?? id;
-      if (event.data !== undefined) values.push(JSON.parse(event.data).value);
+      if (event.data) values.push(JSON.parse(event.data).value);
     }
     return { values, id };
   }

@@ -37,7 +37,7 @@ test('every broker of a cluster serves all topics over HTTP', { tags: 'long' }, 
     const streamed: string[] = [];
     while (streamed.length < written.length) {
       const data = (await events.next())?.data;
-      if (data !== undefined) streamed.push(JSON.parse(data).value);
+      if (data) streamed.push(JSON.parse(data).value);
     }
     expect(streamed.sort()).toEqual([...written].sort());
     for (const group of ['readers', 'writers', 'others', 'more']) {

@@ -45,7 +45,7 @@ describe('server-sent events', () => {
     await call('POST', '/produce', { topic: 't', records });
     const byKey = await EventReader.open(`${url}/topics/t/stream?offset=earliest&key=a`);
     expect((await byKey.messages(2)).values.sort()).toEqual(['a0', 'a1']);
-    expect(await byKey.next()).toEqual({ '': 'nothing new', id: '0:2,1:2' });
+    expect(await byKey.next()).toEqual({ event: 'position', id: '0:2,1:2', data: '' });
     const byPartition = await EventReader.open(`${url}/topics/t/stream?offset=earliest&partition=1`);
     expect(await byPartition.messages(2)).toEqual({ values: ['a1', 'b1'], id: '1:2' });
   });
@@ -75,7 +75,20 @@ describe('server-sent events', () => {
     await call('POST', '/topics', { name: 't', partitions: 2 });
     await call('POST', '/produce', { topic: 't', value: 'before', partition: 1 });
     const reader = await EventReader.open(`${url}/topics/t/stream`);
-    expect(await reader.next()).toEqual({ '': 'nothing new', id: '0:0,1:1' });
+    expect(await reader.next()).toEqual({ event: 'position', id: '0:0,1:1', data: '' });
+  });
+
+  test('resume without a gap in a client that, like Firefox, remembers only the IDs of events with a data field', async () => {
+    const { call, url } = await startHttp();
+    await call('POST', '/produce', { topic: 't', value: 'before' });
+    const first = await EventReader.open(`${url}/topics/t/stream`);
+    const event = await first.next();
+    first.close();
+    await call('POST', '/produce', { topic: 't', value: 'while disconnected' });
+
+    const second = await EventReader.open(`${url}/topics/t/stream`, event?.data === undefined ? undefined : event.id);
+    await call('POST', '/produce', { topic: 't', value: 'after' });
+    expect((await second.messages(1)).values).toEqual(['while disconnected']);
   });
 
   test('include newly added partitions, and end with an error if the topic has more than 512 partitions', {

@@ -135,7 +135,7 @@ describe('HTTP consumers', () => {
 
     const events = await EventReader.open(`${url}/topics/bills/stream?offset=earliest`);
     let event = await events.next();
-    while (event?.data === undefined) event = await events.next();
+    while (!event?.data) event = await events.next();
     expect(JSON.parse(event.data)).toMatchObject({ value: 'committed' });
 
     for (const query of ['offset=earliest', 'offset=earliest&group=readers']) {

@@ -77,8 +77,8 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'streamTopic',
         summary: 'The messages of a topic as server-sent events',
         description:
-          'The data of each event is a message, and the event ID contains the next offsets to read. Send that ID as Last-Event-ID to resume after the event. While there are no messages, ' +
-          'a comment is sent every `http.stream.heartbeat.ms`. If the stream fails, it sends an `error` event with problem details, and ends.',
+          'The data of each unnamed event is a message, and the event ID contains the next offsets to read. Send that ID as Last-Event-ID to resume after the event. While there are no messages, ' +
+          'a `position` event with an ID and empty data is sent at the start and every `http.stream.heartbeat.ms`. If the stream fails, it sends an `error` event with problem details, and ends.',
         params: topicParams,
         querystring,
         response: {
@@ -215,9 +215,9 @@ class Events {
       text = '';
     }
     for (const [partition, offset] of offsets) this.#position.set(partition, offset);
-    // If there are no messages, send an event without data. Browsers do not dispatch such an event, but they still
-    // remember its ID.
-    if (isEmpty) yield `: nothing new\nid: ${formatOffsets(this.#position)}\n\n`;
+    // Firefox forgets the ID of an event that has no data field, so the field is present but empty. The event's name
+    // keeps it from `onmessage`.
+    if (isEmpty) yield `event: position\nid: ${formatOffsets(this.#position)}\ndata:\n\n`;
     else if (text !== '') yield text;
   }
 }
