@@ -42,6 +42,9 @@ export async function startIdentityProvider(tls?: ServerOptions) {
     url: '',
     keys: [signingKey('first')],
     isDown: false,
+    /** If set, requests get no response, and are counted in `hungRequests` while they are open. */
+    hangs: false,
+    hungRequests: 0,
     keyReads: 0,
     /** The form bodies of the requests that `/token` has received. */
     forms: [] as Record<string, string>[],
@@ -74,6 +77,10 @@ export async function startIdentityProvider(tls?: ServerOptions) {
       : [401, { error: 'invalid_client' }];
   };
   const listener: RequestListener = async (request, response) => {
+    if (provider.hangs) {
+      provider.hungRequests++;
+      return void response.on('close', () => provider.hungRequests--);
+    }
     const [path, location] = request.url!.split('?');
     if (path === '/redirect') return void response.writeHead(307, { location }).end();
     if (path === '/keys' && !/\*\/\*|application\/jwk-set\+json/.test(request.headers.accept ?? '*/*')) {

@@ -49,16 +49,24 @@ export interface SaslListenersOptions extends Omit<SaslListenerOptions, 'name' |
   readonly listeners: readonly ListenerConfig[];
   dispatcherOf(listener: string): SaslListenerOptions['dispatcher'];
   readonly credentials: MetadataCredentialsOptions;
+  readonly stopping: AbortSignal;
 }
 
 export function saslListeners({
   listeners,
   dispatcherOf,
   credentials,
+  stopping,
   ...shared
 }: SaslListenersOptions): ReadonlyMap<string, SaslListener> {
   const { clock, logger } = shared;
-  const ports = { credentials: new MetadataCredentials(credentials), random: credentials.random, clock, logger };
+  const ports = {
+    credentials: new MetadataCredentials(credentials),
+    random: credentials.random,
+    clock,
+    logger,
+    stopping,
+  };
   const withSasl = new Map<string, SaslListener>();
   for (const { name, sasl } of listeners) {
     if (sasl === undefined) continue;

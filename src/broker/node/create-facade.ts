@@ -26,10 +26,10 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     problems: () => node.problems(),
     whyNotReady: () => node.whyNotReady(),
     httpAuthentication: (settings = node.settings) => authenticationOf(settings),
-    httpLogins({ mechanisms }, { clock, logger }) {
+    httpLogins({ mechanisms }, ports) {
       const { random } = node.credentials;
       const credentials = new MetadataCredentials(node.credentials);
-      return httpLogins(mechanisms, { credentials, clock, random, logger });
+      return httpLogins(mechanisms, { ...ports, credentials, random });
     },
     authorize(route, requester, operation, resourceType, name) {
       const decision = node.authorizer?.decide(requester, operation, resourceType, name);

@@ -67,7 +67,10 @@ export interface NodeFacade {
   /** What HTTP clients must present under `settings`, by default the current ones. Null if they need nothing. */
   httpAuthentication(settings?: Settings): HttpAuthentication | null;
   /** Returns one authenticator for each HTTP authentication scheme. */
-  httpLogins(required: HttpAuthentication, ports: { readonly clock: Clock; readonly logger: Logger }): HttpLogins[];
+  httpLogins(
+    required: HttpAuthentication,
+    ports: { readonly clock: Clock; readonly logger: Logger; readonly stopping: AbortSignal },
+  ): HttpLogins[];
   /**
    * Checks whether the ACLs allow an operation. If they do not, the denial is written to the audit log together with
    * `route`, for example `GET /metrics`.

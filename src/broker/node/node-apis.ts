@@ -48,6 +48,8 @@ export interface ApisParts {
   readonly tls: ListenersTls | null;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
+  /** Aborted when the node stops. */
+  readonly stopping: AbortSignal;
 }
 
 /** Neither ACLs nor quotas apply to a node's requests to itself, and they are not audited. */
@@ -81,13 +83,13 @@ const SERVED_WHILE_NEW: ReadonlySet<number | undefined> = new Set(
 /** The APIs served to other new controllers while this one belongs to no cluster. */
 export async function newControllerApis(
   node: BeforeMetadata,
-  { stats, tls, random }: Pick<ApisParts, 'stats' | 'tls'> & { readonly random: Random },
+  { stats, tls, random, stopping }: Omit<ApisParts, 'credentials'> & { readonly random: Random },
   self: QuorumDescription,
   clusterId: string,
 ): Promise<EarlyHandler> {
   const context = newControllerContext(node, self, { clusterId, servedApis: servedApis(controllerHandlers) });
   const credentials = { image: context.image, random, tokenSecret: null };
-  const parts = { stats, tls, credentials };
+  const parts = { stats, tls, credentials, stopping };
   const handlers = controllerHandlers.filter(({ request }) => SERVED_WHILE_NEW.has(request.apiKey!));
   const dispatcher = new Dispatcher(handlers, context, stats, principalOf(parts));
   const { serve } = await withAuthentication(node, parts, { dispatcher, ofBroker: dispatcher }, 'controller');
@@ -142,7 +144,7 @@ function principalOf({ tls }: ApisParts): PrincipalOf {
 
 async function withAuthentication(
   { config, loggers, clock }: BeforeMetadata,
-  { credentials }: ApisParts,
+  { credentials, stopping }: ApisParts,
   {
     dispatcher,
     ofBroker,
@@ -153,6 +155,7 @@ async function withAuthentication(
   const saslListeners = await openSaslListeners({
     clock,
     credentials,
+    stopping,
     dispatcherOf: () => dispatcher,
     listeners: config.listeners.filter(({ name }) => ofControllers.has(name) === (kind === 'controller')),
     failureDelayMs: config.connectionFailedAuthenticationDelayMs,

@@ -119,6 +119,8 @@ export interface OpenNode {
   readonly loopWatch: LoopWatch;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
+  /** Aborted when the node stops. */
+  readonly stopping: AbortSignal;
   /** The unusable log directories, each with its error. */
   readonly failedDirs: ReadonlyMap<string, Error>;
   readonly authorizer: (image: () => MetadataImage) => Authorizer | null;
@@ -133,6 +135,7 @@ interface Services {
   readonly certificates: CertificateExpiry;
   readonly stats: RequestStats;
   readonly loopWatch: LoopWatch;
+  readonly stopping: AbortSignal;
   /** The map behind `ports.diskSpaces`. It is empty until `openDirectories` fills it. */
   readonly diskSpaces: Map<string, DiskSpace>;
 }
@@ -163,7 +166,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
   const hasPeers = (): boolean => !isLoaded || nodeIdsOf(metadata).some((id) => id !== config.nodeId);
 
   const services = createServices(options, hasPeers, running);
-  const { ports, stats, loopWatch, startedMs } = services;
+  const { ports, stats, loopWatch, startedMs, stopping } = services;
   const { view, random } = ports;
 
   // Enable TLS reloads before waiting for the quorum, which a node cannot join with an expired certificate.
@@ -190,7 +193,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
   // Serve the controller APIs before waiting for the metadata, because electing a leader may need this node's vote.
   const { parts, authorizer } = createHandlerParts(services, quotas, metadata, () => isLoaded);
   const credentials = { image: () => metadata.image(), random, tokenSecret: config.delegationTokenSecretKey };
-  const controllers = await controllerApis(parts, { stats, tls, credentials });
+  const controllers = await controllerApis(parts, { stats, tls, credentials, stopping });
   serveControllerApis(parts, server, controllers, running);
 
   // Dynamic configs, quotas and ACLs apply only once the metadata has caught up, because earlier images may be stale.
@@ -219,6 +222,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
     stats,
     loopWatch,
     credentials,
+    stopping,
     startedMs,
     authorizer,
     failedDirs: directories.failed,
@@ -270,6 +274,9 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   running.add('event loop monitor', () => loopWatch.close());
   const timeBudget = new TimeBudget(clock, (nowMs) => loopWatch.beginSlice(nowMs));
 
+  const stopping = new AbortController();
+  running.add('refresh of OAuth keys', () => stopping.abort());
+
   const diskSpaces = new Map<string, DiskSpace>();
   const expiryClock = new ExpiryClock({
     clock,
@@ -305,7 +312,7 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
     },
   };
 
-  return { startedMs, ports, certificates, stats, loopWatch, diskSpaces };
+  return { startedMs, ports, certificates, stats, loopWatch, diskSpaces, stopping: stopping.signal };
 }
 
 /** The platform implementations that the caller supplied, with defaults for the rest. */
@@ -462,7 +469,7 @@ async function openDirectories(
 
 /** Opens the metadata log. While a new controller has no cluster, it serves only the APIs needed to bootstrap one. */
 function joinQuorum(
-  { ports, stats }: Services,
+  { ports, stats, stopping }: Services,
   { tls, controllerDispatcher }: Server,
   directories: Directories,
   boundListeners: readonly BoundListener[],
@@ -474,7 +481,8 @@ function joinQuorum(
   return openMetadata(ports, directories, boundListeners, {
     signal,
     startServing: async (self, clusterId) => {
-      controllerDispatcher.early = await newControllerApis(beforeMetadata, { stats, tls, random }, self, clusterId);
+      const parts = { stats, tls, random, stopping };
+      controllerDispatcher.early = await newControllerApis(beforeMetadata, parts, self, clusterId);
       return () => {
         controllerDispatcher.early = undefined;
       };

@@ -7,7 +7,7 @@ import { generateKeyPairSync, verify } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import type { ServerOptions } from 'node:https';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { tokenCheck } from '../../../src/broker/security/sasl/oauth/tokens.ts';
@@ -15,7 +15,7 @@ import { TokenLogins } from '../../../src/broker/security/sasl/token-logins.ts';
 import { BrokerConnection } from '../../../src/client/connection/broker-connection.ts';
 import { clientConfig } from '../../../src/client/connection/client-config.ts';
 import { AdjustableClock } from '../../../src/common/platform/adjustable-clock.ts';
-import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { readUrl } from '../../../src/common/platform/network/web.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
@@ -31,6 +31,7 @@ import {
   signingKey,
   startIdentityProvider,
 } from '../../support/identity-provider.ts';
+import { startProxy } from '../../support/proxy-server.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { startTestBroker, type TestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
@@ -72,6 +73,12 @@ async function open(port: number, properties: Record<string, string>, clock = ne
 
 const load = (settings: Record<string, string>) =>
   loadBrokerConfig({ set: Object.entries(settings).map((pair) => pair.join('=')) });
+
+function portsOn(clock: Clock) {
+  const stopping = new AbortController();
+  onTestFinished(() => stopping.abort());
+  return { clock, logger: silentLogger, stopping: stopping.signal };
+}
 
 describe('an OAUTHBEARER listener', () => {
   it('keeps a client authenticated until its token expires, and serves a request that is pipelined right after the token', async () => {
@@ -166,7 +173,7 @@ it.each([
 ])('a token %s is rejected, and the error explains why', async (what, reason) => {
   const { settings, key } = await withProvider();
   const { oauth } = load(settings).config.listeners[0]!.sasl!.mechanisms[0]!;
-  const check = tokenCheck(oauth!, new SimulatedClock(Date.now()), silentLogger);
+  const check = tokenCheck(oauth!, portsOn(new SimulatedClock(Date.now())));
   await expect(check(invalidTokens(key)[what]!)).rejects.toThrow(reason);
 });
 
@@ -175,7 +182,7 @@ it("the identity provider's keys are refreshed periodically and when a token use
   const clock = new SimulatedClock(Date.now());
   const { config, warnings } = load({ ...settings, 'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000' });
   expect(warnings).toEqual([]);
-  const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, clock, silentLogger);
+  const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, portsOn(clock));
   const isValid = (token: string) => check(token).then(Boolean, () => false);
   const next = signingKey('next');
   expect(await isValid(signedToken(key))).toBe(true);
@@ -189,10 +196,69 @@ it("the identity provider's keys are refreshed periodically and when a token use
   provider.keys = [next];
   provider.isDown = true;
   await clock.advance(60_000);
-  expect(await isValid(signedToken(key))).toBe(true);
+  // A token with an unknown key waits for the refresh that is in progress.
+  const unknown = signedToken(signingKey('unknown'));
+  expect([await isValid(unknown), await isValid(signedToken(key))]).toEqual([false, true]);
   provider.isDown = false;
   await clock.advance(10_000);
-  expect([await isValid(signedToken(key)), provider.keyReads]).toEqual([false, 3]);
+  await expect.poll(() => provider.keyReads).toBe(3);
+  expect([await isValid(unknown), await isValid(signedToken(key)), provider.keyReads]).toEqual([false, false, 3]);
+});
+
+it('a provider that hangs during a refresh delays no authentication, and stopping cancels the refresh', async () => {
+  const { settings, provider, key } = await withProvider();
+  const clock = new SimulatedClock(Date.now());
+  const { config } = load({ ...settings, 'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000' });
+  const stopping = new AbortController();
+  const ports = { clock, logger: silentLogger, stopping: stopping.signal };
+  const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, ports);
+  await check(signedToken(key));
+  // The request never times out, so an authentication that waited for it would never end.
+  const timeout = vi.spyOn(AbortSignal, 'timeout').mockReturnValue(new AbortController().signal);
+  onTestFinished(() => timeout.mockRestore());
+
+  provider.hangs = true;
+  await clock.advance(60_000);
+  await expect.poll(() => provider.hungRequests).toBe(1);
+  expect(await check(signedToken(key))).toMatchObject({ principal: { name: 'alice' } });
+
+  stopping.abort();
+  await expect.poll(() => provider.hungRequests).toBe(0);
+});
+
+describe('with proxy variables', () => {
+  const ca = authority();
+  const tls = { ca: ca.cert, verifiesHostName: true };
+
+  it.each([
+    ['HTTP_PROXY', undefined, ['GET', 'POST']],
+    ['HTTPS_PROXY', ca.issue({ CN: 'provider' }), ['CONNECT', 'CONNECT']],
+  ])('keys and tokens are fetched through %s, unless NO_PROXY lists the host', async (name, certificate, methods) => {
+    const { provider } = await withProvider(certificate);
+    const proxy = await startProxy(name);
+    const request = { timeoutMs: NEVER_MS, tls: certificate && tls };
+    const form = new URLSearchParams({ assertion: 'a' });
+    expect(await readUrl(`${provider.url}/keys`, request)).toContain('"kid":"first"');
+    expect(await readUrl(`${provider.url}/token`, { ...request, form })).toContain('access_token');
+    vi.stubEnv('NO_PROXY', 'localhost,127.0.0.1');
+    await readUrl(`${provider.url}/keys`, request);
+    expect(proxy.methods).toEqual(methods);
+  });
+
+  it("the provider's certificate is still verified", async () => {
+    const { provider } = await withProvider(ca.issue({ CN: 'provider' }, ['other']));
+    await startProxy('HTTPS_PROXY');
+    await expect(readUrl(`${provider.url}/keys`, { timeoutMs: NEVER_MS, tls })).rejects.toThrow('altnames');
+  });
+
+  it.each([
+    ['refuses', NEVER_MS, /the proxy 127\.0\.0\.1:\d+ refused .* status 407.* NO_PROXY$/],
+    ['hangs', 50, /cannot be read: .*timeout/],
+  ] as const)('a proxy that %s fails the request', async (behaviour, timeoutMs, message) => {
+    const { provider } = await withProvider(ca.issue({ CN: 'provider' }));
+    await startProxy('HTTPS_PROXY', behaviour);
+    await expect(readUrl(`${provider.url}/keys`, { timeoutMs, tls })).rejects.toThrow(message);
+  });
 });
 
 // The expected results are those of jose4j 0.9.6, with which Apache Kafka selects the key.
@@ -206,7 +272,7 @@ it.each([
   const { settings, provider, key } = await withProvider();
   provider.keys = [{ ...key, operations }];
   const { oauth } = load(settings).config.listeners[0]!.sasl!.mechanisms[0]!;
-  const check = tokenCheck(oauth!, new SimulatedClock(Date.now()), silentLogger);
+  const check = tokenCheck(oauth!, portsOn(new SimulatedClock(Date.now())));
   expect(await check(signedToken(key)).then(Boolean, () => false)).toBe(isAccepted);
 });
 
@@ -250,7 +316,7 @@ describe('an identity provider with a private certificate authority', () => {
   ])('%s', async (_, tls, options, isAccepted) => {
     const { settings, key } = await withProvider(tls);
     const { config } = load({ ...settings, [JAAS]: `${MODULE} ${options};` });
-    const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, new SystemClock(), silentLogger);
+    const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, portsOn(new SystemClock()));
     expect(await check(signedToken(key)).then(Boolean, () => false)).toBe(isAccepted);
   });
 

@@ -23,6 +23,8 @@ export interface MechanismPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Aborted when the listener stops. */
+  readonly stopping: AbortSignal;
 }
 
 interface Mechanism {
@@ -106,10 +108,10 @@ function scram(name: ScramMechanismName): Mechanism {
 }
 
 /** Creates the function that validates OAuth tokens. The JWT library is not loaded until the first token arrives. */
-function tokenCheck({ oauth }: SaslMechanismConfig, { clock, logger }: MechanismPorts): TokenCheck {
+function tokenCheck({ oauth }: SaslMechanismConfig, ports: MechanismPorts): TokenCheck {
   let loaded: Promise<TokenCheck> | undefined;
   return async (token) => {
-    loaded ??= import('./oauth/tokens.ts').then((tokens) => tokens.tokenCheck(oauth!, clock, logger));
+    loaded ??= import('./oauth/tokens.ts').then((tokens) => tokens.tokenCheck(oauth!, ports));
     return (await loaded)(token);
   };
 }

@@ -77,6 +77,25 @@ export function proxyFor(url: URL): URL | undefined {
 }
 
 /**
+ * The options of a request to `proxy` that asks it to forward a plain HTTP request. Such requests are not tunnelled,
+ * because proxies usually allow tunnels only to port 443.
+ */
+export function forwardedThrough(proxy: URL, url: URL, headers: HttpHeaders | undefined): https.RequestOptions {
+  const forwarded: HttpHeaders = { host: url.host, ...headers };
+  if (proxy.username !== '') {
+    const user = Buffer.from(decodeURIComponent(`${proxy.username}:${proxy.password}`));
+    forwarded['proxy-authorization'] = `Basic ${user.toString('base64')}`;
+  }
+  return { headers: forwarded, path: url.origin + url.pathname + url.search };
+}
+
+/** Throws a `ProxyRefusal` if `error` is hpagent's report of the proxy's response to CONNECT. */
+export function throwIfTunnelRefused(url: URL, error: unknown): void {
+  const [, status] = /Bad response: (\d+)$/.exec(String(error)) ?? [];
+  if (status !== undefined) throw new ProxyRefusal(url, Number(status));
+}
+
+/**
  * An HTTP client for large bodies over keep-alive connections. It honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`.
  */
 export class HttpClient {
@@ -103,9 +122,7 @@ export class HttpClient {
         return await this.#exchange(outgoing, request);
       } catch (error) {
         outgoing.destroy();
-        // This is how hpagent reports the proxy's response to CONNECT.
-        const [, status] = /Bad response: (\d+)$/.exec(String(error)) ?? [];
-        if (status !== undefined) throw new ProxyRefusal(request.url, Number(status));
+        throwIfTunnelRefused(request.url, error);
         const wasClosed = error instanceof HttpFailure && ['ECONNRESET', 'EPIPE'].includes(codeOf(error.cause) ?? '');
         if (!wasClosed || !outgoing.reusedSocket || attempt > 1) throw error;
       }
@@ -129,14 +146,7 @@ export class HttpClient {
       this.#tunnel ??= new HttpsProxyAgent({ proxy, keepAlive: true, timeout: IDLE_MS });
       return https.request(url, { method, headers, agent: this.#tunnel });
     }
-    // Send plain HTTP requests to the proxy for forwarding instead of through a tunnel, because proxies usually allow
-    // tunnels only to port 443.
-    const forwarded: HttpHeaders = { host: url.host, ...headers };
-    if (proxy.username !== '') {
-      const user = Buffer.from(decodeURIComponent(`${proxy.username}:${proxy.password}`));
-      forwarded['proxy-authorization'] = `Basic ${user.toString('base64')}`;
-    }
-    return direct(new URL(proxy.origin), { method, headers: forwarded, path: url.href });
+    return direct(new URL(proxy.origin), { method, ...forwardedThrough(proxy, url, headers) });
   }
 
   #exchange(

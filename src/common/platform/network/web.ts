@@ -1,6 +1,7 @@
 /** Fetches small documents from configured URLs, such as an identity provider's keys and tokens. */
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
+import type { RequestOptions } from 'node:https';
 import { fileURLToPath, urlToHttpOptions } from 'node:url';
 import { codeOf } from '../failure.ts';
 import type { ClientTls } from './network.ts';
@@ -14,8 +15,10 @@ export interface WebRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** TLS settings for `https:` URLs. By default, Node's certificate authorities are trusted. */
   readonly tls?: ClientTls | undefined;
+  readonly signal?: AbortSignal;
 }
 
+const USER_AGENT = 'samsa';
 const MAX_BYTES = 1024 * 1024;
 /** The number of characters from a failed GET's response body that are included in the error message. */
 const SHOWN_CHARS = 200;
@@ -29,7 +32,8 @@ const MAX_REDIRECTS = 20;
 
 /**
  * Reads the text at a `file:`, `http:` or `https:` URL. Rejects with a message that names the URL. A GET follows
- * same-protocol redirects, as in Java. A POST carries credentials and follows no redirects.
+ * same-protocol redirects, as in Java. A POST carries credentials and follows no redirects. The proxy variables,
+ * such as `HTTPS_PROXY` and `NO_PROXY`, are honoured.
  */
 export async function readUrl(url: string, request: WebRequest): Promise<string> {
   try {
@@ -46,8 +50,11 @@ export async function readUrl(url: string, request: WebRequest): Promise<string>
 }
 
 async function download(firstUrl: URL, request: WebRequest): Promise<string> {
-  const signal = AbortSignal.timeout(request.timeoutMs);
+  const timeout = AbortSignal.timeout(request.timeoutMs);
+  const signal = request.signal === undefined ? timeout : AbortSignal.any([timeout, request.signal]);
   for (let url = firstUrl, redirects = 0; ; redirects++) {
+    // Also keeps `timeout` referenced: Node 20 garbage-collects a timeout signal that only `AbortSignal.any` holds.
+    timeout.throwIfAborted();
     const response = await send(url, request, signal);
     const { statusCode: status = 0, headers } = response;
     const text = await textOf(response);
@@ -63,19 +70,40 @@ async function download(firstUrl: URL, request: WebRequest): Promise<string> {
 }
 
 async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortSignal): Promise<IncomingMessage> {
-  const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
+  const { forwardedThrough, proxyFor, throwIfTunnelRefused } = await import('./http-client.ts');
   const target = urlToHttpOptions(url);
   const contentType = form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' };
   const options = {
     ...(tls === undefined ? {} : tlsOptions(target.hostname ?? '', Number(target.port ?? 443), tls)),
     method: form === undefined ? 'GET' : 'POST',
     // Some providers reject requests without a user agent.
-    headers: { accept: '*/*', 'user-agent': 'samsa', ...contentType, ...headers },
+    headers: { accept: '*/*', 'user-agent': USER_AGENT, ...contentType, ...headers },
     // Disable keep-alive: requests are rare, and an idle connection would outlive the broker.
     agent: false,
     signal,
   };
-  return new Promise((resolve, reject) => request(url, options, resolve).on('error', reject).end(form?.toString()));
+  const body = form?.toString();
+
+  const proxy = proxyFor(url);
+  if (proxy === undefined) return exchange(url, options, body);
+  if (url.protocol === 'http:') {
+    const forwarded = { ...options, auth: target.auth, ...forwardedThrough(proxy, url, options.headers) };
+    return exchange(new URL(proxy.origin), forwarded, body);
+  }
+
+  const { HttpsProxyAgent } = await import('hpagent');
+  // The request for the tunnel needs the signal too, or a proxy that never responds would outlast the timeout.
+  const proxyRequestOptions = { headers: { 'user-agent': USER_AGENT }, signal };
+  const agent = new HttpsProxyAgent({ proxy, proxyRequestOptions });
+  return exchange(url, { ...options, agent }, body).catch((error: unknown) => {
+    throwIfTunnelRefused(url, error);
+    throw error;
+  });
+}
+
+async function exchange(url: URL, options: RequestOptions, body: string | undefined): Promise<IncomingMessage> {
+  const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
+  return new Promise((resolve, reject) => request(url, options, resolve).on('error', reject).end(body));
 }
 
 async function textOf(response: AsyncIterable<Buffer>): Promise<string> {

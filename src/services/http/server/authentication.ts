@@ -29,6 +29,7 @@ export interface AuthenticationOptions {
   readonly failures: FailedLogins;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly stopping: AbortSignal;
 }
 
 /** Matches an `Authorization` header: a scheme followed by credentials in the `token68` syntax of RFC 9110. */
@@ -60,6 +61,7 @@ export class Authentication {
   readonly #https: AuthenticationOptions['https'];
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #stopping: AbortSignal;
   /** How long to delay the response to a failed login (`connection.failed.authentication.delay.ms`). */
   readonly #failureDelayMs: number;
   readonly #known = new WeakMap<FastifyRequest, Login>();
@@ -73,7 +75,8 @@ export class Authentication {
   readonly #failures: FailedLogins;
   readonly #warnings: RepeatedWarnings;
 
-  constructor({ config, broker, https, origins, failures, clock, logger }: AuthenticationOptions) {
+  constructor({ config, broker, https, origins, failures, clock, logger, stopping }: AuthenticationOptions) {
+    this.#stopping = stopping;
     this.#broker = broker;
     this.#origins = origins;
     this.#https = https;
@@ -139,7 +142,11 @@ export class Authentication {
 
   /** Checks the `Authorization` header, and rejects the request with SASL_AUTHENTICATION_FAILED if it is invalid. */
   #logIn(required: HttpAuthentication, request: FastifyRequest, reply: FastifyReply, done: HookHandlerDoneFunction) {
-    this.#schemes ??= this.#broker.httpLogins(required, { clock: this.#clock, logger: this.#logger });
+    this.#schemes ??= this.#broker.httpLogins(required, {
+      clock: this.#clock,
+      logger: this.#logger,
+      stopping: this.#stopping,
+    });
     const schemes = this.#schemes;
     const { authorization } = request.headers;
     const [, name = '', given = ''] = AUTHORIZATION.exec(authorization ?? '') ?? [];

@@ -129,7 +129,16 @@ export class HttpServer {
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ broker, clock, logger }) : null;
     const origins = new Origins(config);
     const failures = metrics.failedLogins;
-    const authentication = new Authentication({ config, broker, https, origins, failures, clock, logger });
+    const authentication = new Authentication({
+      config,
+      broker,
+      https,
+      origins,
+      failures,
+      clock,
+      logger,
+      stopping: stopping.signal,
+    });
 
     const unfinished = new Set<Promise<void>>();
     const resets: (() => Promise<void>)[] = [];
