@@ -38,23 +38,24 @@ export class BackgroundFlush {
   }
 
   get isDue(): boolean {
-    const { life, recoveryPoint, logEndOffset } = this.#log;
+    const { life, flusher, logEndOffset } = this.#log;
     if (life !== 'open' || this.#options.diskSpace?.isFull === true) return false;
-    return recoveryPoint < logEndOffset || this.needsCheckpoint;
+    return flusher.recoveryPoint < logEndOffset || this.needsCheckpoint;
   }
 
   get needsCheckpoint(): boolean {
-    const { active, truncations, producers, isEndInGap } = this.#log;
+    const { active, truncations, producers, flusher } = this.#log;
     const { minCheckpointBytes = MIN_CHECKPOINT_BYTES } = this.#options;
-    if (active.sizeInBytes < minCheckpointBytes || producers.size > MAX_PRODUCERS || isEndInGap) return false;
+    if (active.sizeInBytes < minCheckpointBytes || producers.size > MAX_PRODUCERS || flusher.isEndInGap) return false;
     const covered = this.#covered;
     const position = covered?.segment === active && covered.truncations === truncations ? covered.position : 0;
     return active.sizeInBytes - position > active.sizeInBytes * MAX_UNCOVERED_SHARE;
   }
 
   get needsWriteBack(): boolean {
-    const { life, recoveryPoint, logEndOffset, active } = this.#log;
-    if (life !== 'open' || recoveryPoint >= logEndOffset || this.#options.diskSpace?.isFull === true) return false;
+    const { life, flusher, logEndOffset, active } = this.#log;
+    if (life !== 'open' || flusher.recoveryPoint >= logEndOffset || this.#options.diskSpace?.isFull === true)
+      return false;
     // The size decreases with a roll or a truncation.
     return Math.abs(active.sizeInBytes - this.#writtenBackBytes) >= WRITE_BACK_BYTES;
   }
@@ -63,7 +64,7 @@ export class BackgroundFlush {
   async writeBack(): Promise<void> {
     const log = this.#log;
     this.#writtenBackBytes = log.active.sizeInBytes;
-    if (await this.#exists()) await log.withFlushLock('flush', () => log.active.sync());
+    if (await this.#exists()) await log.flusher.withLock('flush', () => log.active.sync());
   }
 
   /** Appends continue while the disk is busy. */
@@ -71,13 +72,13 @@ export class BackgroundFlush {
     const log = this.#log;
     if (!(await this.#exists())) return;
     const captured = this.needsCheckpoint ? await this.#alone(() => this.#capture()) : undefined;
-    await log.flushUnlessFull();
+    await log.flusher.flushUnlessFull();
     if (captured === undefined) return;
     const { covered, endOffset, body } = captured;
-    await log.withFlushLock('checkpoint', async () => {
+    await log.flusher.withLock('checkpoint', async () => {
       const { segment, truncations } = covered;
       const isCurrent = log.life === 'open' && log.active === segment && log.truncations === truncations;
-      if (!isCurrent || log.recoveryPoint < endOffset) return;
+      if (!isCurrent || log.flusher.recoveryPoint < endOffset) return;
       if (await writeCheckpoint(log.storage, body)) this.#covered = covered;
     });
   }

@@ -56,7 +56,7 @@ export class LogShortener {
     } catch (cause) {
       if (!(cause instanceof KafkaError)) throw cause;
       if (segment === log.active) {
-        await log.withFlushLock('truncate', async () => {
+        await log.flusher.withLock('truncate', async () => {
           // Startup would skip the corrupt batch if a checkpoint covered it.
           await removeCheckpoint(log.storage);
           throw needsRecovery(cause);
@@ -104,7 +104,7 @@ export class LogShortener {
     if (offset === 0) return;
     // The segment's file name is the only record of an empty log's offset. Without it, the log would restart at 0.
     await log.activate();
-    await log.syncTruncation();
+    await log.flusher.flushTruncation();
   }
 
   /**
@@ -154,18 +154,18 @@ export class LogShortener {
     log.markTruncation();
     try {
       await log.backgroundDone();
-      await log.leaveJournal();
+      await log.flusher.leaveJournal();
 
       // A concurrent flush would report the removed records as durable.
-      await log.withFlushLock('truncate', async () => {
+      await log.flusher.withLock('truncate', async () => {
         await removeCheckpoint(log.storage);
         // The recovery point must be below the end of the new last segment, whose index files will contain stale
         // entries.
-        log.lowerRecoveryPoint(Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1));
-        log.endsInGap(target.recordsEnd ?? offset, offset);
+        const recoveryPoint = Math.max(target.lastSegmentOffset ?? 0, recordsEnd - 1);
+        log.flusher.beforeTruncation(recoveryPoint, target.recordsEnd ?? offset, offset);
 
         this.#nextStart = start;
-        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
+        await this.#options.onTruncation?.(lastSegmentOffset, log.flusher.recoveryPoint, start);
         await log.manifest.beforeTruncation(target.lastSegmentOffset ?? 0, start);
 
         try {
@@ -196,7 +196,7 @@ export class LogShortener {
     await log.removeSnapshots((at) => at > offset);
     await this.producersAt(offset, log.producers);
     log.producers.onHighWatermark(log.highWatermark);
-    await log.syncTruncation();
+    await log.flusher.flushTruncation();
   }
 
   /** Rebuilds `producers` as of `offset`, from the last snapshot before it and the records since. */
@@ -310,7 +310,7 @@ export class LogShortener {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
     const [keptOffset] = log.segments.higher(lastOffset)!;
-    if (log.recoveryPoint < keptOffset) await log.flushLeaving(keptOffset);
+    if (log.flusher.recoveryPoint < keptOffset) await log.flusher.flushLeaving(keptOffset);
     await this.noteLocalStart(keptOffset);
     await log.manifest.save(deletable);
     // In a tiered log, a hole without a segment would stand for all offsets up to the first local one.

@@ -1,10 +1,8 @@
 import assert from 'node:assert';
 import { setMaxListeners } from 'node:events';
-import { basename, dirname } from 'node:path';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { Mutex } from '../../common/async/mutex.ts';
 import { TimeBudget } from '../../common/async/time-budget.ts';
 import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
 import type { IntegerSet } from '../../common/collections/safe-keys.ts';
@@ -13,10 +11,8 @@ import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { encodeProducerSnapshot, producerSnapshotBytes } from './appends/producer-snapshot.ts';
 import type { ProducerState } from './appends/producer-state.ts';
-import { isOutOfSpace } from './directories/disk-space.ts';
 import { segmentFileName } from './directories/file-names.ts';
-import { JournaledSegment } from './journal/journaled-segment.ts';
-import { LeaderEpochCheckpoint } from './leader-epoch-checkpoint.ts';
+import { Flusher } from './flusher.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LoadedLog } from './log-loader.ts';
@@ -26,7 +22,7 @@ import { MissingHead, missingIn } from './missing-head.ts';
 import { PartitionMetadataFile } from './partition-metadata-file.ts';
 import type { Holes } from './recovery/holes.ts';
 import { Segment } from './segments/segment.ts';
-import { type LogStorage, renameDirectory } from './segments/segment-files.ts';
+import type { LogStorage } from './segments/segment-files.ts';
 import { TailBudget, TailCache } from './tail-cache.ts';
 
 type Life = 'open' | 'closed' | 'deleted' | 'failed';
@@ -39,8 +35,8 @@ const BLOCK_BYTES = 4096;
 const MIN_RESTORED_SEGMENT_BYTES = 512 * 1024;
 
 /**
- * The state shared by a log's appender, reader and `LogShortener`: offsets, segments, producers and epochs. This class
- * also persists that state. Only `Log` and those components use it, and they modify it only through its methods.
+ * The state shared by a log's appender, reader and `LogShortener`: offsets, segments, producers and epochs. Its
+ * `Flusher` makes that state durable. Only `Log` and those components use it, and they modify it only through its methods.
  */
 export class LogState {
   readonly name: string;
@@ -53,6 +49,7 @@ export class LogState {
   readonly holes: Holes;
   readonly head: MissingHead;
   readonly manifest: ManifestKeeper;
+  readonly flusher: Flusher;
   readonly #segments: OrderedMap<number, Segment>;
   #config: LogConfig;
   #active: Segment;
@@ -60,11 +57,7 @@ export class LogState {
   #logEndOffset: number;
   #nextOffset: number;
   #highWatermark: number;
-  #recoveryPoint: number;
   #truncations = 0;
-  /** The offsets without records that the last truncation left at the end of the log. */
-  #gapAtEnd: { readonly from: number; readonly to: number } | undefined;
-  #lastFlushMs: number;
   #life: Life = 'open';
   #hasFailedAlone = false;
   readonly #options: LogOptions;
@@ -73,29 +66,10 @@ export class LogState {
   /** Segments removed from the log whose files are not deleted yet. */
   readonly #doomed = new Set<Segment>();
   #isRemovingSegments = false;
-  /** Sealed segments whose index files are not durable yet, oldest first. */
-  readonly #sealing = new Set<Segment>();
   /** The last write of a large producer snapshot. The next roll waits for it, so that their buffers cannot pile up. */
   #largeSnapshotWrite: Promise<unknown> | undefined;
   #closeController: AbortController | undefined;
-  readonly #flushes = new Mutex();
   readonly timeBudget: TimeBudget;
-  readonly #epochCheckpoint: LeaderEpochCheckpoint;
-  /** Whether everything needed for a clean shutdown has been written. */
-  #isComplete = false;
-  /**
-   * Whether the log's directory needs to be flushed. This is initially true, because the previous process may not have
-   * flushed it.
-   */
-  #isDirectoryDirty = true;
-  #isNameSynced = false;
-  /**
-   * Writes the active segment's appends to the journal. It is defined for as long as the journal may have entries for
-   * that segment.
-   */
-  #journaled: JournaledSegment | undefined;
-  /** Whether `release` has closed the files. */
-  #isReleased = false;
 
   constructor(options: LogOptions, loaded: LoadedLog) {
     const { storage } = loaded;
@@ -119,13 +93,11 @@ export class LogState {
     this.#logEndOffset = loaded.logEndOffset;
     this.#nextOffset = loaded.logEndOffset;
     this.#highWatermark = this.localStartOffset;
-    this.#recoveryPoint = loaded.recoveryPoint;
-    this.#lastFlushMs = options.clock.now();
 
     this.holes = loaded.holes;
     this.head = new MissingHead(this, options);
     this.manifest = new ManifestKeeper(this, loaded);
-    this.#epochCheckpoint = new LeaderEpochCheckpoint(loaded.epochs, storage, loaded.areEpochsDirty);
+    this.flusher = new Flusher(this, options, loaded);
     this.tail = new TailCache(options.tailBudget ?? new TailBudget());
 
     if (loaded.missingBytes !== undefined) this.head.note(loaded.missingBytes);
@@ -148,7 +120,7 @@ export class LogState {
     ];
     const isOrdered = offsets.every((offset, at) => offset >= (offsets[at - 1] ?? 0));
     assert(isOrdered, `the start, local start, high watermark, end and next offsets are out of order: ${offsets}`);
-    assert(this.#recoveryPoint <= this.#nextOffset, 'the recovery point is beyond the last record');
+    assert(this.flusher.recoveryPoint <= this.#nextOffset, 'the recovery point is beyond the last record');
     assert(this.#active === this.#segments.last()?.[1], 'the active segment is not the last one');
   }
 
@@ -172,8 +144,8 @@ export class LogState {
     return this.#truncations;
   }
 
-  get lastFlushMs(): number {
-    return this.#lastFlushMs;
+  get hasFailed(): boolean {
+    return this.#life === 'failed';
   }
 
   /** Whether the log has failed although its disk works. */
@@ -193,7 +165,7 @@ export class LogState {
   /** Saves the manifest, and makes sure that the log's directory itself survives a power failure. */
   async saveStart(resumeAppends?: () => void): Promise<boolean> {
     // An append must wait for this, because it would assume that the topic ID is already durable.
-    if (this.#recoveryPoint === 0) await this.withFlushLock('flush', () => this.#syncNames());
+    if (this.flusher.recoveryPoint === 0) await this.flusher.flushNames();
     resumeAppends?.();
     return this.manifest.save();
   }
@@ -223,10 +195,6 @@ export class LogState {
 
   get highWatermark(): number {
     return this.#highWatermark;
-  }
-
-  get recoveryPoint(): number {
-    return this.#recoveryPoint;
   }
 
   /** The first offset stored on this broker's disk. Earlier ones are in remote storage, or missing. */
@@ -270,29 +238,9 @@ export class LogState {
     this.#truncations++;
   }
 
-  lowerRecoveryPoint(offset: number): void {
-    this.#recoveryPoint = Math.min(this.#recoveryPoint, offset);
-  }
-
   /** The exclusive upper bound of the segment's offsets, including those of in-flight appends. */
   endOffsetOf(segment: Segment): number {
     return this.segments.higher(segment.baseOffset)?.[0] ?? this.nextOffset;
-  }
-
-  isSealedAndFlushed(segment: Segment): boolean {
-    // Recovery has flushed the segments that an earlier process sealed, although the recovery point may be lower.
-    return (
-      segment !== this.#active && (!this.#sealing.has(segment) || this.endOffsetOf(segment) <= this.#recoveryPoint)
-    );
-  }
-
-  /** Notes that a truncation to `to` keeps only the batches below `from`. */
-  endsInGap(from: number, to: number): void {
-    this.#gapAtEnd = from < to ? { from, to } : undefined;
-  }
-
-  get isEndInGap(): boolean {
-    return this.#gapAtEnd?.to === this.#logEndOffset;
   }
 
   /** Removes the segments that start above `offset`, and activates the last remaining one. */
@@ -329,7 +277,7 @@ export class LogState {
 
   async activate(): Promise<void> {
     await this.metadataFile.sync();
-    if (this.#active.sizeInBytes === 0) this.#isDirectoryDirty = true;
+    if (this.#active.sizeInBytes === 0) this.flusher.noteNewFile();
     await this.#active.activate(this.#preallocateBytes);
   }
 
@@ -369,7 +317,7 @@ export class LogState {
       rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
     });
 
-    await this.leaveJournal();
+    await this.flusher.leaveJournal();
     await old.beforeRoll();
     await this.manifest.beforeRoll();
     if (!old.isActive) await old.activate();
@@ -378,7 +326,7 @@ export class LogState {
     // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
     // too, because no later flush would do so. That includes records whose flush is still in progress.
     if (old.isPreallocated) {
-      await this.withFlushLock('roll', () => old.trim(this.#recoveryPoint >= this.#logEndOffset));
+      await this.flusher.withLock('roll', () => old.trim(this.flusher.recoveryPoint >= this.#logEndOffset));
     }
 
     // A non-empty file may be left over from a truncation that a crash interrupted.
@@ -388,19 +336,16 @@ export class LogState {
     await created.activate(this.#preallocateBytes);
 
     old.seal();
-    this.#sealing.add(old);
+    this.flusher.noteSealed(old);
     this.#segments.set(baseOffset, created);
     this.#active = created;
     this.manifest.afterRoll();
-    this.#isDirectoryDirty = true;
     this.producers.advanceTo(baseOffset);
 
     const writing = this.#writeIndexesAndSnapshot(old);
     const seal = async (): Promise<void> => {
       await writing;
-      this.#isDirectoryDirty = true;
-      await this.flushTo(baseOffset);
-      this.#sealing.delete(old);
+      await this.flusher.flushSealed(old, baseOffset);
       await this.manifest.save();
     };
     this.inBackground('roll', seal);
@@ -486,16 +431,6 @@ export class LogState {
   }
 
   /**
-   * Flushes a truncation before anything else is appended. Otherwise a power failure could leave a mix of old and new
-   * records.
-   */
-  async syncTruncation(): Promise<void> {
-    await this.#active.sync();
-    await this.storage.fs.syncDirectory(this.storage.directory);
-    await this.#epochCheckpoint.write(this.#logEndOffset);
-  }
-
-  /**
    * Captures the current producer state, and returns a function that writes it to a snapshot file. That function does
    * nothing if the snapshot already exists.
    */
@@ -520,26 +455,7 @@ export class LogState {
     }
   }
 
-  // Flushing
-
-  /**
-   * The recovery point to checkpoint. Startup trusts the indexes of all segments below it, so it stays below a
-   * segment's end until that segment's index files are durable (ADR 0221). It is never in a gap at the end of the log,
-   * because startup takes a log that ends below it for damaged.
-   */
-  get recoveryPointCheckpoint(): number {
-    const offset = this.#indexedRecoveryPoint;
-    const gap = this.#gapAtEnd;
-    return gap !== undefined && offset <= gap.to ? Math.min(offset, gap.from) : offset;
-  }
-
-  get #indexedRecoveryPoint(): number {
-    if (this.#isComplete) return this.#recoveryPoint;
-    const [segment = this.#active] = this.#sealing;
-    if (segment === this.#active && segment.areIndexesWritten) return this.#recoveryPoint;
-    const end = this.#segments.higher(segment.baseOffset)?.[0] ?? this.#logEndOffset;
-    return Math.min(this.#recoveryPoint, Math.max(segment.baseOffset, end - 1));
-  }
+  // Clean shutdown
 
   /** Writes the active segment's indexes and trims its file. Nothing can be appended afterwards. */
   async sealActive(sync: boolean): Promise<void> {
@@ -552,14 +468,7 @@ export class LogState {
 
   /** Whether anything must be written to disk before the log can be closed cleanly. */
   get needsCleanStop(): boolean {
-    const isFlushed = this.#logEndOffset <= this.#recoveryPoint && this.metadataFile.isSynced;
-    return (
-      this.#active.isActive ||
-      this.#lacksSnapshot ||
-      !isFlushed ||
-      this.manifest.isDirty ||
-      this.#epochCheckpoint.pending(this.#logEndOffset) !== undefined
-    );
+    return this.#active.isActive || this.#lacksSnapshot || !this.flusher.isFlushed || this.manifest.isDirty;
   }
 
   /**
@@ -575,168 +484,10 @@ export class LogState {
     if (this.needsCleanStop) {
       const sync = batch === undefined;
       await Promise.all([this.sealActive(sync), this.takeSnapshot()(sync)]);
-      if (batch === undefined) {
-        this.#isDirectoryDirty = true;
-        await this.flushTo(this.#logEndOffset);
-      } else {
-        await this.#epochCheckpoint.write(this.#logEndOffset, (path, text) => batch.replaceFile(path, text));
-        this.#recoveryPoint = this.#logEndOffset;
-      }
+      await this.flusher.flushForCleanStart(batch);
       await this.manifest.saveLast(batch);
     }
-    this.#isComplete = true;
-  }
-
-  flushTo(offset: number): Promise<void> {
-    // Clamp the offset when the flush actually starts, because the log may have been truncated in the meantime.
-    return this.withFlushLock('flush', () => this.#flushNow(Math.min(offset, this.#logEndOffset)));
-  }
-
-  /** Flushes the log. If the leader epochs do not fit on the disk, the log stays online with its old recovery point. */
-  flushUnlessFull(): Promise<void> {
-    return this.withFlushLock('flush', async () => {
-      const end = this.#logEndOffset;
-      await this.#syncBelow(end);
-      await this.#syncNames();
-      await this.#completeFlush(end).catch((error: unknown) => {
-        if (!isOutOfSpace(error)) throw error;
-      });
-    });
-  }
-
-  /**
-   * Makes the staged batches durable, through the journal if possible.
-   * @param writing the pending write of these batches to the active segment, or undefined if it has already completed
-   */
-  persistStaged(buffers: readonly Buffer[], writing?: Promise<void>): Promise<void> {
-    const journaled = this.#config.flushMessages === 1 ? this.#journaled : undefined;
-    return journaled?.append(buffers, writing) ?? this.#flushStaged(writing);
-  }
-
-  /**
-   * Flushes the segment directly. A segment can use the journal only after one such flush, because journal replay
-   * requires the segment's earlier bytes, its directory entry and the topic ID to be on disk.
-   */
-  async #flushStaged(writing: Promise<void> | undefined): Promise<void> {
-    await writing;
-    const journal = this.#config.flushMessages === 1 ? this.#options.journal : undefined;
-    await journal?.open();
-    await this.withFlushLock('flush', () => this.#flushNow(this.#nextOffset));
-    if (journal === undefined) return;
-    const segment = this.#active;
-    const { topicId } = this.metadataFile;
-    const key = { topicId, directory: basename(this.storage.directory), baseOffset: segment.baseOffset };
-    const journaled: JournaledSegment =
-      this.#journaled ??
-      new JournaledSegment(journal, segment, key, () =>
-        this.#flushes.run(async () => {
-          if (this.#journaled === journaled) await this.#syncForJournal(segment);
-        }),
-      );
-    journaled.markFlushed();
-    this.#journaled = journaled;
-  }
-
-  /**
-   * Flushes a segment for a journal checkpoint. This may happen during shutdown, after the log has been closed without
-   * a flush.
-   */
-  async #syncForJournal(segment: Segment): Promise<void> {
-    if (this.#life === 'failed' && !this.#hasFailedAlone) throw this.refusal();
-    const end = this.#logEndOffset;
-    await segment.sync().catch((error: unknown) => {
-      throw this.fail(error, 'flush');
-    });
-    // Advance the recovery point. Recovery treats a corrupt batch above that point as a lost write and truncates the
-    // log there.
-    this.#recoveryPoint = Math.max(this.#recoveryPoint, end);
-    if (this.#isReleased) await segment.close();
-  }
-
-  /**
-   * Flushes the active segment and cancels its journal entries. Call this before making any change to the segment or
-   * its path, other than an append.
-   */
-  async leaveJournal(): Promise<void> {
-    const journaled = this.#journaled;
-    if (journaled === undefined) return;
-    await (this.hasFailedAlone ? journaled.flush() : this.flushTo(this.#logEndOffset));
-    this.#journaled = undefined;
-    await journaled.release();
-  }
-
-  /**
-   * Runs a flush or a truncation while no other is in progress, and only if none has failed. The OS reports a failed
-   * write to just one flush, so the next one would wrongly succeed.
-   * @param what the verb for the error message
-   */
-  withFlushLock(what: string, run: () => Promise<void>): Promise<void> {
-    return this.#flushes.run(async () => {
-      // The directory of a released log may be gone, which must not count as a disk failure.
-      if (this.#life === 'failed' || this.#isReleased) throw this.refusal();
-      try {
-        await run();
-      } catch (error) {
-        throw this.fail(error, what);
-      }
-    });
-  }
-
-  /** Renames the log's directory between two flushes, because a flush uses its path. */
-  moveTo(directory: string): Promise<void> {
-    return this.#flushes.run(() => renameDirectory(this.storage, directory));
-  }
-
-  /**
-   * Flushes the oldest segments before they are removed, since later flushes skip them. If a power failure undid the
-   * removal of an unflushed segment, recovery would truncate the log at its missing tail. Unlike `flushTo`, this needs
-   * no free space.
-   */
-  flushLeaving(keptOffset: number): Promise<void> {
-    return this.withFlushLock('flush', async () => {
-      await this.#syncBelow(keptOffset);
-      await this.storage.fs.syncDirectory(this.storage.directory);
-    });
-  }
-
-  async #syncBelow(end: number): Promise<void> {
-    if (end <= this.#recoveryPoint) return;
-    const from = this.#segments.floor(this.#recoveryPoint)?.[0];
-    for (const segment of [...this.#segments.values(from, end)]) await segment.sync();
-  }
-
-  async #flushNow(end: number): Promise<void> {
-    await this.#syncBelow(end);
-    await this.#syncNames();
-    await this.#completeFlush(end);
-  }
-
-  /** Stores the leader epochs of the flushed records, and then advances the recovery point. */
-  async #completeFlush(end: number): Promise<void> {
-    await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset), async (path, text) => {
-      // The text omits the epochs below the log start offset, so a crash must no longer bring back their records.
-      if (this.manifest.lacksStart) await this.manifest.save();
-      await this.storage.fs.replaceFile(path, text);
-    });
-    this.#lastFlushMs = this.#options.clock.now();
-    this.#recoveryPoint = Math.max(this.#recoveryPoint, end);
-    this.manifest.afterFlush(end);
-  }
-
-  /**
-   * Flushes the directory, because files count as durable only once their directory entries are. The first call also
-   * flushes the parent directory and the topic ID file.
-   */
-  async #syncNames(): Promise<void> {
-    if (!this.#isDirectoryDirty) return;
-    this.#isDirectoryDirty = false;
-    const { fs, directory } = this.storage;
-    if (!this.#isNameSynced) {
-      this.#isNameSynced = true;
-      await this.metadataFile.sync();
-      await fs.syncDirectory(dirname(directory));
-    }
-    await fs.syncDirectory(directory);
+    this.flusher.noteComplete();
   }
 
   // Lifecycle
@@ -777,7 +528,7 @@ export class LogState {
   }
 
   async release(): Promise<void> {
-    this.#isReleased = true;
+    this.flusher.release();
     for (const timer of this.#removals) timer.cancel();
     this.#removals.clear();
     this.tail.clear();
@@ -786,11 +537,7 @@ export class LogState {
 
   async settle(): Promise<void> {
     while (this.#background.size > 0) await Promise.all(this.#background);
-    let flushes: Promise<void> | undefined;
-    while (flushes !== this.#flushes.settled()) {
-      flushes = this.#flushes.settled();
-      await flushes;
-    }
+    await this.flusher.settle();
   }
 
   /** Resolves when the current background work, mainly writing index files, has finished. */

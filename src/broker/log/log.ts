@@ -161,7 +161,7 @@ export class Log {
    * are in the journal.
    */
   get recoveryPoint(): number {
-    return this.#state.recoveryPoint;
+    return this.#state.flusher.recoveryPoint;
   }
 
   /**
@@ -169,7 +169,7 @@ export class Log {
    * not durable yet.
    */
   get recoveryPointCheckpoint(): number {
-    return this.#state.recoveryPointCheckpoint;
+    return this.#state.flusher.recoveryPointCheckpoint;
   }
 
   /**
@@ -262,7 +262,7 @@ export class Log {
 
   /** The wall-clock time of the last flush, used to enforce `flush.ms`. */
   get lastFlushMs(): number {
-    return this.#state.lastFlushMs;
+    return this.#state.flusher.lastFlushMs;
   }
 
   /** Sets the high watermark, clamped to the log's offset range. On a follower it may decrease. */
@@ -580,7 +580,7 @@ export class Log {
   }
 
   flush(): Promise<void> {
-    return this.#state.flushTo(this.#state.logEndOffset);
+    return this.#state.flusher.flushTo(this.#state.logEndOffset);
   }
 
   /**
@@ -605,7 +605,7 @@ export class Log {
     const { life } = this.#state;
     if (life !== 'open' && life !== 'failed') return;
     const close = async (): Promise<void> => {
-      if (leavesJournal) await this.#state.leaveJournal();
+      if (leavesJournal) await this.#state.flusher.leaveJournal();
       this.#appender.waiting.wake();
       return this.#state.writeForCleanStart(batch);
     };
@@ -632,9 +632,9 @@ export class Log {
     const move = async (): Promise<void> => {
       state.markDeleted();
       this.#appender.waiting.wake();
-      await state.leaveJournal();
+      await state.flusher.leaveJournal();
       await state.settle();
-      await state.moveTo(directory);
+      await state.flusher.moveTo(directory);
     };
     return this.#alone('delete', move, () => state.life === 'open' || state.hasFailedAlone);
   }
@@ -642,9 +642,9 @@ export class Log {
   /** Renames the log's directory. The log stays in use. */
   rename(directory: string): Promise<void> {
     return this.#alone('rename', async () => {
-      await this.#state.leaveJournal();
+      await this.#state.flusher.leaveJournal();
       await this.#state.backgroundDone();
-      await this.#state.moveTo(directory);
+      await this.#state.flusher.moveTo(directory);
     });
   }
 

@@ -14,9 +14,11 @@ interface KeptLog extends LogHead {
   readonly logEndOffset: number;
   readonly head: MissingHead;
   readonly timeBudget: TimeBudget;
+  readonly flusher: {
+    isSealedAndFlushed(segment: Segment): boolean;
+    flushTo(offset: number): Promise<void>;
+  };
   endOffsetOf(segment: Segment): number;
-  isSealedAndFlushed(segment: Segment): boolean;
-  flushTo(offset: number): Promise<void>;
 }
 
 /**
@@ -111,7 +113,7 @@ export class ManifestKeeper {
    */
   async beforeRoll(): Promise<void> {
     const log = this.#log;
-    const flush = (): Promise<void> => log.flushTo(log.logEndOffset);
+    const flush = (): Promise<void> => log.flusher.flushTo(log.logEndOffset);
     if (this.mayHaveGaps) {
       await flush();
       this.#rolling = log.active;
@@ -163,7 +165,7 @@ export class ManifestKeeper {
     const kept = [...log.segments.values()].filter((segment) => !this.#unlisted.has(segment));
     const segments = kept.flatMap((segment): LogFacts['segments'] => {
       if (segment.sizeInBytes === 0) return [];
-      const isFlushed = segment === this.#rolling || log.isSealedAndFlushed(segment);
+      const isFlushed = segment === this.#rolling || log.flusher.isSealedAndFlushed(segment);
       const listed = [segment.baseOffset, isFlushed ? segment.sizeInBytes : 0] as const;
       // Startup may trust the indexes of a flushed segment, so it needs the checksum even if they are not written yet.
       const checksum = segment.isActive && !isFlushed ? undefined : segment.transactionChecksum;

@@ -134,7 +134,7 @@ export class TieredLog {
     };
     await state.backgroundDone();
     check();
-    await state.flushTo(offset);
+    await state.flusher.flushTo(offset);
     check();
     const path = (): string => `${storage.directory}/${segmentFileName(offset, '.snapshot')}`;
     const written = state.snapshots.has(offset) ? await storage.fs.readFile(path()).catch(() => null) : null;

@@ -534,8 +534,7 @@ export class Appender {
       return undefined;
     }
 
-    const mustFlush = this.#log.nextOffset - this.#log.recoveryPoint >= this.#log.config.flushMessages;
-    const pending = mustFlush ? this.#log.persistStaged(buffers, writing) : writing;
+    const pending = this.#log.flusher.persistStaged(buffers, writing);
     if (pending === undefined) {
       this.#written(staged, stagedBytes, segment);
       return undefined;

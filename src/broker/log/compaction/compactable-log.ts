@@ -72,8 +72,8 @@ export class CompactableLog {
    * gap, whose end no consumer or follower can reach.
    */
   async flushedHighWatermark(): Promise<number> {
-    const { highWatermark, recoveryPoint } = this.#state;
-    if (recoveryPoint < highWatermark) await this.#state.flushTo(this.logEndOffset);
+    const { highWatermark, flusher } = this.#state;
+    if (flusher.recoveryPoint < highWatermark) await flusher.flushTo(this.logEndOffset);
     return highWatermark;
   }
 
@@ -83,7 +83,7 @@ export class CompactableLog {
     let isSaved = false;
     await this.#alone(async (resumeAppends) => {
       resumeAppends();
-      await this.#state.flushTo(this.activeOffset);
+      await this.#state.flusher.flushTo(this.activeOffset);
       isSaved = await manifest.save();
     });
     if (!isSaved) throw new CompactionAborted(`the disk of ${this.name} is full`);
