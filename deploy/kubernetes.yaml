@@ -17,6 +17,15 @@ spec:
     - { name: controller, port: 9093 }
     - { name: http, port: 8082 }
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: samsa
+spec:
+  # Clients do not authenticate, so only the pods of this namespace may connect.
+  podSelector: { matchLabels: { app: samsa } }
+  ingress: [{ from: [{ podSelector: {} }] }]
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

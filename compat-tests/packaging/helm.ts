@@ -56,6 +56,7 @@ export type KubernetesObject = { apiVersion: string; metadata: { name: string } 
   | { kind: 'ServiceAccount'; automountServiceAccountToken: boolean }
   | { kind: 'PodDisruptionBudget'; spec: { maxUnavailable: number; selector: { matchLabels: Strings } } }
   | { kind: 'ServiceMonitor'; spec: { endpoints: [MetricsEndpoint] } }
+  | { kind: 'NetworkPolicy'; spec: { ingress: { from?: object[] }[] } }
   | { kind: 'PrometheusRule'; spec: unknown }
 );
 

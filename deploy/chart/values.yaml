@@ -60,7 +60,8 @@ serviceAccount:
 networkPolicy:
   # Only the nodes may reach the controller and inter-broker ports.
   enabled: true
-  # Who may reach the Kafka and HTTP ports, as in a NetworkPolicy. Everyone if empty. Include Prometheus.
+  # Who may reach the Kafka and HTTP ports, as in a NetworkPolicy. If empty, the pods of the release's namespace.
+  # Include Prometheus and your ingress controller. `[{ namespaceSelector: {} }]` admits every pod of the cluster.
   from: []
 
 monitoring:

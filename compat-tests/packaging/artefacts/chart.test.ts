@@ -35,6 +35,13 @@ test('chart: passes helm lint and rejects invalid values', () => {
   assert.notEqual(checksum({ config: { 'num.partitions': 2 } }), checksum({}));
 });
 
+test('chart: admits only its own namespace, unless the values name other sources', () => {
+  const clientsOf = (values: object) =>
+    objectsOf(render(out, values)).find((each) => each.kind === 'NetworkPolicy')?.spec.ingress[1]?.from;
+  assert.deepEqual(clientsOf({}), [{ podSelector: {} }]);
+  assert.deepEqual(clientsOf(everything), everything.networkPolicy.from);
+});
+
 test('chart: Prometheus needs a certificate of its own if the HTTP port requires one', () => {
   const mutual = { ...everything, tls: { ...everything.tls, clientAuth: 'required' } };
   assert.throws(() => render(out, mutual), /monitoring\.certificateSecretName/);

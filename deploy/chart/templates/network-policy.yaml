@@ -13,7 +13,6 @@ spec:
         - podSelector:
             matchLabels: {{- include "samsa.selector" . | nindent 14 }}
     - ports: [{ port: 9092 }, { port: 8082 }]
-      {{- with .Values.networkPolicy.from }}
-      from: {{ toJson . }}
-      {{- end }}
+      {{- /* An empty list would admit everyone. An empty podSelector matches the pods of this namespace. */}}
+      from: {{ .Values.networkPolicy.from | default (list (dict "podSelector" dict)) | toJson }}
 {{- end }}
