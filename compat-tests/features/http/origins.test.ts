@@ -24,7 +24,7 @@ const broker = await useBroker({
   settings: [
     ...loginSettings,
     'listener.name.http.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER',
-    'listener.name.http.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+    'listener.name.http.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker";',
     `schema.registry.listeners=http://127.0.0.1:${registryPort}`,
     `access.control.allow.origin=*,${siteUrl('listed.corp.test')}`,
   ],

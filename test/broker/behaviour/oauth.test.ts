@@ -136,7 +136,7 @@ describe('an OAUTHBEARER listener', () => {
     expect(topics).toMatchObject([{ errorCode: ErrorCode.ILLEGAL_SASL_STATE }]);
   });
 
-  it('accepts unsigned tokens only if it has a JAAS entry but no JWKS endpoint, and logs a warning', async () => {
+  it('accepts unsigned tokens only if it has an unsecured JAAS option but no JWKS endpoint, and logs a warning', async () => {
     const jaas = {
       'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': `${MODULE} unsecuredValidatorRequiredScope="write";`,
     };
@@ -150,6 +150,34 @@ describe('an OAUTHBEARER listener', () => {
     expect(lines.join('\n')).toContain('any client can authenticate as any user');
     const signed = await startTestBroker({ ...(await withProvider()).settings, ...jaas });
     await expect(open(signed.port, login('|write'))).rejects.toThrow('invalid_token');
+  });
+
+  const OWN = 'listener.name.sasl_plaintext.oauthbearer.';
+  const ENTRY = { [`${OWN}sasl.jaas.config`]: `${MODULE};` };
+  const handler = (name: string) => ({
+    [`${OWN}sasl.server.callback.handler.class`]: `org.apache.kafka.common.security.oauthbearer.${name}`,
+  });
+
+  it("accepts unsigned tokens if it names Kafka's handler for them", async () => {
+    const unsecured = handler('internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler');
+    const { port } = await startTestBroker({ ...LISTENER, ...ENTRY, ...unsecured });
+    const connection = await open(port, { 'sasl.jaas.config': `${MODULE} unsecuredLoginStringClaim_sub="bob";` });
+    expect((await connection.send(api.metadata, { topics: [] })).brokers).toHaveLength(1);
+  });
+
+  it.each([
+    ['is missing', {}],
+    ['is mistyped', { 'sasl.oauthbearer.jwks.endpoint.uri': 'file:/keys.json' }],
+    ['names another listener', { 'listener.name.sasl_plain.sasl.oauthbearer.jwks.endpoint.url': 'file:/keys.json' }],
+    [
+      'is missing for the handler of signed tokens',
+      {
+        ...handler('OAuthBearerValidatorCallbackHandler'),
+        [`${OWN}sasl.jaas.config`]: `${MODULE} unsecuredLoginStringClaim_sub="broker";`,
+      },
+    ],
+  ])('fails to start with a JAAS entry if the JWKS key %s', (_, settings) => {
+    expect(() => load({ ...LISTENER, ...ENTRY, ...settings })).toThrow('set sasl.oauthbearer.jwks.endpoint.url=');
   });
 
   it.each([

@@ -99,7 +99,7 @@ describe('with the wildcard *', () => {
     'schema.registry.listeners': 'http://127.0.0.1:0',
     'listener.name.http.sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
     'listener.name.http.oauthbearer.sasl.jaas.config':
-      'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
+      'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker";',
   };
   const PASSWORD = basic('alice', 'secret');
   const TOKEN = `Bearer ${new UnsecuredJWT({ sub: 'alice' }).setIssuedAt().setExpirationTime('1d').encode()}`;

@@ -31,8 +31,8 @@ export interface SignedTokens extends Claims {
 }
 
 /**
- * Settings for unsigned tokens, which are Kafka's default and are meant only for development. Clients create their own
- * tokens, so anyone can impersonate any user.
+ * Settings for unsigned tokens, which are meant only for development. Clients create their own tokens, so anyone can
+ * impersonate any user. They are Kafka's default, but Samsa accepts them only on request.
  */
 export interface UnsignedTokens extends Claims {
   readonly keysUrl: null;
@@ -43,13 +43,15 @@ export type OAuthConfig = SignedTokens | UnsignedTokens;
 
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
 export const OAUTH_MODULE = `${PACKAGE}.OAuthBearerLoginModule`;
+const UNSIGNED_TOKEN_HANDLER = `${PACKAGE}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
 /**
- * The names of Kafka's Java classes for validating signed tokens. Samsa accepts these names because it implements the
- * same behaviour itself.
+ * The names of Kafka's Java classes for validating tokens. Samsa accepts these names because it implements the same
+ * behaviour itself.
  */
-export const SIGNED_TOKEN_HANDLERS: readonly string[] = ['', 'secured.'].map(
-  (inner) => `${PACKAGE}.${inner}OAuthBearerValidatorCallbackHandler`,
-);
+export const TOKEN_HANDLERS: readonly string[] = [
+  ...['', 'secured.'].map((inner) => `${PACKAGE}.${inner}OAuthBearerValidatorCallbackHandler`),
+  UNSIGNED_TOKEN_HANDLER,
+];
 const VALIDATORS: readonly string[] = [`${PACKAGE}.DefaultJwtValidator`, `${PACKAGE}.BrokerJwtValidator`];
 const KEYS_URL = 'sasl.oauthbearer.jwks.endpoint.url';
 
@@ -75,11 +77,11 @@ export function oauthConfig(
 
   const keysUrl = text(KEYS_URL);
   if (keysUrl === '') {
-    const wantsSigned = prefixes.some((prefix) =>
-      settings.originals.has(`${prefix}sasl.server.callback.handler.class`),
+    if (asksForUnsignedTokens(settings, prefixes, jaas)) return unsignedTokens(jaas ?? new Map());
+    throw new ConfigError(
+      `OAUTHBEARER requires your identity provider's public keys: set ${KEYS_URL}=https://… To accept unsigned ` +
+        `tokens in tests, add unsecuredLoginStringClaim_sub="broker" to ${prefixes[0]}sasl.jaas.config instead.`,
     );
-    if (jaas !== undefined && !wantsSigned) return unsignedTokens(jaas);
-    throw new ConfigError(`OAUTHBEARER requires your identity provider's public keys: set ${KEYS_URL}=https://…`);
   }
   if (!/^(?:https?|file):/.test(keysUrl) || !URL.canParse(keysUrl)) {
     throw new ConfigError(`${KEYS_URL}=${keysUrl} is not a valid https:, http: or file: URL.`);
@@ -104,6 +106,17 @@ export function oauthConfig(
     scopeClaim: text('sasl.oauthbearer.scope.claim.name'),
     clockSkewMs: Number(value('sasl.oauthbearer.clock.skew.seconds')) * 1000,
   };
+}
+
+/** A JAAS entry alone is no such request, because a listener for signed tokens has one too. */
+function asksForUnsignedTokens(
+  { originals }: Settings,
+  prefixes: readonly string[],
+  jaas: ReadonlyMap<string, string> | undefined,
+): boolean {
+  const [handler] = prefixes.flatMap((prefix) => originals.get(`${prefix}sasl.server.callback.handler.class`) ?? []);
+  if (handler !== undefined) return javaTrim(handler) === UNSIGNED_TOKEN_HANDLER;
+  return [...(jaas?.keys() ?? [])].some((option) => /^unsecured(?:Login|Validator)/.test(option));
 }
 
 function unverified(claim: 'issuer' | 'audience'): ConfigError {

@@ -10,7 +10,7 @@ import { JaasError, parseJaas } from '../../../common/config/jaas.ts';
 import { listenerPrefix, prefixedValue } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 import { splitList } from '../../../common/config/value.ts';
-import { OAUTH_MODULE, type OAuthConfig, oauthConfig, SIGNED_TOKEN_HANDLERS } from './oauth-config.ts';
+import { OAUTH_MODULE, type OAuthConfig, oauthConfig, TOKEN_HANDLERS } from './oauth-config.ts';
 
 export type SaslMechanismName = 'PLAIN' | ScramMechanismName | 'OAUTHBEARER';
 
@@ -57,7 +57,7 @@ export function saslConfig(settings: Settings, listener: string): SaslConfig {
     const known = SASL_MECHANISMS.find((each) => each === name);
     if (known === undefined) throw notServed(settings, prefix, names, name);
     const own = `${prefix}${name.toLowerCase()}.`;
-    rejectJavaHandlers(settings, [own, prefix], known === 'OAUTHBEARER' ? SIGNED_TOKEN_HANDLERS : []);
+    rejectJavaHandlers(settings, [own, prefix], known === 'OAUTHBEARER' ? TOKEN_HANDLERS : []);
     const jaas = jaasOptions(settings, own, known);
     return {
       name: known,
