@@ -124,6 +124,16 @@ export class SaslListener {
   }
 
   #begin(connection: Connection): SaslSession {
+    let revoked: AbortSignal | undefined;
+    const revoke = (): void => {
+      const reason = `${principalName(peer.principal)} was deleted`;
+      const { id, listenerName } = connection;
+      this.#options.logger.info({ connection: id, listener: listenerName }, `closing connection: ${reason}`);
+      connection.close(reason);
+    };
+    const unwatch = (): void => revoked?.removeEventListener('abort', revoke);
+    connection.onClose(unwatch);
+
     const session: SaslSession = new SaslSession({
       mechanisms: this.#options.mechanisms,
       clock: this.#options.clock,
@@ -131,6 +141,10 @@ export class SaslListener {
         this.#count(authenticated);
         peer.principal = authenticated.principal;
         connection.admit(principalName(authenticated.principal));
+
+        unwatch();
+        revoked = authenticated.revoked;
+        if (!connection.isClosed) revoked?.addEventListener('abort', revoke);
       },
       onRefused: (reason) => {
         this.#countFailure(session);

@@ -125,6 +125,7 @@ export class Broker {
   beforeReset(): void {
     const { topics, metadata } = this.#opened.parts;
     topics.deleted.beforeReset(metadata.committedImage());
+    this.credentials.revocations?.beforeReset(metadata.committedImage());
   }
 
   /** After a reset, raises the leader epochs of recreated topics to those in `before`. Needs the active controller. */

@@ -60,6 +60,7 @@ import { Authorizer } from '../security/authorizer.ts';
 import { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { ListenersTls } from '../security/listener-tls.ts';
 import { Quotas } from '../security/quotas/quotas.ts';
+import { Revocations } from '../security/sasl/revocations.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import { watchTlsFiles } from '../security/tls-files.ts';
 import { DefaultExecutor } from './default-executor.ts';
@@ -192,7 +193,9 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
 
   // Serve the controller APIs before waiting for the metadata, because electing a leader may need this node's vote.
   const { parts, authorizer } = createHandlerParts(services, quotas, metadata, () => isLoaded);
-  const credentials = { image: () => metadata.image(), random, tokenSecret: config.delegationTokenSecretKey };
+  const revocations = new Revocations();
+  const tokenSecret = config.delegationTokenSecretKey;
+  const credentials = { image: () => metadata.image(), random, tokenSecret, revocations };
   const controllers = await controllerApis(parts, { stats, tls, credentials, stopping });
   serveControllerApis(parts, server, controllers, running);
 
@@ -201,6 +204,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
   isLoaded = true;
   view.follow(() => metadata.image());
   quotas.follow(() => metadata.image());
+  await metadata.addListener(revocations.onImage);
   if (tls !== null) await applyDynamicTls(ports, sockets, tls);
 
   const channel = openChannel(ports, metadata, controllers.serveBroker);

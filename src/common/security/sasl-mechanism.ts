@@ -14,6 +14,8 @@ export interface SaslIdentity {
   readonly principal: Principal;
   /** When the credential expires, in milliseconds since the epoch; null for never. */
   readonly expiresAtMs: number | null;
+  /** Aborts when the credential is deleted. Undefined if that cannot happen while the node runs. */
+  readonly revoked?: AbortSignal | undefined;
 }
 
 export interface SaslStep {
@@ -35,9 +37,8 @@ export interface SaslExchange {
 }
 
 /** A user who has logged in over HTTP. */
-export interface Login {
-  readonly principal: Principal;
-  /** Whether the login is still valid: the user was not changed or removed, and the token has not expired. */
+export interface Login extends Pick<SaslIdentity, 'principal' | 'revoked'> {
+  /** Whether the login is still valid: the user was not removed, and the token has not expired. */
   holds(): boolean;
 }
 

@@ -113,6 +113,28 @@ test.each([
   await expect(login(carol)).rejects.toThrow('invalid credentials');
 });
 
+test("deleting a SCRAM user closes its idle connections, but a new password or a test broker's reset does not", async () => {
+  const { login, connect, broker } = await startSasl();
+  const admin = await connect('PLAINTEXT');
+  const mechanism = 'SCRAM-SHA-512';
+  for (const name of ['carol', 'dave']) await addScramUser(admin, name, 'one');
+  const carol = await login({ mechanism, username: 'carol', password: 'one' });
+  const dave = await login({ mechanism, username: 'dave', password: 'one' });
+
+  await broker.reset();
+  for (const password of ['one', 'two']) await addScramUser(admin, 'carol', password);
+  await carol.send(api.metadata, { topics: [] });
+
+  const deletions = [{ name: 'carol', mechanism: scramMechanism(mechanism).type }];
+  await admin.request(api.alterUserScramCredentials, 0, { deletions, upsertions: [] });
+  await addScramUser(admin, 'carol', 'one');
+  await expect.poll(() => carol.isClosed).toBe(true);
+
+  for (const open of [dave, await login({ mechanism, username: 'carol', password: 'one' })]) {
+    expect((await open.send(api.metadata, { topics: [] })).brokers).toHaveLength(1);
+  }
+});
+
 test('an attempt with a wrong password gets a delayed response, is logged without the password, and ends with the connection being closed', async () => {
   const lines: string[] = [];
   const { raw, metric } = await startSasl({}, lines);

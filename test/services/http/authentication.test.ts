@@ -10,9 +10,10 @@ import { PacedClock } from '../../../src/common/platform/paced-clock.ts';
 import * as api from '../../support/apis.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { hasSecondAddress } from '../../support/platform.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
 import { EventReader } from './event-reader.ts';
 import { ALICE, allowAlice, alterScramUser, ask, BOB, basic, sharedSasl, WITH_ACLS } from './logins.ts';
-import { startHttp, type TestHttp } from './support.ts';
+import { LONG_WAITS, startHttp, type TestHttp } from './support.ts';
 
 const startSasl = sharedSasl();
 
@@ -305,10 +306,11 @@ describe('a web page with cached browser credentials', () => {
 });
 
 describe('long-lived connections', () => {
-  const BEATING = { 'http.stream.heartbeat.ms': '100' };
-
   async function startWithCarol(): Promise<{ http: TestHttp; hers: string }> {
-    const http = await startSasl(BEATING, { clock: new PacedClock(new SystemClock()) });
+    const http = await startSasl(
+      { ...LONG_WAITS, 'http.stream.heartbeat.ms': String(NEVER_MS) },
+      { clock: new PacedClock(new SystemClock()) },
+    );
     await alterScramUser(http, 'carol', 'one');
     await ask(http, '/topics', ALICE, { name: 't' });
     return { http, hers: `carol:one@127.0.0.1:${http.httpPort}/topics/t` };
@@ -327,14 +329,37 @@ describe('long-lived connections', () => {
     expect((await EventReader.open(`http://${hers}/stream`)).response.statusCode).toBe(401);
   });
 
-  test.each(['produce', 'consume'])('a %s WebSocket is closed when its user’s password changes', async (what) => {
+  test.each(['produce', 'consume'])('a %s WebSocket is closed when its user is deleted', async (what) => {
     const { http, hers } = await startWithCarol();
     const socket = new WebSocket(`ws://${hers}/${what}/ws`);
     onTestFinished(() => socket.terminate());
     await once(socket, 'open');
-    await alterScramUser(http, 'carol', 'two');
-    const [code, reason] = await once(socket, 'close');
+    const closed = once(socket, 'close');
+    await alterScramUser(http, 'carol', null);
+    const [code, reason] = await closed;
     expect([code, String(reason)]).toEqual([1008, 'SASL_AUTHENTICATION_FAILED']);
+  });
+
+  test('a long poll is disconnected when its user is deleted', async () => {
+    const { http } = await startWithCarol();
+    const socket = connect(http.httpPort, '127.0.0.1');
+    onTestFinished(() => void socket.destroy());
+    const requestTo = (path: string) =>
+      `GET ${path} HTTP/1.1\r\nhost: localhost\r\nauthorization: ${basic('carol', 'one')}\r\n\r\n`;
+    // The first response shows that both requests were authenticated.
+    socket.write(requestTo('/topics') + requestTo(`/consume?topic=t&wait=${LONG_WAITS['http.consume.max.wait.ms']}`));
+    expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 200 /);
+    const closed = once(socket.resume(), 'close');
+    await alterScramUser(http, 'carol', null);
+    await closed;
+  });
+
+  test('a stream continues after the password of its user has changed', async () => {
+    const { http, hers } = await startWithCarol();
+    const stream = await EventReader.open(`http://${hers}/stream?offset=earliest`);
+    await alterScramUser(http, 'carol', 'two');
+    await ask(http, '/produce', ALICE, { topic: 't', value: 'x' });
+    expect((await stream.messages(1)).values).toEqual(['x']);
   });
 
   test('an unauthenticated WebSocket is rejected and its connection closed', async () => {

@@ -100,6 +100,7 @@ function scram(name: ScramMechanismName): Mechanism {
       const known: ScramCredentials = {
         user: (_, user) => configured.get(user) ?? credentials.user(mechanism, user),
         token: (_, tokenId) => credentials.token(mechanism, tokenId),
+        revocationOf: (_, user) => (configured.has(user) ? undefined : credentials.revocationOf(mechanism, user)),
       };
       return () => new ScramServer(mechanism, known, random);
     },

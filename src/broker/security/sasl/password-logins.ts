@@ -123,7 +123,7 @@ export class PasswordLogins implements HttpLogins {
       const verified = verifier === undefined ? undefined : this.#verified.get(verifier);
       if (verifier === undefined || verified === undefined) continue;
       digest ??= this.#digest(password);
-      if (timingSafeEqual(digest, verified)) return this.#login(mechanism, name, verifier);
+      if (timingSafeEqual(digest, verified)) return this.#login(mechanism, name);
     }
     return undefined;
   }
@@ -136,10 +136,12 @@ export class PasswordLogins implements HttpLogins {
     for (const mechanism of this.#scram) {
       const verifier = this.#credentials.user(mechanism, name);
       if (verifier === undefined) continue;
+      const login = this.#login(mechanism, name);
       const salted = await saltPasswordAsync(mechanism, password, verifier.salt, verifier.iterations);
       if (!timingSafeEqual(serverKeysOf(mechanism, salted).storedKey, verifier.storedKey)) continue;
       this.#verified.set(verifier, digest);
-      return this.#login(mechanism, name, verifier);
+      // The user may have been deleted during the key derivation.
+      if (login.holds()) return login;
     }
     return undefined;
   }
@@ -155,11 +157,9 @@ export class PasswordLogins implements HttpLogins {
     await saltPasswordAsync(mechanism, password, salt, mechanism.minIterations);
   }
 
-  #login(mechanism: ScramMechanism, name: string, { storedKey }: ScramVerifier): Login {
-    return {
-      principal: { type: USER, name, tokenAuthenticated: false },
-      holds: () => this.#credentials.user(mechanism, name)?.storedKey.equals(storedKey) === true,
-    };
+  #login(mechanism: ScramMechanism, name: string): Login {
+    const revoked = this.#credentials.revocationOf(mechanism, name);
+    return { principal: { type: USER, name, tokenAuthenticated: false }, revoked, holds: () => !revoked?.aborted };
   }
 
   #digest(text: string): Buffer {

@@ -7,6 +7,7 @@ import { tokenHmac } from '../../metadata/control/token-control.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import { scramKey } from '../../metadata/image/scram-credentials.ts';
 import { type DelegationToken, securityRecords } from '../../metadata/image/security-records.ts';
+import type { Revocations } from './revocations.ts';
 import type { ScramCredentials, ScramVerifier, TokenVerifier } from './scram-server.ts';
 
 const SALT_BYTES = 16;
@@ -17,6 +18,8 @@ export interface MetadataCredentialsOptions {
   /** The value of `delegation.token.secret.key`, or null if delegation tokens are disabled. */
   readonly tokenSecret: string | null;
   readonly random: Random;
+  /** Undefined if the node has no metadata log yet. */
+  readonly revocations?: Revocations;
 }
 
 /** Looks up SCRAM users and delegation tokens in the metadata. */
@@ -34,6 +37,11 @@ export class MetadataCredentials implements ScramCredentials {
 
   user({ type }: ScramMechanism, name: string): ScramVerifier | undefined {
     return this.#options.image().scramCredentials.get(scramKey(type, name));
+  }
+
+  revocationOf(mechanism: ScramMechanism, name: string): AbortSignal | undefined {
+    if (this.user(mechanism, name) === undefined) return undefined;
+    return this.#options.revocations?.signalOf(scramKey(mechanism.type, name));
   }
 
   token(mechanism: ScramMechanism, tokenId: string): TokenVerifier | undefined {

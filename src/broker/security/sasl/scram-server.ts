@@ -25,6 +25,8 @@ export interface TokenVerifier extends ScramVerifier {
 export interface ScramCredentials {
   user(mechanism: ScramMechanism, name: string): ScramVerifier | undefined;
   token(mechanism: ScramMechanism, tokenId: string): TokenVerifier | undefined;
+  /** Returns a signal that aborts when the user's credential is deleted. */
+  revocationOf?(mechanism: ScramMechanism, name: string): AbortSignal | undefined;
 }
 
 const NAME = '(?:[\\x01-\\x2b\\x2d-\\x3c\\x3e-\\x7f]|=2C|=3D)+';
@@ -112,6 +114,7 @@ export class ScramServer implements SaslExchange {
     ) {
       throw new SaslFailure('the password is incorrect');
     }
+    if (identity.revoked?.aborted) throw new SaslFailure('the user was deleted during the authentication');
     const serverSignature = signature(mechanism, verifier.serverKey, authMessage);
     return { challenge: Buffer.from(`v=${serverSignature.toString('base64')}`), identity };
   }
@@ -119,7 +122,8 @@ export class ScramServer implements SaslExchange {
   #user(name: string): Pick<Begun, 'verifier' | 'identity'> {
     const verifier = this.#credentials.user(this.#mechanism, name);
     if (verifier === undefined) throw new SaslFailure(`no ${this.#mechanism.name} credential exists for the user`);
-    return { verifier, identity: { principal: principal(name, false), expiresAtMs: null } };
+    const revoked = this.#credentials.revocationOf?.(this.#mechanism, name);
+    return { verifier, identity: { principal: principal(name, false), expiresAtMs: null, revoked } };
   }
 
   #token(tokenId: string): Pick<Begun, 'verifier' | 'identity'> {

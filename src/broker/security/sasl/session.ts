@@ -27,8 +27,7 @@ export interface SaslSessionOptions {
   onRefused?(reason: string): void;
 }
 
-export interface AuthenticationResult {
-  readonly principal: Principal;
+export interface AuthenticationResult extends Pick<SaslIdentity, 'principal' | 'revoked'> {
   readonly isReauthentication: boolean;
   readonly supportsReauthentication: boolean;
 }
@@ -190,7 +189,7 @@ export class SaslSession {
   }
 
   /** Completes the authentication. Returns the session's lifetime in milliseconds, 0 for no limit. */
-  #complete({ principal, expiresAtMs }: SaslIdentity): number {
+  #complete({ principal, expiresAtMs, revoked }: SaslIdentity): number {
     const before = this.#principal;
     if (before !== null && principalName(before) !== principalName(principal)) {
       // KafkaJS applications look for the words before the colon in `restartOnFailure`, to reconnect as the new principal.
@@ -213,6 +212,7 @@ export class SaslSession {
     this.#become('COMPLETE');
     onAuthenticated({
       principal,
+      revoked,
       isReauthentication: before !== null,
       supportsReauthentication: this.#knowsReauth,
     });

@@ -115,7 +115,7 @@ async function streamTopic(
   const reader = await TopicReader.open(ports, request.params.name, from, request.query);
   const source = request.query.decode ? decoding(reader, request, context) : reader;
 
-  const life = abortSignalOf(reply.raw, stopping);
+  const life = abortSignalOf(reply.raw, stopping, login.revoked);
   life.throwIfAborted();
   const memory = context.newMemoryOf(request);
   life.addEventListener('abort', () => memory.close(), { once: true });
@@ -159,7 +159,8 @@ async function streamTopic(
     await send(first);
     for (;;) await send(await read(config.httpStreamHeartbeatMs));
   } catch (failure) {
-    if (!life.aborted) reply.raw.write(`event: error\ndata: ${JSON.stringify(problemOf(failure))}\n\n`);
+    const cause = login.revoked?.aborted ? loginEnded() : life.aborted ? undefined : failure;
+    if (cause !== undefined) reply.raw.write(`event: error\ndata: ${JSON.stringify(problemOf(cause))}\n\n`);
   } finally {
     reply.raw.end();
     context.open.streams--;

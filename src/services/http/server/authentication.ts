@@ -4,7 +4,7 @@ import type { HttpAuthentication, NodeFacade, ServiceConfig } from '../../../bro
 import { sleep } from '../../../common/async/sleep.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import { hostAndPort, isLoopback } from '../../../common/net/address.ts';
-import type { Clock } from '../../../common/platform/clock.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';
@@ -17,6 +17,7 @@ import {
 } from '../../../common/security/sasl-mechanism.ts';
 import type { FailedLogins } from '../observability/http-metrics.ts';
 import type { Https } from './https.ts';
+import { closeSignalOf } from './lifecycle.ts';
 import { type Origins, pageRefusal } from './origins.ts';
 import { isProbe } from './probes.ts';
 
@@ -39,6 +40,11 @@ const AUTHORIZATION = /^(\w+) +([-\w.~+/]+=*) *$/;
  * delayed. A client network with no pending logins may always start one.
  */
 const MAX_PENDING_LOGINS = 512;
+/**
+ * How long a request may continue after its user was deleted, before its connection is closed. Streams use this time
+ * to report the reason, and a user who deletes itself gets the response.
+ */
+const REVOCATION_GRACE_MS = 2000;
 
 /** The error that ends a stream or WebSocket whose login is no longer valid. */
 export function loginEnded(): KafkaError {
@@ -164,7 +170,7 @@ export class Authentication {
     if (!this.#mayCheck(given, request.socket)) return done(this.#throttled(request));
     const login = logins.known(given);
     if (login !== undefined) {
-      this.#accept(request, given, login);
+      this.#accept(reply, given, login);
       return done();
     }
     this.#verify(logins, given, request, reply).then(() => {
@@ -190,9 +196,26 @@ export class Authentication {
     return false;
   }
 
-  #accept(request: FastifyRequest, credentials: string, login: Login): void {
+  #accept({ request, raw: response }: FastifyReply, credentials: string, login: Login): void {
     this.#known.set(request, login);
     this.#accepted.set(request.socket, credentials);
+
+    const { revoked } = login;
+    if (revoked === undefined || request.socket.destroyed) return;
+    let grace: Timer | undefined;
+    const onRevoked = (): void => {
+      grace = this.#clock.after(REVOCATION_GRACE_MS, () => request.socket.destroy());
+    };
+    revoked.addEventListener('abort', onRevoked, { once: true });
+    // The response to a pipelined request emits no event if the connection closes before its turn.
+    const closed = closeSignalOf(request.socket);
+    const unwatch = (): void => {
+      revoked.removeEventListener('abort', onRevoked);
+      closed.removeEventListener('abort', unwatch);
+      grace?.cancel();
+    };
+    closed.addEventListener('abort', unwatch);
+    response.once('finish', unwatch);
   }
 
   #throttled({ socket }: FastifyRequest): KafkaError {
@@ -213,7 +236,7 @@ export class Authentication {
     this.#pendingLogins.take(networkOf(address));
     const refusedMs = this.#clock.monotonic() + this.#failureDelayMs;
     try {
-      this.#accept(request, credentials, await logins.verify(credentials));
+      this.#accept(reply, credentials, await logins.verify(credentials));
     } catch (failure) {
       if (!(failure instanceof SaslFailure)) throw failure;
       this.#failures.invalid++;

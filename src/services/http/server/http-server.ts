@@ -2,7 +2,6 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerFacade, NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
-import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SystemTopics } from '../../../common/config/system-topics.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
@@ -26,23 +25,12 @@ import { type AppOptions, httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
 import { ConnectionSlots } from './connection-slots.ts';
 import { Connections, poolClientAt } from './connections.ts';
+import { closeSignalOf } from './lifecycle.ts';
 import { listen } from './listen.ts';
 import { Origins } from './origins.ts';
 
 function isBroker(node: NodeFacade): node is BrokerFacade {
   return 'localClient' in node;
-}
-
-const closeSignals = new WeakMap<Socket, AbortSignal>();
-
-/** Aborted when the connection closes. Unlike `abortSignalOf`, it lets requests finish during a graceful shutdown. */
-function closeSignalOf(socket: Socket): AbortSignal {
-  if (socket.destroyed) return AbortSignal.abort();
-  return getOrInsert(closeSignals, socket, () => {
-    const closed = new AbortController();
-    socket.once('close', () => closed.abort());
-    return closed.signal;
-  });
 }
 
 export interface HttpServerOptions {

@@ -31,8 +31,10 @@ export interface WatchOptions {
  * exceed the memory limit.
  */
 export function watch(options: WatchOptions): void {
-  const { socket, share, context } = options;
+  const { socket, login, share, context } = options;
   const { open, stopping } = context;
+  const onRevoked = (): void => logOut(socket);
+  login.revoked?.addEventListener('abort', onRevoked, { once: true });
   const goAway = (): void => socket.close(GOING_AWAY);
   share.last();
   open.webSockets++;
@@ -44,6 +46,7 @@ export function watch(options: WatchOptions): void {
   socket.once('close', () => {
     open.webSockets--;
     stopping.removeEventListener('abort', goAway);
+    login.revoked?.removeEventListener('abort', onRevoked);
     stopBeating();
     share.release();
   });
@@ -88,11 +91,15 @@ function beat({ socket, connection, login, context }: WatchOptions): () => void 
     silentBeats = isOurs || isAlive ? 0 : silentBeats + 1;
     before = now;
     if (silentBeats >= MAX_MISSED_HEARTBEATS) socket.terminate();
-    else if (!login.holds()) socket.close(POLICY_VIOLATION, 'SASL_AUTHENTICATION_FAILED');
+    else if (!login.holds()) logOut(socket);
     else socket.ping();
   };
   let timer = clock.after(config.httpStreamHeartbeatMs, next);
   return () => timer.cancel();
+}
+
+function logOut(socket: WebSocket): void {
+  socket.close(POLICY_VIOLATION, 'SASL_AUTHENTICATION_FAILED');
 }
 
 function progress({ bytesRead, bytesWritten, writableLength }: Connection) {
