@@ -38,6 +38,12 @@ export function QueuePage({ name }: { readonly name: string }) {
       <ApplicationFindings findings={useFindings({ group: name })} />
       {queue !== undefined && (
         <>
+          {queue.deadLetterProblem !== null && (
+            <p className="alarm problem" role="status">
+              <strong>Failed jobs are kept, but their dead letters cannot be written:</strong>{' '}
+              <VisibleText text={queue.deadLetterProblem} />
+            </p>
+          )}
           <Figures queue={queue} />
           {queue.deliveredOften.length > 0 && (
             <section className="part">

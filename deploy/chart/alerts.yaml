@@ -115,11 +115,12 @@ groups:
         annotations:
           summary: An open transaction blocks read_committed consumers.
           runbook_url: docs/guides/operating/monitoring.md#alerts
-      - alert: SamsaDeadLettersDropped
-        expr: increase(samsa_share_dropped_dead_letters_total{job="samsa"}[15m]) > 0
+      - alert: SamsaDeadLettersBlocked
+        expr: samsa_share_blocked_dead_letter_partitions{job="samsa"} > 0
+        for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Failed jobs got no dead letter. The log of {{ $labels.instance }} names the fix.
+          summary: A queue cannot write its dead letters. samsa cluster names the fix.
           runbook_url: docs/guides/developing/queues.md#dead-letters
       - alert: SamsaBackupOld
         expr: min by (job) (samsa_backup_age_seconds{job="samsa"}) > 2 * 86400

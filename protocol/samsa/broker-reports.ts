@@ -20,6 +20,8 @@ export interface BrokerReports {
   readonly stalls: readonly Finding[];
   /** Findings about hanging transactions in the partitions that the broker leads. */
   readonly transactions: readonly Finding[];
+  /** A finding for each share group whose dead letters this broker cannot write. */
+  readonly deadLetters: readonly Finding[];
   /** What `samsa cluster accept-loss` would give up. */
   readonly losses: readonly LossReport[];
   /** The replicas whose oldest segments are missing, each with the first offset that it still has. */

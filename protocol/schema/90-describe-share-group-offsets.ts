@@ -64,6 +64,8 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
                  */
                 dueMs: int32('0+'),
               }),
+              /** Why the leader cannot write the partition's dead letters. */
+              deadLetterProblem: string('0+', { tagged: '0+', tag: 0, nullable: '0+', default: null }),
             },
             { tagged: '0+', tag: TAGS.deliveries, nullable: '0+', default: null, ignorable: true },
           ),

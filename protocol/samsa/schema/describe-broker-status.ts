@@ -106,6 +106,7 @@ export const DESCRIBE_BROKER_STATUS = samsaApi({
     mirrors: array('0+', mirror, NULLABLE),
     history: struct('0+', history, NULLABLE),
     throttled: array('0+', throttledClient, NULLABLE),
+    deadLetters: array('0+', finding, { ...NULLABLE, tagged: '0+', tag: 0 }),
   },
 });
 
@@ -137,6 +138,7 @@ export function statusFromWire(response: Decoded<Response>): BrokerStatus {
     partitions: response.partitions?.map(findingFromWire) ?? null,
     stalls: response.stalls?.map(findingFromWire) ?? null,
     transactions: response.transactions?.map(findingFromWire) ?? null,
+    deadLetters: response.deadLetters?.map(findingFromWire) ?? null,
     losses,
     missingHeads,
     tier: tier && { ...tier, remoteBytes: tier.remoteBytes.map(({ topic, bytes }) => [topic, bytes]) },

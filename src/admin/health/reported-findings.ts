@@ -9,6 +9,7 @@ const REPORTS = [
   'stalls',
   'partitions',
   'transactions',
+  'deadLetters',
   'dataSafety',
   'corruption',
   'certificates',
@@ -20,7 +21,7 @@ const OTHER_REPORTS = ['autoBalance', 'tier', 'mirrors'] as const;
 
 /**
  * Returns the brokers' findings about stalled disks, offline partitions, lost records, clock jumps, certificates,
- * limits, unusable configs and hanging transactions. A report that fails is a finding too.
+ * limits, unusable configs, hanging transactions and blocked dead letters. A report that fails is a finding too.
  */
 export async function reportedFindings(
   cluster: Cluster,

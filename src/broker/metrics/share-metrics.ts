@@ -84,11 +84,13 @@ export async function shareMetrics({
   slices,
 }: Pick<ObservedParts, 'shares' | 'slices'>): Promise<MetricFamily[]> {
   const { sessions, ports } = shares;
-  const { acknowledged, loads, loadMs, evictions, expiredFetches, droppedDeadLetters } = ports.stats;
+  const { acknowledged, loads, loadMs, evictions, expiredFetches } = ports.stats;
   const groups = [...shares.groups];
 
   const samples = OF_PARTITIONS.map((): Sample[] => []);
+  let blocked = 0;
   for (const share of groups.flatMap(({ partitions }) => [...partitions.values()])) {
+    if (share.deadLetterProblem !== undefined) blocked++;
     const { topic, partition } = share.partition.topicPartition;
     const labels = { group: share.group.id, topic, partition };
     for (const [place, [, , , read]] of OF_PARTITIONS.entries()) samples[place]!.push({ labels, value: read(share) });
@@ -108,10 +110,10 @@ export async function shareMetrics({
       'Delayed share fetches that expired',
       expiredFetches,
     ),
-    counter(
-      'samsa_share_dropped_dead_letters_total',
-      'Records that were archived without a dead letter, because the dead-letter topic is missing or rejects them',
-      droppedDeadLetters,
+    gauge(
+      'samsa_share_blocked_dead_letter_partitions',
+      'Share partitions whose failed records wait, because the dead-letter topic is missing or rejects them',
+      blocked,
     ),
     counter(
       'kafka_server_sharegroupmetrics_recordacknowledgements_total',

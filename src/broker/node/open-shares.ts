@@ -9,6 +9,7 @@ import { brokerProducer } from '../peers/broker-producer.ts';
 import type { TopicCreation } from '../peers/topic-creation.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
+import { deadLetterFindings } from '../share/dead-letter-findings.ts';
 import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
 import { SharePartitions } from '../share/share-partitions.ts';
 import { type SharePorts, ShareStats } from '../share/share-ports.ts';
@@ -49,7 +50,6 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     executor,
     memory: new Semaphore({ total: DEAD_LETTER_BYTES, perKey: DEAD_LETTER_BYTES / 4 }),
     warn,
-    stats,
     createTopic: (name, configs) => topics.createWith(name, configs),
     produce: brokerProducer(brokerClient, { connection: 'dead letters' }),
   };
@@ -71,5 +71,6 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
 
   replicas.onPartitionChange((partition) => shares.partitionChanged(partition));
   ports.limits.watch('share-sessions', () => shares.sessions.usage);
+  ports.reports.provide('deadLetters', () => deadLetterFindings(shares.groups, image()));
   return shares;
 }

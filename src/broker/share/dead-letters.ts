@@ -22,7 +22,6 @@ import type { Executor, Requester } from '../../common/platform/workers/executor
 import { compressionJob } from '../../common/records/compression.ts';
 import { type ExcerptFor, MAX_HEADERS } from '../../common/records/excerpt.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
-import { count } from '../../common/text/wording.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -30,14 +29,14 @@ import { readLogs } from './log-read.ts';
 import type { DeadRecords, SharePorts } from './share-ports.ts';
 import type { Run } from './window.ts';
 
-const ENABLE = 'errors.deadletterqueue.group.enable';
+export const ENABLE = 'errors.deadletterqueue.group.enable';
 const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
 const PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 /** The delays between retries, which match Kafka's backoff. */
 const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
 const MAX_RETRY_DELAY_MS = 16_000;
 /** Most leader changes complete before this many retries. */
-const FIRST_LOGGED_RETRY = 3;
+const FIRST_REPORTED_RETRY = 3;
 /**
  * Errors that can pass although clients do not retry them. For example, a topic cannot be created while too few brokers
  * are running.
@@ -77,7 +76,6 @@ export interface DeadLetterPorts extends FetchPorts {
   /** Limits the bytes of the dead letters that are being written. */
   readonly memory: Semaphore;
   readonly warn: SharePorts['warn'];
-  readonly stats: SharePorts['stats'];
   /**
    * Creates a topic, and resolves when it appears in this broker's metadata. Rejects with a `KafkaError` on failure.
    */
@@ -87,8 +85,8 @@ export interface DeadLetterPorts extends FetchPorts {
 }
 
 /**
- * Writes records to the group's dead-letter topic, and resolves when each of them is committed or has been dropped
- * because of a permanent error. Transient errors are retried without a limit (ADR 0152). Rejects once `signal` is aborted.
+ * Writes records to the group's dead-letter topic, and resolves when each of them is committed. Errors are retried
+ * without a limit (ADR 0152). Rejects once `signal` is aborted.
  */
 export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
   const { group, partition, signal } = dead;
@@ -114,23 +112,18 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
     const { offset } = progress;
     const outcome = await attempt().catch(toKafkaError);
     signal.throwIfAborted();
-    if (progress.offset !== offset) failedReads = failedWrites = 0;
-
-    if (outcome instanceof KafkaError && !isRetriable(outcome.error) && !ALSO_TRANSIENT.includes(outcome.error)) {
-      const rest = dead.runs.map((run) => Math.max(0, run.lastOffset + 1 - Math.max(run.firstOffset, progress.offset)));
-      return drop(
-        dead,
-        rest.reduce((sum, each) => sum + each, 0),
-        outcome,
-        ports,
-      );
+    if (progress.offset !== offset) {
+      failedReads = failedWrites = 0;
+      dead.onProblem(undefined);
     }
 
     if (progress.offset !== END) dead.checkState();
     if (outcome instanceof KafkaError) {
-      const records = `records of ${partition.name} in share group ${group.id}`;
-      if (failedWrites >= FIRST_LOGGED_RETRY) {
+      const isTransient = isRetriable(outcome.error) || ALSO_TRANSIENT.includes(outcome.error);
+      if (!isTransient || failedWrites >= FIRST_REPORTED_RETRY) {
+        const records = `records of ${partition.name} in share group ${group.id}`;
         ports.warn('late dead letters', `cannot dead-letter ${records}, will retry: ${outcome.message}`);
+        dead.onProblem(outcome.message);
       }
       await sleep(clock, RETRY_DELAYS_MS[failedWrites++] ?? MAX_RETRY_DELAY_MS, signal);
     } else if (!outcome) {
@@ -143,18 +136,6 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   }
 }
 
-/** Reports records that are archived without a dead letter, as in Kafka. */
-function drop(
-  { group, partition, runs }: DeadRecords,
-  records: number,
-  { message }: KafkaError,
-  ports: DeadLetterPorts,
-): void {
-  ports.stats.droppedDeadLetters += records;
-  const which = `${count(records, 'record')} of ${partition.name} from offsets ${runs[0]!.firstOffset} to ${runs.at(-1)!.lastOffset}`;
-  ports.warn('dead letters', `share group ${group.id} is archiving ${which} without dead-lettering: ${message}`);
-}
-
 const END = Number.POSITIVE_INFINITY;
 
 interface Progress {
@@ -164,6 +145,12 @@ interface Progress {
   offset: number;
   /** The log is unreadable below this offset. */
   readsFrom: number;
+}
+
+interface Letter {
+  /** The offset of the original. */
+  readonly offset: number;
+  readonly record: NewRecord;
 }
 
 interface Target {
@@ -192,11 +179,11 @@ async function writePart(
 
   // Each letter keeps all the originals in memory that were read with its own.
   let readBytes = 0;
-  let letters: NewRecord[] = [];
+  let letters: Letter[] = [];
   let bytes = 0;
   let compression: CompressionType = 'none';
   const flush = async (nextOffset: number): Promise<void> => {
-    if (letters.length > 0) await sendOrSplit(dead, topic, letters, compression, ports);
+    if (letters.length > 0) await sendOrSplit(progress, dead, topic, letters, compression, ports);
     letters = [];
     bytes = 0;
     compression = 'none';
@@ -237,7 +224,7 @@ async function writePart(
       if (isFull && offset > firstOffset && clock.monotonic() > deadlineMs) return true;
 
       if (copiesRecords && compression === 'none') compression = originals.compression ?? 'none';
-      letters.push(letter);
+      letters.push({ offset, record: letter });
       bytes += bytesOf(letter);
     }
   }
@@ -268,12 +255,16 @@ async function prepareTopic(topic: string, { image, settings, createTopic }: Dea
       { name: 'message.timestamp.type', value: 'CreateTime' },
     ]);
   }
-  if (image().configs(ConfigResourceType.TOPIC, topic).get(ENABLE)?.trim().toLowerCase() !== 'true') {
+  if (!acceptsDeadLetters(image(), topic)) {
     throw new KafkaError(
       'INVALID_CONFIG',
       `the topic ${topic} does not accept dead-letter records. Set its config ${ENABLE}=true.`,
     );
   }
+}
+
+export function acceptsDeadLetters(image: MetadataImage, topic: string): boolean {
+  return image.configs(ConfigResourceType.TOPIC, topic).get(ENABLE)?.trim().toLowerCase() === 'true';
 }
 
 function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: Run, offset: number) {
@@ -409,16 +400,20 @@ async function readOriginals(
   }
 }
 
-/** Like `send`, but if the topic refuses a batch because of one letter, the others are written one at a time. */
-async function sendOrSplit(...args: Parameters<typeof send>): Promise<void> {
+/**
+ * Like `send`, but if the topic refuses a batch because of one letter, those before it are written one at a time.
+ * `progress` then points at the refused letter.
+ */
+async function sendOrSplit(progress: Progress, ...args: Parameters<typeof send>): Promise<void> {
   const [dead, name, letters, compression, ports] = args;
   try {
     await send(...args);
   } catch (thrown) {
-    const failure = toKafkaError(thrown);
-    if (!OF_CONTENT.includes(failure.error)) throw thrown;
-    if (letters.length === 1) return drop(dead, 1, failure, ports);
-    for (const letter of letters) await sendOrSplit(dead, name, [letter], compression, ports);
+    if (letters.length === 1 || !OF_CONTENT.includes(toKafkaError(thrown).error)) throw thrown;
+    for (const letter of letters) {
+      await send(dead, name, [letter], compression, ports);
+      progress.offset = letter.offset + 1;
+    }
   }
 }
 
@@ -426,12 +421,12 @@ async function sendOrSplit(...args: Parameters<typeof send>): Promise<void> {
 async function send(
   dead: DeadRecords,
   name: string,
-  letters: NewRecord[],
+  letters: readonly Letter[],
   compression: CompressionType,
   ports: DeadLetterPorts,
 ): Promise<void> {
   dead.signal.throwIfAborted();
-  const plain = buildBatch(letters);
+  const plain = buildBatch(letters.map(({ record }) => record));
   // If the worker thread fails, the letters are stored uncompressed rather than lost.
   const packed =
     compression === 'none' || plain.length < MIN_COMPRESSED_BYTES

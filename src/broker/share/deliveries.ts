@@ -30,7 +30,8 @@ export async function deliveriesIn(
   const { timeBudget, clock } = shares.ports;
   const share = shares.find(groupId, partition);
   const windowOf = share === undefined ? await readStored(shares, groupId, partition) : () => share.window;
-  return timeBudget.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
+  const found = await timeBudget.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
+  return { ...found, deliveries: { ...found.deliveries, deadLetterProblem: share?.deadLetterProblem ?? null } };
 }
 
 function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, withStates: boolean, nowMs: number) {

@@ -48,6 +48,8 @@ export class SharePartition {
   expiredLocks = 0;
   /** The monotonic time at which a member last acquired records, for diagnostics. */
   acquiredMs: number;
+  /** Why the records that wait for their dead letters cannot be written; undefined if nothing is wrong. */
+  deadLetterProblem: string | undefined;
   readonly #key: SharePartitionKey;
   readonly #ports: SharePorts;
   readonly #onClosed: () => void;
@@ -440,7 +442,11 @@ export class SharePartition {
     this.#archiving = archiving;
     try {
       const checkState = () => this.#writeLater([]);
-      await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal, checkState });
+      const onProblem = (problem: string | undefined): void => {
+        this.deadLetterProblem = problem;
+      };
+      await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal, checkState, onProblem });
+      onProblem(undefined);
     } catch (thrown) {
       // The records stay in the stored state as archiving, so the next load writes their letters.
       this.close(new KafkaError('NOT_LEADER_OR_FOLLOWER', toKafkaError(thrown).message, { cause: thrown }));

@@ -18,13 +18,15 @@ export interface DeadRecords {
   readonly signal: AbortSignal;
   /** Starts a check that aborts `signal` if the group has been deleted, or its offsets altered. */
   readonly checkState: () => void;
+  /** Reports why the dead letters cannot be written, or undefined once they can. */
+  readonly onProblem: (problem: string | undefined) => void;
 }
 
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
   readonly random: Pick<Random, 'float'>;
   readonly persister: Pick<Persister, 'read' | 'write' | 'readSummary'>;
-  /** Resolves when the records are in the group's dead-letter topic, or can never be. Rejects if it is aborted. */
+  /** Resolves when the records are in the group's dead-letter topic, or it no longer has one. Rejects if it is aborted. */
   readonly writeDeadLetters: (dead: DeadRecords) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
@@ -57,6 +59,4 @@ export class ShareStats {
   evictions = 0;
   /** The number of fetches that timed out while waiting for records. */
   expiredFetches = 0;
-  /** The number of records that were archived without their dead letter, because of a permanent error. */
-  droppedDeadLetters = 0;
 }

@@ -99,7 +99,8 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
  * Prints the state of a share group's queue. If the cluster runs Apache Kafka, in-flight records are counted as
  * waiting.
  */
-function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopic, deadLetters }: QueueState): void {
+function printQueue(output: Output, queue: QueueState): void {
+  const { partitions, deliveredOften, deadLetterTopic, deadLetters, deadLetterProblem } = queue;
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);
   for (const { topic, partition, offset, deliveryCount } of deliveredOften.slice(0, MAX_FAILING)) {
@@ -107,6 +108,7 @@ function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopi
     output.line(`offset ${offset} of ${where} is still unacknowledged after ${count(deliveryCount, 'attempt')}`);
   }
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
+  if (deadLetterProblem !== null) output.line(`dead letters cannot be written: ${deadLetterProblem}`);
 }
 
 /** Omits columns that are empty for every member, such as the task columns for non-streams groups. */

@@ -278,7 +278,7 @@ function configsOf(settings: QueueSettings): Map<string, string> {
 }
 
 /**
- * Validates the dead-letter topic up front: if it is unsuitable, brokers only log an error and drop the dead letters.
+ * Validates the dead-letter topic up front: if it is unsuitable, Samsa holds the failed messages, and Kafka drops them.
  */
 async function prepareDeadLetters(cluster: Cluster, name: string, sources: readonly string[]): Promise<void> {
   const problem = reservedNameProblem(name);

@@ -68,6 +68,8 @@ export interface QueueState extends QueueCounts {
   readonly deadLetterTopic: string | null;
   /** The number of dead-lettered messages that have not yet been retried or discarded. */
   readonly deadLetters: number | null;
+  /** Why failed messages cannot be written to the dead-letter topic. They count as waiting until they are. */
+  readonly deadLetterProblem: string | null;
   readonly workers: readonly {
     readonly member: string;
     readonly clientId: string;
@@ -127,6 +129,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
     retrying: totalOf(partitions.map(({ retrying }) => retrying)),
     delayed,
     ...settings,
+    deadLetterProblem: [...known.values()].find((each) => each.deadLetterProblem)?.deadLetterProblem ?? null,
     workers: members
       .toSorted((a, b) => a.clientId.localeCompare(b.clientId))
       .map(({ memberId: member, clientId, host }) => ({

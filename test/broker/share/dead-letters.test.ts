@@ -187,19 +187,31 @@ async function rejectWith(scene: Scene, lastOffset: number, errorMessage: string
   await member.acknowledge({}, { topics });
 }
 
-it.each([
-  ['is too large in UTF-8', { 'max.message.bytes': '100000' }, 'key', ['poison', 'job', 'job']],
-  ['has no key for a compacted topic', { 'cleanup.policy': 'compact' }, null, ['job', 'job']],
-])('a letter that %s does not take other letters with it', (_, configs, key, expected) =>
+it('a letter that is too large in UTF-8 does not take other letters with it', () =>
   Scene.of({ group: COPYING }, async (scene) => {
-    await scene.createTopic(DLQ, { ...ENABLED, ...configs });
+    await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': '100000' });
     const headers = Object.fromEntries(Array.from({ length: 10 }, (_, at) => [at + '€'.repeat(5000), '']));
-    await scene.send([{ key, value: 'poison', headers }, ...Array(2).fill({ key: 'key', value: 'job' })]);
+    await scene.send([{ key: 'key', value: 'poison', headers }, ...Array(2).fill({ key: 'key', value: 'job' })]);
     await rejectWith(scene, 2, 'failed');
     await scene.world.sleep(1000);
-    expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(expected);
-  }),
-);
+    expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(['poison', 'job', 'job']);
+  }));
+
+it('a letter that its topic rejects waits for another topic, and the letters before it are written once', () =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, { ...ENABLED, 'cleanup.policy': 'compact' });
+    await scene.createTopic('dlq.other', ENABLED);
+    await scene.send([{ key: 'a', value: 'first' }, { value: 'keyless' }, { key: 'b', value: 'last' }]);
+    await rejectWith(scene, 2, 'failed');
+    await scene.world.sleep(60_000);
+    expect(await scene.completed()).toBe(0);
+
+    await scene.configure({ 'errors.deadletterqueue.topic.name': 'dlq.other' });
+    await scene.world.sleep(20_000);
+    expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(['first']);
+    expect((await scene.read('dlq.other')).map(({ value }) => `${value}`)).toEqual(['keyless', 'last']);
+    expect(await scene.completed()).toBe(3);
+  }));
 
 it('a header key that is not UTF-8 does not make its letter unreadable', () =>
   Scene.of({ group: COPYING }, async (scene) => {
@@ -333,7 +345,7 @@ it('the broker creates the dead-letter topic if auto-creation is enabled', () =>
 it.each([
   ['is not enabled for dead letters', DLQ, {}],
   ['lacks the required name prefix', 'letters', ENABLED],
-])('records are archived without being dead-lettered if the dead-letter topic %s', (_, topic, configs) =>
+])('records are kept if the dead-letter topic %s', (_, topic, configs) =>
   Scene.of({ group: { 'errors.deadletterqueue.topic.name': topic } }, async (scene) => {
     await scene.createTopic(topic, configs);
     await scene.produce(1);
@@ -342,11 +354,11 @@ it.each([
     await a.say([0, 0, REJECT]);
     await scene.world.sleep(100);
     expect(await scene.read(topic)).toEqual([]);
-    expect(await scene.completed()).toBe(1);
+    expect(await scene.completed()).toBe(0);
   }),
 );
 
-it('dropped dead letters are counted, also after their worker has left', async () => {
+it('blocked dead letters show in the metrics, also after their worker has left', async () => {
   const scenes: Scene[] = [];
   await Scene.of({ group: GROUP }, async (scene) => {
     scenes.push(scene);
@@ -358,12 +370,13 @@ it('dropped dead letters are counted, also after their worker has left', async (
     await scene.world.sleep(1000);
   });
   const { world } = scenes[0]!;
-  let dropped: unknown;
+  let blocked: unknown;
   void world.broker.metrics().then((families) => {
-    dropped = [...families.find(({ name }) => name === 'samsa_share_dropped_dead_letters_total')!.samples][0]?.value;
+    blocked = [...families.find(({ name }) => name === 'samsa_share_blocked_dead_letter_partitions')!.samples][0]
+      ?.value;
   });
   // Collecting metrics takes both real time, for a lazy import, and virtual time.
-  await expect.poll(() => world.time.finish(world.sleep(1), 1000).then(() => dropped)).toBe(3);
+  await expect.poll(() => world.time.finish(world.sleep(1), 1000).then(() => blocked)).toBe(1);
 });
 
 it("the broker does not create another queue's topic of resolved letters for dead letters", () => {
@@ -378,7 +391,7 @@ it("the broker does not create another queue's topic of resolved letters for dea
     await a.say([0, 0, REJECT]);
     await scene.world.sleep(2000);
     expect(await scene.read('dlq.payments.resolved')).toEqual([]);
-    expect(await scene.completed()).toBe(1);
+    expect(await scene.completed()).toBe(0);
   });
 });
 

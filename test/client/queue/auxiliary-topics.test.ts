@@ -174,3 +174,23 @@ test('describing a queue with waiting retries sends one request to the coordinat
   expect((await fetch(`${broker.httpUrl}/queues/jobs`)).status).toBe(200);
   expect(requests.fired).toBe(2);
 });
+
+test('a job waits while its dead-letter topic is deleted, and health names the command that releases it', async () => {
+  const broker = await startBroker();
+  onTestFinished(() => broker.close());
+  const run = (line: string) => cli(broker.port, line.split(' '));
+  const jobs = broker.queue('jobs', SETTINGS);
+  const worker = jobs.process(() => Promise.reject(new Reject('no address'))).on('failed', () => {});
+  await worker.ready();
+  expect(await run('topic delete dlq.jobs --yes')).toMatchObject({ code: 0 });
+  await jobs.add('job');
+
+  const fix = 'topic create dlq.jobs --config errors.deadletterqueue.group.enable=true';
+  await expect.poll(() => run('cluster')).toMatchObject({ code: 1, stdout: expect.stringContaining(`samsa ${fix}`) });
+  expect((await run('group describe jobs')).stdout).toContain('cannot be written: the topic dlq.jobs does not exist');
+  expect(await jobs.counts()).toMatchObject({ waiting: 1 });
+
+  expect(await run(fix)).toMatchObject({ code: 0 });
+  await expect.poll(() => jobs.deadLetters()).toMatchObject([{ error: 'Reject: no address' }]);
+  await expect.poll(() => run('cluster')).toMatchObject({ code: 0 });
+});

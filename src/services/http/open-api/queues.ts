@@ -165,6 +165,10 @@ export const queueDetails = objectOf({
   lockMs: knownCount,
   deadLetterTopic: { type: ['string', 'null'] },
   deadLetters: { ...knownCount, description: 'The number of dead letters that have not been retried or discarded' },
+  deadLetterProblem: {
+    type: ['string', 'null'],
+    description: 'Why failed messages cannot be written to the dead-letter topic. They count as waiting until they are',
+  },
   workers: listOf({
     member: { type: 'string', description: 'The member ID' },
     clientId: { type: 'string' },
