@@ -8,10 +8,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { freePort } from '../../compat-tests/harness/ports.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
-import { createFacade } from '../../src/broker/node/create-facade.ts';
 import { dumpLogFiles } from '../../src/cli/dump-log/dump-log.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
-import { HttpServer } from '../../src/services/http/server/http-server.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { cli } from './commands/support.ts';
 
@@ -83,7 +81,7 @@ it('a node serves its records again after its meta.properties has been written b
   expect((await cli(port, ['consume', 'orders', '-e'])).stdout).toBe('first\n');
 });
 
-it('the read in "Damaged files" repairs a batch at which a consumer is stuck', async () => {
+it('a consumer that reaches a corrupt batch starts its repair from another replica', async () => {
   const root = mkdtempSync(join(tmpdir(), 'samsa-test-'));
   const running: { stop(): Promise<void> }[] = [];
   const stopAll = async () => {
@@ -95,12 +93,8 @@ it('the read in "Damaged files" repairs a batch at which a consumer is stuck', a
   });
   const controller = `127.0.0.1:${await freePort()}`;
   const port = await freePort();
-  const httpPort = await freePort();
   const settings = [
-    [
-      `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`,
-      `http.listeners=http://127.0.0.1:${httpPort}`,
-    ],
+    [`listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`],
     ['listeners=PLAINTEXT://127.0.0.1:0', 'process.roles=broker', 'controller.listener.names=CONTROLLER'],
   ];
   const start = async (id: number) => {
@@ -108,7 +102,6 @@ it('the read in "Damaged files" repairs a batch at which a consumer is stuck', a
     const { config } = loadBrokerConfig({ set: [...own, ...settings[id - 1]!] });
     const broker = await Broker.start({ config, logger: silentLogger });
     running.push(broker);
-    return { config, broker: createFacade(broker, config), logger: silentLogger };
   };
   const samsa = (line: string, stdin = '') => cli(port, line.split(' '), { stdin });
   const output = (line: string) => expect.poll(async () => (await samsa(line)).stdout);
@@ -124,14 +117,9 @@ it('the read in "Damaged files" repairs a batch at which a consumer is stuck', a
   const bytes = readFileSync(segment);
   bytes[bytes.indexOf('second')]! ^= 1;
   writeFileSync(segment, bytes);
-  running.push(await HttpServer.start(await start(1)));
+  await start(1);
   await start(2);
   await output('cluster').toContain('all replicas in sync');
-  expect((await samsa('consume orders -e')).stderr).toContain('corrupt record batch in orders-0 at offset 1');
-  expect((await samsa('cluster accept-loss --dry-run')).stdout).toContain('see "Damaged files"');
-
-  const path = /curl 'LEADER:8082(.+)'/.exec(guide)![1]!.replace('1234', '1');
-  await (await fetch(`http://127.0.0.1:${httpPort}${path}`)).text();
   await output('consume orders -e').toBe('first\nsecond\nthird\n');
 });
 

@@ -186,8 +186,7 @@ const oneNode: Drills = {
     site.forget([0, 250]);
     await site.eventually(async () => assert.equal(await site.read(), 'corrupt'));
     if (site.kind !== 'samsa') return;
-    // A fetch is not verified, and the scrub starts after ten minutes. Without an index, startup finds the batch.
-    await stopped('rm "$LOG"/00000000000000000000.index', 'corrupt')(site);
+    await site.expect('corrupt');
     await accept('intact')(site);
   },
 };

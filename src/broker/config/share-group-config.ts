@@ -14,8 +14,6 @@ const UNIT_MS: Readonly<Record<string, number>> = { D: 86_400_000, H: 3_600_000,
 export interface ShareGroupSettings {
   readonly lockDurationMs: number;
   readonly deliveryCountLimit: number;
-  /** Whether Samsa's workers allow only one attempt, which is below the range of `deliveryCountLimit`. */
-  readonly hasOneAttempt: boolean;
   readonly maxRecordLocks: number;
   readonly isReadCommitted: boolean;
   readonly mayRenew: boolean;
@@ -54,7 +52,6 @@ export function shareGroupSettings(
   return {
     lockDurationMs: number('share.record.lock.duration.ms'),
     deliveryCountLimit: number('share.delivery.count.limit'),
-    hasOneAttempt: Number(configs.get('samsa.retry.attempts')) === 1,
     maxRecordLocks: number('share.partition.max.record.locks'),
     isReadCommitted: text('share.isolation.level') === 'read_committed',
     mayRenew: isOn('share.renew.acknowledge.enable'),

@@ -39,7 +39,7 @@ export interface LocalClientOptions extends Pick<ClientPorts, 'keepsNoRecords'> 
   readonly maxRecordBytes?: number;
 }
 
-export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption' | 'onOversized'> {
+export interface LocalClientsOptions extends Pick<ClientPorts, 'onOversized'> {
   /** The request handler, which is the same one that serves network connections. */
   readonly serve: FrameHandler;
   readonly config: BrokerConfig;
@@ -98,7 +98,6 @@ export class LocalClients {
       excerpt: (batch, limits) => excerpt(batch, { ...limits, maxRecordBytes }),
       keepsNoRecords: options.keepsNoRecords,
       timeBudget,
-      onCorruption: this.#options.onCorruption,
       onOversized: this.#options.onOversized,
       throttles: this.throttles.of(user.principal.name).of(clientId),
       address,

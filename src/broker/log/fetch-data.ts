@@ -27,6 +27,8 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
+  /** Whether batches from a file are verified, so that the read ends before a corrupt one, or fails at it. */
+  readonly verifies?: boolean;
   /** Whether a `logEnd` read fails at a hole, as all others do. */
   readonly stopsAtHoles?: boolean;
   /** The client that is charged for a remote read, or for the search for aborted transactions. */

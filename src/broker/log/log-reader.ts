@@ -3,6 +3,7 @@ import type { BatchView } from '../../../protocol/records/batch.ts';
 import { CorruptBatchError, isCorruption } from '../../../protocol/records/verified-batches.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { isCheapToWalk, runInWorker, tryOnEventLoop } from '../../common/records/decompression.ts';
@@ -12,8 +13,9 @@ import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';
 import type { RemotePart, SearchedSegment } from './remote-part.ts';
 import { baseOffsetAt, type LocatedBatch } from './segments/batch-walk.ts';
+import { intactPrefix, RegionVerifier } from './segments/intact-batches.ts';
 import { locateBatches } from './segments/locate-batches.ts';
-import type { Segment } from './segments/segment.ts';
+import type { Segment, SegmentRead } from './segments/segment.ts';
 import { collectAborted } from './segments/transaction-index.ts';
 import { verifySearch } from './segments/verify-search.ts';
 import type { TailRead } from './tail-cache.ts';
@@ -39,6 +41,7 @@ export class LogReader {
   readonly #requireRemote: () => RemotePart;
   readonly #executor: Executor | undefined;
   readonly #timeBudget: TimeBudget;
+  readonly #regions: RegionVerifier;
   readonly #onCorruption: (offset: number) => void;
 
   /** @param executor searches large batches; without it, the search runs on the event loop */
@@ -47,12 +50,14 @@ export class LogReader {
     requireRemote: () => RemotePart,
     executor: Executor | undefined,
     timeBudget: TimeBudget,
+    clock: Clock,
     onCorruption: (offset: number) => void,
   ) {
     this.#log = log;
     this.#requireRemote = requireRemote;
     this.#executor = executor;
     this.#timeBudget = timeBudget;
+    this.#regions = new RegionVerifier(clock, log.tail.buffers);
     this.#onCorruption = onCorruption;
   }
 
@@ -141,7 +146,7 @@ export class LogReader {
         await this.#verifySearch(segment, from);
       }
       if (read !== undefined) {
-        const { records, nextOffset } = read;
+        const { records, nextOffset } = limits.verifies === true ? this.#untilCorruption(read, from) : read;
         const batches = { records: records.length === 0 ? [] : [records], sizeInBytes: records.length, nextOffset };
         if (isolation === 'lastStable') return this.#withAborted(batches, from, limits);
         return { records: batches.records, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
@@ -153,6 +158,19 @@ export class LogReader {
     }
     const abortedTransactions = isolation === 'lastStable' ? [] : null;
     return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
+  }
+
+  /** Ends a read before its first corrupt batch, and reports that batch. Throws if it is the very first. */
+  #untilCorruption(read: SegmentRead, from: number): SegmentRead {
+    const { buffers } = this.#log.tail;
+    const { sizeInBytes, nextOffset } = intactPrefix(read.records);
+    if (sizeInBytes === read.records.length) return read;
+    if (sizeInBytes === 0) {
+      buffers.release(read.records);
+      throw new CorruptBatchError(this.#log.name, from);
+    }
+    this.#onCorruption(nextOffset);
+    return { records: buffers.fit(read.records.subarray(0, sizeInBytes)), nextOffset };
   }
 
   async #verifySearch(segment: Segment, offset: number): Promise<void> {
@@ -177,6 +195,8 @@ export class LogReader {
     if (found === undefined) return undefined;
     const { position, sizeInBytes, baseOffset, nextOffset } = found;
     if (baseOffset !== from) await this.#verifySearch(segment, from);
+    // The read into memory that follows finds out which batch is corrupt.
+    if (limits.verifies === true && !(await this.#orFail(this.#regions.isIntact(segment, found)))) return undefined;
     const region: FileRegion = {
       length: sizeInBytes,
       fill: (piece, at) => {

@@ -100,6 +100,7 @@ export class Log {
       () => this.tiered.requireRemote(),
       options.executor,
       this.timeBudget,
+      options.clock,
       (offset) => this.reportCorruption(offset),
     );
     this.#shortener = new LogShortener(this.#state, options);

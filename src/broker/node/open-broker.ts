@@ -288,13 +288,10 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 
 function openLocalClients(
   { config, clock, random, network, timeBudget, executor, loggers }: BrokerPorts,
-  { advertisedListeners, brokerClient, logs }: Parts,
+  { advertisedListeners, brokerClient }: Parts,
   apis: NodeApis,
   tracing: Tracing | undefined,
 ): LocalClients {
-  const onCorruption: ClientPorts['onCorruption'] = (brokerId, partition, offset) => {
-    if (brokerId === config.nodeId) logs.get(partition)?.reportCorruption(offset);
-  };
   const logger = loggers.named('samsa.broker');
   const warnings = new RepeatedWarnings(clock);
   const onOversized: ClientPorts['onOversized'] = (groupId, { topic, partition }, { message }) =>
@@ -302,7 +299,7 @@ function openLocalClients(
       logger.warn({ groupId, topic, partition, leftOut }, `a queue's worker cannot receive a job: ${message}`),
     );
   const excerptFor = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
-  const ports = { clock, random, network, timeBudget, tracing, excerptFor, onCorruption, onOversized };
+  const ports = { clock, random, network, timeBudget, tracing, excerptFor, onOversized };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

@@ -483,12 +483,22 @@ export class Fetch extends SyncPromise<FetchReads> {
     bytesLeft: number,
     minOneMessage: boolean,
   ): PartitionRead | Promise<PartitionRead> {
-    const { client, isolation, mayStayInFile } = this.#options;
+    const { client, follower, isolation, mayStayInFile } = this.#options;
     const { fetchMemory } = this.#ports;
     // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
     const isAbandoned = () => this.#isAbandoned();
-    const limits = { maxBytes, minOneMessage, isolation, mayStayInFile, stopsAtHoles: true, client, isAbandoned };
+    const limits = {
+      maxBytes,
+      minOneMessage,
+      isolation,
+      mayStayInFile,
+      // A follower verifies what it appends.
+      verifies: follower === undefined,
+      stopsAtHoles: true,
+      client,
+      isAbandoned,
+    };
     const data = standing.partition.read(wanted.fetchOffset, limits);
     if (!(data instanceof Promise)) return resultOf(standing, wanted, this.#hold(data), minOneMessage);
     // Reserve the memory, so that other fetches cannot use it while this read runs.

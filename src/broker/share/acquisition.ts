@@ -48,8 +48,6 @@ export interface Acquisition {
    * transactions.
    */
   readonly archived: readonly Run[];
-  /** The first offset of a corrupt batch that was due for delivery. */
-  readonly corruptOffset: number | undefined;
 }
 
 /** A record batch read from the log. */
@@ -62,11 +60,8 @@ export interface FoundBatch extends OffsetRange {
   readonly isDeliverable: boolean;
 }
 
-/**
- * Lists the batches returned by a read, in order. Clients verify only what is delivered, so every header that causes
- * offsets to be archived is verified here. If one is corrupt, the list ends before it and `onCorruption` is called.
- */
-export function foundBatches({ records, abortedTransactions }: ReadRecords, onCorruption: () => void): FoundBatch[] {
+/** Lists the batches returned by a read, in order. The log has verified them. */
+export function foundBatches({ records, abortedTransactions }: ReadRecords): FoundBatch[] {
   const coming = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
   const aborting = new IntegerSet();
   const found: FoundBatch[] = [];
@@ -77,12 +72,6 @@ export function foundBatches({ records, abortedTransactions }: ReadRecords, onCo
       if (view.isControl) aborting.delete(view.producerId);
       const isAborted = view.isTransactional && aborting.has(view.producerId);
       const isDeliverable = !isAborted && view.count > 0;
-      const isPlain = isDeliverable && !view.isControl && lastOffset >= firstOffset;
-      const isPreviousSuspect = found.length > 0 && !mayPrecede(found.at(-1)!, firstOffset);
-      if (isPreviousSuspect || (!isPlain && !view.isValid())) {
-        onCorruption();
-        return isPreviousSuspect ? found.slice(0, -1) : found;
-      }
       found.push({ firstOffset, lastOffset, view, isDeliverable });
     }
   }
@@ -90,29 +79,16 @@ export function foundBatches({ records, abortedTransactions }: ReadRecords, onCo
 }
 
 /**
- * Whether the next batch may start at `offset`. A gap is real only if the last offset before it is intact. In an
- * overlap either batch may be wrong, because the checksum does not cover base offsets.
- */
-function mayPrecede({ lastOffset, view }: FoundBatch, offset: number): boolean {
-  return offset === lastOffset + 1 || (offset > lastOffset && view.isValid());
-}
-
-/**
  * Acquires records from `found` for a member, and locks them until `dueMs`.
- *
- * A client releases a corrupt batch like any failed record, so redeliveries are verified. Without a dead-letter topic,
- * the acquisition ends before a corrupt one, because its records would be dropped before the batch can be repaired.
  * @param found one or more batches read from `fetchOffset`. That offset must not be beyond the end of the in-flight
  * window
- * @param mayBeLastAttempt whether a worker may give up after the first delivery, which is then verified too
  */
 export function acquire(
   window: Window,
   { fetchOffset, found }: { readonly fetchOffset: number; readonly found: readonly FoundBatch[] },
   demand: Demand,
-  settings: Pick<ShareGroupSettings, 'maxRecordLocks' | 'deliveryCountLimit' | 'deadLetters'>,
+  settings: Pick<ShareGroupSettings, 'maxRecordLocks' | 'deliveryCountLimit'>,
   dueMs: number,
-  mayBeLastAttempt = false,
 ): Acquisition {
   const read = { firstOffset: fetchOffset, lastOffset: found.at(-1)!.lastOffset };
   const deliverable = found.filter(({ isDeliverable }) => isDeliverable);
@@ -128,11 +104,7 @@ export function acquire(
   const maxCount = Math.min(demand.maxRecords, settings.maxRecordLocks - held) + MAX_RECORDS_BEYOND_LIMIT;
   const chosen = choose(window, read, deliverable, { ...demand, maxCount }, settings.deliveryCountLimit);
 
-  const verified = chosen.filter(({ deliveryCount }) => mayBeLastAttempt || deliveryCount > 0);
-  const corruptOffset = overlapping(verified, deliverable).find(({ view }) => !view.isValid())?.firstOffset;
-  const mustWait = corruptOffset !== undefined && settings.deadLetters === undefined;
-
-  const locked = window.change(mustWait ? before(corruptOffset, chosen) : chosen, (run) => ({
+  const locked = window.change(chosen, (run) => ({
     ...run,
     deliveryState: RecordState.ACQUIRED,
     deliveryCount: Math.min(run.deliveryCount + 1, MAX_DELIVERIES),
@@ -145,13 +117,7 @@ export function acquire(
     lastOffset,
     deliveryCount,
   }));
-  return { acquired, records: bytesWith(acquired, deliverable), archived, corruptOffset };
-}
-
-function before(offset: number, ranges: readonly OffsetRange[]): OffsetRange[] {
-  return ranges
-    .filter(({ firstOffset }) => firstOffset < offset)
-    .map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset: Math.min(lastOffset, offset - 1) }));
+  return { acquired, records: bytesWith(acquired, deliverable), archived };
 }
 
 function acquirableIn(window: Window, { firstOffset, lastOffset }: OffsetRange): number {

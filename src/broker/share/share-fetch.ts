@@ -1,4 +1,4 @@
-import { KafkaError } from '../../../protocol/errors.ts';
+import type { KafkaError } from '../../../protocol/errors.ts';
 import { isPromise, SyncPromise } from '../../common/async/sync-promise.ts';
 import type { FetchOutcome } from '../replication/fetch.ts';
 import type { Acquisition, Demand } from './acquisition.ts';
@@ -201,8 +201,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
           next,
           read,
         );
-        if (acquisition instanceof KafkaError) this.#result.set(share, acquisition);
-        else if (acquisition !== undefined && acquisition.acquired.length > 0) {
+        if (acquisition !== undefined && acquisition.acquired.length > 0) {
           this.#result.set(share, acquisition);
           for (const range of acquisition.acquired) left -= sizeOf(range);
         }

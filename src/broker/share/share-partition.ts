@@ -1,6 +1,5 @@
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -256,41 +255,26 @@ export class SharePartition {
 
   /**
    * Acquires records from the result of a read that `nextRead` planned. Returns undefined if the in-memory state was
-   * replaced during the read, and CORRUPT_MESSAGE if a corrupt batch comes first.
+   * replaced during the read.
    */
-  acquire(
-    demand: Demand,
-    { fetchOffset }: NextRead,
-    { data, recordsBytes }: PartitionRead,
-  ): Acquisition | KafkaError | undefined {
+  acquire(demand: Demand, { fetchOffset }: NextRead, { data, recordsBytes }: PartitionRead): Acquisition | undefined {
     const window = this.#window;
     if (this.#failure !== undefined || this.#isLoading || fetchOffset > window.endOffset) return undefined;
 
-    let isCorrupt = false;
-    const found = foundBatches(data, () => {
-      isCorrupt = true;
-    });
-    if (isCorrupt) this.partition.log.reportCorruption(Math.max(fetchOffset, (found.at(-1)?.lastOffset ?? -1) + 1));
-    if (found.length === 0) {
-      return isCorrupt ? new CorruptBatchError(this.partition.name, fetchOffset, 'invalid header') : undefined;
-    }
+    const found = foundBatches(data);
+    if (found.length === 0) return undefined;
     this.#planner.learn(found, recordsBytes);
 
     const settings = this.group.settings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
-    const mayBeLastAttempt = this.#isRetryTopic || settings.hasOneAttempt;
     const read = { fetchOffset, found };
-    const acquisition = acquire(window, read, demand, settings, dueMs, mayBeLastAttempt);
+    const acquisition = acquire(window, read, demand, settings, dueMs);
 
     // Persist archived offsets, because the group's lag is computed from the persisted state.
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
     this.#setTimer();
-    const { corruptOffset, acquired } = acquisition;
-    if (acquired.length > 0) this.acquiredMs = dueMs - settings.lockDurationMs;
-
-    if (corruptOffset === undefined) return acquisition;
-    this.partition.log.reportCorruption(corruptOffset);
-    return acquired.length > 0 ? acquisition : new CorruptBatchError(this.partition.name, corruptOffset);
+    if (acquisition.acquired.length > 0) this.acquiredMs = dueMs - settings.lockDurationMs;
+    return acquisition;
   }
 
   // Acknowledgement, release and expiry

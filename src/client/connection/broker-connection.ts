@@ -41,11 +41,6 @@ export interface ClientPorts {
   readonly onTrouble?: (failure: unknown) => void;
   /** Called with a description of what is awaited if a lookup or a request to a leader takes several seconds. */
   readonly onSlowRequest?: (awaited: string) => void;
-  /**
-   * Called when a batch fetched from the given broker turns out to be corrupt, so that the broker's copy can be
-   * repaired.
-   */
-  readonly onCorruption?: ((brokerId: number, partition: TopicPartition, offset: number) => void) | undefined;
   /** Called when a queue's worker releases a record because it exceeds a limit of `excerpt`. */
   readonly onOversized?: ((groupId: string, partition: TopicPartition, error: KafkaError) => void) | undefined;
   /** Decompresses fetched batches on another thread. If omitted, they are decompressed on the current thread. */

@@ -214,8 +214,7 @@ async function fetchFrom(
           throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
         }
         throwIfFailed(each, `Fetch for ${name}`);
-        const onCorruption = (offset: number) => cluster.ports.onCorruption?.(leader, position, offset);
-        const records = intactPrefix(each.records ?? Buffer.alloc(0), position, maxBytes, onCorruption);
+        const records = intactPrefix(each.records ?? Buffer.alloc(0), position, maxBytes);
         fetched[at] = await withMessages(position, { ...each, records }, options, unpacker);
       } catch (failure) {
         const error = requestError(failure);
@@ -303,12 +302,7 @@ function uncompressedFrom(bytes: Buffer): number | undefined {
  * Returns the batches that come before the first corrupt one, so that the error is deferred to the next read. Throws if
  * the very first batch is corrupt. Also stops early if a hostile broker has sent far more than `maxBytes`.
  */
-function intactPrefix(
-  bytes: Buffer,
-  position: Position,
-  maxBytes: number,
-  onCorruption: (offset: number) => void,
-): Buffer {
+function intactPrefix(bytes: Buffer, position: Position, maxBytes: number): Buffer {
   let end = 0;
   try {
     for (const batch of verifiedBatches(bytes, partitionName(position), position.offset)) {
@@ -316,9 +310,7 @@ function intactPrefix(
       if (end > Math.max(maxBytes, DEFAULT_MAX_BYTES)) break;
     }
   } catch (error) {
-    if (!(error instanceof CorruptBatchError)) throw error;
-    onCorruption(error.offset);
-    if (end === 0) throw error;
+    if (!(error instanceof CorruptBatchError) || end === 0) throw error;
   }
   return bytes.subarray(0, end);
 }

@@ -37,9 +37,7 @@ const SPANS = {
   poll: { type: 'receive', kind: 'client' },
 } as const satisfies Record<string, { readonly type: string; readonly kind: SpanKind }>;
 
-export interface LocalClientOptions
-  extends LocalRequestsOptions,
-    Pick<ClientPorts, 'onCorruption' | 'onOversized' | 'keepsNoRecords'> {
+export interface LocalClientOptions extends LocalRequestsOptions, Pick<ClientPorts, 'onOversized' | 'keepsNoRecords'> {
   readonly clock: Clock;
   readonly random: Random;
   /** The network used to connect to other brokers. Default: the operating system's network. */

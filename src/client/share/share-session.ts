@@ -342,10 +342,7 @@ export class ShareSession {
     const { found, count } = await recordsAt(batches, offsets, unpacker);
 
     const corrupt = offsets.find((offset) => found.get(offset) === 'corrupt');
-    if (corrupt !== undefined) {
-      errors.push([partition, new CorruptBatchError(partitionName(partition), corrupt)]);
-      this.#options.cluster.ports.onCorruption?.(this.#options.nodeId, partition, corrupt);
-    }
+    if (corrupt !== undefined) errors.push([partition, new CorruptBatchError(partitionName(partition), corrupt)]);
 
     return records.splice(0, count).flatMap(({ deliveryCount, lock }) => {
       const record = found.get(lock.offset);

@@ -1,9 +1,8 @@
-/**
- * Checks that none of Samsa's own readers delivers a record that was corrupted on disk as if it were valid (ADR 0087).
- */
+/** Checks that no reader receives a record that was corrupted on disk (ADR 0087). */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
@@ -25,8 +24,8 @@ async function change(path: string, edit: (bytes: Buffer) => void): Promise<void
 const pay900 = (bytes: Buffer) => void bytes.write('pay 900', bytes.indexOf('pay 100'));
 
 /** Writes three batches of equal size. */
-async function writeOrders(broker: EmbeddedBroker): Promise<void> {
-  for (const value of ['pay 001', 'pay 100', 'pay 002']) await broker.produce('orders', { value });
+async function writeOrders(broker: EmbeddedBroker, padding = ''): Promise<void> {
+  for (const value of ['pay 001', 'pay 100', 'pay 002']) await broker.produce('orders', { value: value + padding });
 }
 
 /** Starts a broker with a topic whose segment file was modified on disk after a clean shutdown. */
@@ -127,15 +126,39 @@ test('a corrupt base offset is detected even though the batch checksum does not 
   await expect(broker.records('orders')).rejects.toThrow(ERROR);
 });
 
-test('a queue dead-letters a corrupt message without its value, and delivers the other messages', async () => {
+test('a queue stops before a corrupt message until the loss is accepted, and dead-letters nothing', async () => {
   const broker = await corrupted();
   const queue = broker.queue('orders', { startAt: 'earliest', attempts: 2, deadLetterTopic: 'dlq.orders' });
   const handled: string[] = [];
-  const warnings: string[] = [];
-  queue.process((message) => handled.push(message.text())).on('warning', ({ message }) => warnings.push(message));
-  await eventually(() => expect(handled.toSorted()).toEqual(['pay 001', 'pay 002']));
-  await eventually(async () => expect(await broker.records('dlq.orders')).toMatchObject([{ value: null }]));
-  expect(warnings.join()).toContain(ERROR);
+  queue.process((message) => handled.push(message.text())).on('warning', () => {});
+  await eventually(() => expect(handled).toEqual(['pay 001']));
+  await acceptCorruption(broker);
+  await eventually(() => expect(handled).toEqual(['pay 001', 'pay 002']));
+  expect(await broker.records('dlq.orders')).toEqual([]);
+});
+
+/** Waits until `samsa cluster` reports the corrupt batch, and follows its advice. */
+async function acceptCorruption({ port }: EmbeddedBroker): Promise<void> {
+  const stdout = expect.stringContaining('orders-0: records are corrupt at offset 1');
+  await eventually(async () => expect(await cli(port, ['cluster'])).toMatchObject({ code: 1, stdout }));
+  expect(await cli(port, ['cluster', 'accept-loss', 'orders', '--yes'])).toMatchObject({ code: 0 });
+}
+
+test.each([
+  ['from memory', ''],
+  ['with sendfile', ' '.repeat(200_000)],
+])('kafkajs, which verifies nothing, stops before a corrupt batch that would be sent %s', async (_, padding) => {
+  const broker = await corrupted(pay900, 'orders', (first) => writeOrders(first, padding));
+  const kafka = new Kafka({ brokers: [`127.0.0.1:${broker.port}`], logLevel: logLevel.NOTHING });
+  const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 });
+  onTestFinished(() => consumer.disconnect());
+  const received: string[] = [];
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  await consumer.run({ eachMessage: async ({ message }) => void received.push(String(message.value).trim()) });
+  await eventually(() => expect(received).not.toEqual([]));
+  expect(received).toEqual(['pay 001']);
+  await acceptCorruption(broker);
+  await eventually(() => expect(received).toEqual(['pay 001', 'pay 002']));
 });
 
 test('a coordinator does not load its state from a corrupt batch', async () => {

@@ -35,13 +35,13 @@ async function withEachFlip(offset: number, check: (log: Log) => Promise<string 
   return faults;
 }
 
-/** Reads like a client that verifies only checksums, and describes the first offset that it skips or stalls at. */
+/** Reads like a client that verifies nothing, and describes the first offset that it skips or stalls at. */
 async function consume(log: Log, from: number, to: number, maxBytes: number): Promise<string | undefined> {
   for (let offset = from; offset < to; ) {
-    const { records } = await log.read(offset, { maxBytes, minOneMessage: true, isolation: 'logEnd' });
+    const { records } = await log.read(offset, { maxBytes, minOneMessage: true, isolation: 'logEnd', verifies: true });
     if (records.length === 0) return `stalls at ${offset}`;
     for (const each of batches(Buffer.concat(records))) {
-      if (!each.isValid()) return undefined;
+      if (!each.isValid()) return `gets a corrupt batch at ${offset}`;
       if (each.baseOffset !== offset || !each.bytes().includes(`v${offset.toString(16)}`)) return `skips ${offset}`;
       offset = each.nextOffset;
     }

@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { BatchView, batches } from '../../../protocol/records/batch.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import type { Isolation, Log, LogOptions } from '../../../src/broker/log/log.ts';
 import { OpenFiles } from '../../../src/broker/log/segments/open-files.ts';
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
-import { append, batch, marker, openLog, produced } from './fixture.ts';
+import { append, batch, DIRECTORY, marker, openLog, produced } from './fixture.ts';
 
 const SEGMENT_BYTES = 4 * 1024 ** 2;
 
@@ -55,7 +55,7 @@ async function contentOf(region: FileRegion): Promise<Buffer> {
 }
 
 function read(log: Log, from: number, maxBytes: number, isolation: Isolation, mayStayInFile: boolean) {
-  return log.read(from, { maxBytes, isolation, minOneMessage: true, mayStayInFile });
+  return log.read(from, { maxBytes, isolation, minOneMessage: true, mayStayInFile, verifies: true });
 }
 
 describe('file region reads', () => {
@@ -129,6 +129,72 @@ describe('file region reads', () => {
     await expect(contentOf(region!)).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     expect(log.isOffline).toBe(true);
     await expect(contentOf(other!)).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+  });
+});
+
+describe('a file region for a consumer', () => {
+  const SEGMENT = `${DIRECTORY}/${'0'.repeat(20)}.log`;
+
+  /** Opens a filled log, with a function that flips a bit in the middle batch. `at` may count from the batch's end. */
+  async function withFlip(at: number) {
+    const onCorruption = vi.fn();
+    const { log, fs, clock } = await filledLog(seededRandom(6), { onCorruption });
+    log.updateHighWatermark(log.logEndOffset);
+    const stored = await storedBatches(log);
+    const middle = stored.length >> 1;
+    const before = Buffer.concat(stored.slice(0, middle).map(({ bytes }) => bytes));
+    const flip = async (): Promise<void> => {
+      const { bytes } = stored[middle]!;
+      const file = await fs.open(SEGMENT);
+      await file.write([Buffer.of(bytes.at(at)! ^ 1)], before.length + (at < 0 ? bytes.length + at : at));
+      await file.close();
+    };
+    return { log, clock, flip, before, onCorruption, offset: stored[middle - 1]!.nextOffset };
+  }
+
+  it.each([
+    ['records', -2],
+    ['base offset', 7],
+    ['length', 11],
+    ['magic', 16],
+  ])('ends before a batch with a flipped bit in its %s, which is reported', async (_, at) => {
+    const { log, flip, before, offset, onCorruption } = await withFlip(at);
+    await flip();
+    const { records, region } = await read(log, 0, SEGMENT_BYTES, 'highWatermark', true);
+    expect(region).toBeUndefined();
+    expect(Buffer.concat(records).equals(before)).toBe(true);
+    await expect(read(log, offset, 1e6, 'highWatermark', true)).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
+    expect(onCorruption).toHaveBeenCalledWith(offset, offset + 1);
+  });
+
+  it('is verified again after five seconds, however often it is read meanwhile', async () => {
+    const { log, clock, flip, offset } = await withFlip(-2);
+    const readAll = () => read(log, 0, SEGMENT_BYTES, 'highWatermark', true);
+    expect((await readAll()).region).toBeDefined();
+    await flip();
+    await clock.advance(4000);
+    expect((await readAll()).region).toBeDefined();
+    await clock.advance(1000);
+    expect((await readAll()).nextOffset).toBe(offset);
+  });
+
+  it('is verified if only its start has been', async () => {
+    const { log, flip, offset } = await withFlip(-2);
+    await flip();
+    expect((await read(log, 0, 500_000, 'highWatermark', true)).region).toBeDefined();
+    expect((await read(log, 0, SEGMENT_BYTES, 'highWatermark', true)).nextOffset).toBe(offset);
+  });
+
+  it('may hold a batch of over a megabyte', async () => {
+    const { log, fs, reopen } = await openLog({ maxMessageBytes: SEGMENT_BYTES });
+    const open = fs.open.bind(fs);
+    fs.open = async (...file) => Object.assign(await open(...file), { isSendable: true });
+    for (const size of [10, 1_500_000, 10]) await append(log, batch(['v'.repeat(size)]));
+    await log.close();
+    const again = await reopen({ wasCleanlyClosed: true });
+    again.updateHighWatermark(3);
+    await read(again, 0, 1, 'highWatermark', false);
+    expect((await read(again, 0, SEGMENT_BYTES, 'highWatermark', true)).region?.length).toBe(again.sizeInBytes);
   });
 });
 

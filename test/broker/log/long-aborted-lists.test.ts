@@ -51,7 +51,7 @@ function expectOnlyCommitted(data: FetchData): void {
   const committed = offsets(messages.filter(({ value }) => value === 'kept'));
   const isAborted = abortedFilter(abortedTransactions);
   expect(offsets(messages.filter(({ view }) => !isAborted(view)))).toEqual(committed);
-  expect(offsets(foundBatches(data, () => {}).filter(({ isDeliverable }) => isDeliverable))).toEqual(committed);
+  expect(offsets(foundBatches(data).filter(({ isDeliverable }) => isDeliverable))).toEqual(committed);
   expect(offsets(kafkajsFilter({ messages, abortedTransactions }))).toEqual(committed);
 }
 

@@ -69,7 +69,7 @@ it.each([500, 2 ** 31 - 1])(
   (maxRecords) => {
     const finished = { firstOffset: SPAN, lastOffset: SPAN, deliveryState: RecordState.ACKNOWLEDGED, deliveryCount: 1 };
     const window = new Window(0, [finished]);
-    const found = foundBatches({ records: [sparse([0], SPAN)], abortedTransactions: null } as never, () => {});
+    const found = foundBatches({ records: [sparse([0], SPAN)], abortedTransactions: null } as never);
     const demand = { memberId: 'm', maxRecords, batchSize: 500, isStrict: false };
     const settings = { maxRecordLocks: 2000, deliveryCountLimit: 5, deadLetters: undefined };
     const take = () => acquire(window, { fetchOffset: 0, found }, demand, settings, 1000).acquired;

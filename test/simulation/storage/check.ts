@@ -1,7 +1,7 @@
 /** Compares what a broker or cluster serves over the Kafka protocol with a `Ledger`. */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { batches } from '../../../protocol/records/batch.ts';
+import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { FETCH_VERSION, Fetcher } from '../../../src/client/consume/fetch.ts';
@@ -147,11 +147,23 @@ export class Checker {
     await this.#checkRetry(place, served);
   }
 
-  async #hasMarkerAt({ topic, partition }: PartitionLedger, offset: number): Promise<boolean> {
-    const topics = [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 1 }] }];
-    const { responses } = await (await this.#client.any()).send(api.fetch, { topics }, { maxVersion: FETCH_VERSION });
-    const [batch] = batches(responses[0]!.partitions[0]!.records ?? Buffer.alloc(0));
+  async #hasMarkerAt(place: PartitionLedger, offset: number): Promise<boolean> {
+    const [batch] = await this.#fetchUnchecked(place, offset, 1);
     return batch?.isControl === true && batch.baseOffset === offset;
+  }
+
+  /** Returns the batches that a consumer would use if it verified no checksums, like kafkajs. */
+  async #fetchUnchecked({ topic, partition }: PartitionLedger, offset: number, maxBytes: number): Promise<BatchView[]> {
+    const topics = [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }] }];
+    const { responses } = await (await this.#client.any()).send(api.fetch, { topics }, { maxVersion: FETCH_VERSION });
+    return allBatches(responses[0]!.partitions[0]!.records ?? Buffer.alloc(0));
+  }
+
+  /** Samsa's own client would reject a damaged batch, and so hide that the broker has served it. */
+  async #checkUndamaged(place: PartitionLedger, offset: number): Promise<void> {
+    const damaged = (await this.#fetchUnchecked(place, offset, 1024 ** 2)).find((batch) => !batch.isValid());
+    if (damaged !== undefined)
+      throw new Violation(`damaged batch served: ${partitionName(place)}:${damaged.baseOffset}`);
   }
 
   /** A producer that repeats its last batch must not create duplicates. */
@@ -213,6 +225,7 @@ export class Checker {
     const byTimestamp = new Map(place.records.map((record) => [record.timestamp, record]));
     const fetcher = new Fetcher(this.#client);
     for (let offset = start; offset < end; ) {
+      if (this.#excuses.damaged === name) await this.#checkUndamaged(place, offset);
       const [fetched] = await fetcher.fetch({ partitions: [{ topic, partition, offset }], isolation, maxWaitMs: 100 });
       const { error, messages, nextOffset } = fetched!;
       if (error?.error === 'CORRUPT_MESSAGE' && this.#excuses.damaged === name) {

@@ -184,7 +184,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     }
     // No remote segment covers the offsets up to the local log start offset, because those records were lost in an
     // unclean election. Continue with the local log; readers skip the gap as they do after compaction.
-    const local = await this.partition.log.read(localStartOffset, { ...limits, mayStayInFile: false });
+    const local = await this.partition.log.read(localStartOffset, { ...limits, mayStayInFile: false, verifies: true });
     return local.records.length < 2 ? local : { ...local, records: [Buffer.concat(local.records)] };
   }
 

@@ -13,9 +13,6 @@ import type { ChoiceFlags } from './reassignments.ts';
 
 const WARNING =
   'This cannot be undone. If a stopped broker, an unmounted disk or a backup has the records, use that instead.\n';
-/** Brokers do not verify what they send to Kafka clients, so a consumer can be the first to find damage. */
-const UNNOTICED =
-  'If a consumer stops at a corrupt batch, its broker may not know yet: see "Damaged files" in docs/guides/operating/troubleshooting.md';
 
 export async function acceptLoss(
   session: Session,
@@ -49,6 +46,5 @@ export async function acceptLoss(
 
   output.json({ losses, changed: !dryRun });
   output.line(losses.length === 0 ? 'there is no loss to accept' : `${dryRun ? 'would accept' : 'accepted'} ${what}`);
-  if (losses.length === 0) output.line(UNNOTICED);
   return ExitCode.OK;
 }
