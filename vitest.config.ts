@@ -54,8 +54,12 @@ export default defineConfig({
       'test/support/report-hangs.ts',
       ...(process.env.SAMSA_TEST_DISK ? ['test/support/disk-profiles/setup.ts'] : []),
     ],
-    // The build disables this warning too, but tests load the AWS SDK from node_modules.
-    env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
+    env: {
+      // The build disables this warning too, but tests load the AWS SDK from node_modules.
+      AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
+      // Without a region or credentials, the SDK would ask the instance metadata service for them.
+      AWS_EC2_METADATA_DISABLED: 'true',
+    },
     // Processes, not threads: tests send signals and load native modules.
     pool: 'forks',
     // Raises V8's optimization threshold 15-fold, which saves a sixth of the time because most test code runs briefly.

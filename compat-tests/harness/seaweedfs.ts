@@ -51,6 +51,7 @@ export async function startSeaweedFs() {
   const exited = new Promise((resolve) => child.once('close', resolve));
   const endpoint = `http://127.0.0.1:${flags['s3.port']}`;
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
+  process.env.AWS_EC2_METADATA_DISABLED = 'true';
   const client = new S3({ endpoint, region: 'us-east-1', forcePathStyle: true, credentials: KEYS, maxAttempts: 1 });
   const server = {
     pid: child.pid!,
@@ -59,6 +60,7 @@ export async function startSeaweedFs() {
     environment: {
       AWS_ENDPOINT_URL_S3: endpoint,
       AWS_REGION: 'us-east-1',
+      AWS_EC2_METADATA_DISABLED: 'true',
       AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
       AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
     },

@@ -12,7 +12,7 @@ import { parseTime } from '../../client/consume/offset-spec.ts';
 import { roughly } from '../../common/config/units.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
 import { directoryOf, openStore } from '../../common/storage/open-store.ts';
-import type { Store } from '../../common/storage/store.ts';
+import type { OutageRetries, Store } from '../../common/storage/store.ts';
 import { count } from '../../common/text/wording.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printAcls } from './acl.ts';
@@ -21,6 +21,7 @@ import { parseAssignment, parseConfig, type Session, UsageError } from './sessio
 import { printQuotas } from './user.ts';
 
 const STORE_TIMEOUT_MS = 30_000;
+const STORE_RETRY_MINUTES = 2;
 
 interface SharedFlags {
   readonly topics?: readonly string[];
@@ -182,9 +183,10 @@ async function withStore(
     throw new UsageError('the location must have the form s3://bucket/prefix or file:///directory');
   }
   const url = isUrl ? location : pathToFileURL(resolve(location)).href;
-  const settings = { samsaRemoteStorage: url, samsaRemoteStorageTimeoutMs: STORE_TIMEOUT_MS };
-  const store = await openStore(settings, { fs: new NodeFileSystem(), clock: session.cluster.ports.clock });
   const signal = session.signal();
+  const retries = outageRetries(session, signal);
+  const settings = { samsaRemoteStorage: url, samsaRemoteStorageTimeoutMs: STORE_TIMEOUT_MS, retries };
+  const store = await openStore(settings, { fs: new NodeFileSystem(), clock: session.cluster.ports.clock });
   try {
     await work(store, { signal, onProgress: session.progress.update });
     return ExitCode.OK;
@@ -195,6 +197,18 @@ async function withStore(
   } finally {
     store.close();
   }
+}
+
+/** Reports only the first failure, because parallel transfers fail together and a throttled run has many. */
+function outageRetries({ progress, stderr }: Session, signal: AbortSignal): OutageRetries {
+  let isReported = false;
+  const onRetrying = ({ message }: Error): void => {
+    if (isReported) return;
+    isReported = true;
+    progress.clear();
+    stderr.write(`samsa: warning: ${message}. Retrying for up to ${STORE_RETRY_MINUTES} minutes.\n`);
+  };
+  return { forMs: STORE_RETRY_MINUTES * 60_000, signal, onRetrying };
 }
 
 /**

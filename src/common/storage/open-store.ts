@@ -3,7 +3,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Clock } from '../platform/clock.ts';
 import type { FileSystem } from '../platform/files/file-system.ts';
 import { DirectoryStore } from './directory-store.ts';
-import { type Store, StoreError } from './store.ts';
+import { type OutageRetries, type Store, StoreError } from './store.ts';
 
 /** The broker configs `samsa.remote.storage*`. */
 export interface StoreSettings {
@@ -14,6 +14,8 @@ export interface StoreSettings {
   readonly samsaRemoteStorageS3AccessKeyId?: string | null;
   readonly samsaRemoteStorageS3SecretAccessKey?: string | null;
   readonly samsaRemoteStorageTimeoutMs: number;
+  /** Not a broker config: tiered storage schedules its own retries. */
+  readonly retries?: OutageRetries;
 }
 
 export interface StorePorts {
@@ -65,9 +67,9 @@ async function openBucket(
   }
   const credentials = accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined;
   const prefix = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
-  const timeoutMs = settings.samsaRemoteStorageTimeoutMs;
+  const { samsaRemoteStorageTimeoutMs: timeoutMs, retries } = settings;
   const { S3Store } = await import('./s3-store.ts');
-  return new S3Store({ name, bucket, prefix, region, endpoint, isPathStyle, credentials, timeoutMs, clock });
+  return new S3Store({ name, bucket, prefix, region, endpoint, isPathStyle, credentials, timeoutMs, clock, retries });
 }
 
 function invalid(message: string): StoreError {

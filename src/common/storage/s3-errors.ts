@@ -9,7 +9,10 @@ interface SdkError extends Error {
 }
 
 const KEYS = ['denied', 'Check samsa.remote.storage.s3.access.key.id and its secret, or the AWS_ variables'] as const;
-const REGION = ['invalid', "Set samsa.remote.storage.s3.region to the bucket's region"] as const;
+const REGION = [
+  'invalid',
+  "Set AWS_REGION, or a broker's samsa.remote.storage.s3.region, to the bucket's region",
+] as const;
 const FULL = ['full', 'Free up space there, or shorten topic retention'] as const;
 export const NOT_S3 = 'Check that samsa.remote.storage.s3.endpoint is an S3 server, and that no proxy intercepts it';
 /** The error kind and advice for each S3 error code or HTTP status. */
@@ -36,6 +39,18 @@ export function responseOf(error: unknown): {
 } {
   const failure: SdkError | undefined = error instanceof Error ? error : undefined;
   return { status: failure?.$response?.statusCode, code: failure?.Code };
+}
+
+/** The statuses with which a server or a proxy reports a temporary failure or throttling. */
+const TRANSIENT_STATUSES: ReadonlySet<number | undefined> = new Set([408, 429, 500, 502, 503, 504]);
+
+/** Whether a failed request may succeed later, without any change of the settings. */
+export function isTransient(error: unknown): boolean {
+  if (error instanceof ProxyRefusal) return TRANSIENT_STATUSES.has(error.status);
+  if (error instanceof HttpFailure) return true;
+  const { status, code } = responseOf(error);
+  // S3 reports a stalled upload with status 400, and may report a failure to complete an upload with status 200.
+  return TRANSIENT_STATUSES.has(status) || ['RequestTimeout', 'InternalError', 'SlowDown'].includes(code ?? '');
 }
 
 /**

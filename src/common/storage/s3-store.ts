@@ -16,15 +16,17 @@ import {
   S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { retry } from '../async/retry.ts';
+import { exponentialBackoff, retry } from '../async/retry.ts';
+import { sleep } from '../async/sleep.ts';
 import type { Clock } from '../platform/clock.ts';
 import { PIECE_BYTES } from '../platform/files/file-system.ts';
 import { HttpClient } from '../platform/network/http-client.ts';
-import { credentialsFailure, NOT_S3, requestFailure, responseOf } from './s3-errors.ts';
+import { credentialsFailure, isTransient, NOT_S3, requestFailure, responseOf } from './s3-errors.ts';
 import { requestHandler, type SendOptions } from './s3-transport.ts';
 import {
   type ByteRange,
   missingObject,
+  type OutageRetries,
   type PutOptions,
   piecesOf,
   type Source,
@@ -39,7 +41,7 @@ export interface S3StoreOptions {
   readonly bucket: string;
   /** A prefix that is added to every object key. */
   readonly prefix: string;
-  /** The bucket's region. Defaults to the region of `AWS_PROFILE`, or to us-east-1. */
+  /** The bucket's region. If it is undefined, the SDK resolves it, with us-east-1 as the last resort. */
   readonly region: string | undefined;
   readonly endpoint: string | undefined;
   readonly isPathStyle: boolean;
@@ -47,6 +49,7 @@ export interface S3StoreOptions {
   readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined;
   readonly timeoutMs: number;
   readonly clock: Clock;
+  readonly retries: OutageRetries | undefined;
 }
 
 /**
@@ -61,6 +64,8 @@ const CONTENT_TYPE = 'application/octet-stream';
  * error itself.
  */
 const BAD_DIGEST_RETRIES = 2;
+const FIRST_BACKOFF_MS = 250;
+const MAX_BACKOFF_MS = 5000;
 
 /** The state of one `put`. */
 interface Upload {
@@ -179,7 +184,11 @@ export class S3Store implements Store {
       const page = await this.#send(`list ${prefix}`, signal, (client, sending) =>
         client.send(new ListObjectsV2Command(request), sending),
       );
-      for (const { Key = '', Size = 0 } of page.Contents ?? []) yield { key: Key.slice(root.length), sizeBytes: Size };
+      for (const { Key = '', Size = 0 } of page.Contents ?? []) {
+        // The AWS console and other tools represent a folder as an empty object whose key ends with a slash.
+        const isFolder = Size === 0 && Key.endsWith('/');
+        if (!isFolder) yield { key: Key.slice(root.length), sizeBytes: Size };
+      }
       token = page.NextContinuationToken;
     } while (token);
   }
@@ -271,11 +280,24 @@ export class S3Store implements Store {
     await this.#client.config.credentials().catch((error: unknown) => {
       throw credentialsFailure(error);
     });
-    try {
-      return await request(this.#client, { abortSignal: signal ?? this.#closing.signal });
-    } catch (error) {
-      signal?.throwIfAborted();
-      throw requestFailure(`cannot ${action} in ${this.name}`, error);
+
+    const { clock, retries } = this.#options;
+    const abortSignal = signal ?? this.#closing.signal;
+    let firstFailureMs: number | undefined;
+    for (let count = 0; ; count++) {
+      try {
+        return await request(this.#client, { abortSignal });
+      } catch (error) {
+        signal?.throwIfAborted();
+        const failure = requestFailure(`cannot ${action} in ${this.name}`, error);
+        if (retries === undefined || !isTransient(error)) throw failure;
+
+        firstFailureMs ??= clock.monotonic();
+        if (clock.monotonic() - firstFailureMs >= retries.forMs) throw failure;
+        if (count === 0) retries.onRetrying(failure);
+        const backoffMs = exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, count);
+        await sleep(clock, backoffMs, AbortSignal.any([abortSignal, retries.signal]));
+      }
     }
   }
 }
@@ -283,14 +305,15 @@ export class S3Store implements Store {
 function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }: S3StoreOptions, http: HttpClient) {
   ensureHome();
 
-  let ofProfile: Promise<string> | undefined;
-  const profileRegion = (): Promise<string> => {
-    ofProfile ??= new S3Client({}).config.region().catch(() => DEFAULT_REGION);
-    return ofProfile;
+  // S3-compatible servers usually need no region, but the SDK fails without one.
+  let resolved: Promise<string> | undefined;
+  const sdkRegion = (): Promise<string> => {
+    resolved ??= new S3Client({}).config.region().catch(() => DEFAULT_REGION);
+    return resolved;
   };
 
   const client = new S3Client({
-    region: region ?? (process.env.AWS_PROFILE ? profileRegion : DEFAULT_REGION),
+    region: region ?? sdkRegion,
     ...(endpoint && { endpoint }),
     ...(credentials && { credentials: { ...credentials } }),
     forcePathStyle: isPathStyle,

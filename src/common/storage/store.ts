@@ -64,6 +64,19 @@ export interface Store {
 }
 
 /**
+ * Makes an S3 store retry each request through an outage or throttling. The SDK's own retries end within a second,
+ * which suits only callers that try again later by themselves.
+ */
+export interface OutageRetries {
+  /** How long to keep retrying after a request's first failure. */
+  readonly forMs: number;
+  /** Ends the wait for a retry, also in operations that have no signal of their own. */
+  readonly signal: AbortSignal;
+  /** Called with the first failure of each request that is retried. */
+  onRetrying(failure: StoreError): void;
+}
+
+/**
  * The kind of a store error. `missing` means that the object does not exist. `invalid` means that the settings are
  * wrong or that Samsa cannot use the object. `failed` covers anything that no other kind does.
  */

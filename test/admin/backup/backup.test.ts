@@ -12,7 +12,7 @@ import * as coordinatorKeys from '../../../src/broker/coordinator/share/coordina
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
-import { fakeS3, listen } from '../../broker/tier/fake-s3.ts';
+import { fakeS3, listen, type Serve } from '../../broker/tier/fake-s3.ts';
 import { authority } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import { addSchemas, readSchemas } from '../../support/schemas.ts';
@@ -30,14 +30,46 @@ const SCHEMA = {
 };
 const place = { topic: 'orders', partition: 0, metadata: '' };
 
-test('after all disks are lost, a restore from S3 recovers records, groups, queues, ACLs and schemas', async () => {
-  const s3 = await listen(fakeS3());
+/** Starts a server and points the commands at it. Returns its URL. */
+async function useS3(serve: Serve): Promise<string> {
+  const s3 = await listen(serve);
   onTestFinished(() => {
     s3.close();
     vi.unstubAllEnvs();
   });
   const env = { AWS_ENDPOINT_URL_S3: s3.url, AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key', AWS_REGION: 'x-1' };
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  return s3.url;
+}
+
+test("the AWS console's empty folder objects do not count as foreign data, but any other object does", async () => {
+  const url = await useS3(fakeS3());
+  for (const key of ['new/', 'new/inner/', 'used/', 'used/empty-file']) {
+    await fetch(`${url}/bucket/${key}`, { method: 'PUT' });
+  }
+  const node = await startNode();
+  await node.broker.produce('orders', { value: 'a' });
+  await node.json('backup', '--to', 's3://bucket/new');
+  await node.json('backup', 'verify', 's3://bucket/new');
+  expect((await node.run('backup', '--to', 's3://bucket/used')).stderr).toContain('already contains empty-file');
+});
+
+test("a backup continues after the SDK's own retries have ended, and warns once", async () => {
+  const s3 = fakeS3();
+  let uploads = 0;
+  await useS3((request, response) =>
+    request.method === 'PUT' && ++uploads <= 2 ? response.writeHead(503).end() : s3(request, response),
+  );
+  vi.stubEnv('AWS_MAX_ATTEMPTS', '1');
+  const node = await startNode();
+  await node.broker.produce('orders', { value: 'a' });
+  const { code, stderr } = await node.run('backup', '--to', 's3://bucket/prod');
+  expect([code, stderr.match(/status 503.* Retrying for up to 2 minutes/g)?.length]).toEqual([0, 1]);
+  await node.json('backup', 'verify', 's3://bucket/prod');
+});
+
+test('after all disks are lost, a restore from S3 recovers records, groups, queues, ACLs and schemas', async () => {
+  await useS3(fakeS3());
   const values = { [BACKUPS]: 's3://bucket/prod' };
   const old = await startNode({ configs: SECURED });
   await old.json('topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=999999999');

@@ -135,6 +135,67 @@ describe('S3 error handling', () => {
   });
 });
 
+describe('retries through an outage', () => {
+  const FOR_MS = 120_000;
+  const respond =
+    (status: number, code: string): Serve =>
+    (request, response) =>
+      request.resume().on('end', () => response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`));
+
+  /** A store whose server fails until `untilMs`, on a clock that skips each backoff. */
+  async function failingStore(fail: Serve, untilMs: number, signal = new AbortController().signal) {
+    const clock = new SimulatedClock();
+    const after = clock.after.bind(clock);
+    vi.spyOn(clock, 'after').mockImplementation((ms, callback) => {
+      if (ms <= 5000) setImmediate(() => void clock.advance(ms));
+      return after(ms, callback);
+    });
+    clock.nextIteration = (callback) => void setImmediate(callback);
+    const startMs = clock.monotonic();
+    const elapsedMs = () => clock.monotonic() - startMs;
+    const s3 = fakeS3();
+    const onRetrying = vi.fn();
+    const handler: Serve = (request, response) => (elapsedMs() < untilMs ? fail : s3)(request, response);
+    const store = await storeOn(handler, { retries: { forMs: FOR_MS, signal, onRetrying } }, { clock });
+    return { store, elapsedMs, onRetrying };
+  }
+
+  test.for<[string, Serve]>([
+    ['SlowDown', respond(503, 'SlowDown')],
+    ['InternalError', respond(500, 'InternalError')],
+    ['RequestTimeout', respond(400, 'RequestTimeout')],
+    ['reset connections', ({ socket }) => socket.resetAndDestroy()],
+  ])('outlast a minute of %s', async ([, fail]) => {
+    const { store, onRetrying } = await failingStore(fail, 60_000);
+    await store.put('a', bytesSource(Buffer.from('pay 100')));
+    expect(String(await store.read('a'))).toBe('pay 100');
+    expect(onRetrying).toHaveBeenCalledOnce();
+  });
+
+  test("end with the store's error if the outage lasts", async () => {
+    const { store, elapsedMs } = await failingStore(respond(503, 'SlowDown'), Number.POSITIVE_INFINITY);
+    await expect(store.read('a')).rejects.toThrow('status 503, SlowDown');
+    expect(elapsedMs()).toBeGreaterThanOrEqual(FOR_MS);
+  });
+
+  test.each([
+    [403, 'AccessDenied'],
+    [404, 'NoSuchBucket'],
+    [507, 'XMinioStorageFull'],
+  ])('do not delay the error for status %i, %s', async (status, code) => {
+    const { store, elapsedMs } = await failingStore(respond(status, code), Number.POSITIVE_INFINITY);
+    await expect(store.read('a')).rejects.toThrow(code);
+    expect(elapsedMs()).toBe(0);
+  });
+
+  test('end when the command is interrupted', async () => {
+    const interrupt = new AbortController();
+    const { store, onRetrying } = await failingStore(respond(503, 'SlowDown'), 60_000, interrupt.signal);
+    onRetrying.mockImplementation(() => interrupt.abort(new Error('interrupted')));
+    await expect(store.read('a')).rejects.toThrow('interrupted');
+  });
+});
+
 describe('uploads', () => {
   const small = Buffer.from('pay 100');
   /** A payload that is large enough to be uploaded in two parts. */
@@ -304,6 +365,13 @@ describe('credentials', () => {
     writeFileSync(join(home, 'credentials'), '[tier]\naws_access_key_id = profiled\naws_secret_access_key = s\n');
     writeFileSync(join(home, 'config'), '[profile tier]\nregion = eu-north-1\n');
     expect(await (await signer({ AWS_PROFILE: 'tier' })).signed()).toEqual(['profiled', 'eu-north-1', undefined]);
+  });
+
+  test('are loaded from the default profile, along with its region, which AWS_REGION overrides', async () => {
+    writeFileSync(join(home, 'credentials'), '[default]\naws_access_key_id = usual\naws_secret_access_key = s\n');
+    writeFileSync(join(home, 'config'), '[default]\nregion = eu-west-1\n');
+    expect(await (await signer({})).signed()).toEqual(['usual', 'eu-west-1', undefined]);
+    expect(await (await signer({ AWS_REGION: 'eu-north-1' })).signed()).toEqual(['usual', 'eu-north-1', undefined]);
   });
 
   test('are obtained from a service account role', async () => {

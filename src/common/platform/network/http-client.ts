@@ -43,9 +43,12 @@ export class HttpFailure extends Error {}
 
 /** Thrown if the proxy has not passed a request on to the server. */
 export class ProxyRefusal extends HttpFailure {
+  readonly status: number;
+
   constructor(url: URL, status: number) {
     const advice = `Check the proxy's rules and credentials, or add ${url.hostname} to NO_PROXY`;
     super(`the proxy ${proxyFor(url)?.host} refused the request for ${url.host} with status ${status}. ${advice}`);
+    this.status = status;
   }
 }
 
