@@ -233,6 +233,8 @@ describe('Protobuf', () => {
     ['@Timestamp a = 1;', '{"a":"2023-02-30T00:00:00Z"}', 'a valid timestamp'],
     ['@Any a = 1;', '{"a":{"id":1}}', 'a.@type must be'],
     ['@Any a = 1;', '{"a":{"@type":"/google.protobuf.Duration","value":"1s","b":1}}', 'only @type and value'],
+    ['@Any a = 1;', '{"a":{"@type":"/X"}}', 'no message for the @type /X'],
+    ['@Any a = 1;', '{"a":{"@type":"/X","@unknown":"CAE=","b":1}}', 'no message for the @type /X'],
     ['int32 a = 1;', '{"@unknown":"CAE="}', 'fields that M does not declare'],
     ['int32 a = 1;', '{"@unknown":"EA=="}', 'fields that M does not declare'],
   ])('%s: %s is rejected', (fields, json, message) => {
@@ -247,6 +249,9 @@ describe('Protobuf', () => {
     ['map<int32, bool> a = 1;', '0a04080210010a0408011000', '{"a":{"2":true,"1":false}}'],
     ['@Duration a = 1;', '0a0b10ffffffffffffffffff01', '{"a":"-0.000000001s"}'],
     ['@FieldMask a = 1;', '0a050a03615f62', '{"a":"aB"}'],
+    ['@Any a = 1; int32 b = 2;', '0a080a022f58120208011007', '{"a":{"@type":"/X","@unknown":"CAE="},"b":7}'],
+    ['@Any a = 1;', '0a040a022f58', '{"a":{"@type":"/X","@unknown":""}}'],
+    ['@Any a = 1;', '0a0412020801', '{"a":{"@type":"","@unknown":"CAE="}}'],
   ])('%s: %s is decoded as %s', (fields, hex, json) => {
     expect([shown(proto(fields), `00${hex}`), encoded(proto(fields), json)]).toEqual([json, `00${hex}`]);
   });
@@ -287,7 +292,6 @@ describe('Protobuf', () => {
     ['@Int32Value a = 1;', '0a021001'],
     ['@Timestamp a = 1;', '0a06108094ebdc03'],
     ['@FieldMask a = 1;', '0a040a026142'],
-    ['@Any a = 1;', '0a0412020801'],
   ])('with the field %s, decoding %s fails instead of silently returning a different value', (fields, hex) => {
     expect(() => shown(proto(fields), `00${hex}`)).toThrow();
   });
@@ -358,6 +362,22 @@ describe('Protobuf', () => {
 });
 
 describe('JSON Schema', () => {
+  test.each([
+    [
+      '0.01',
+      ['19.99', '0.07', '1.15', '4.35', '-9.99', '20', '0', '1e21', '"text"'],
+      ['19.995', '0.001', '1e-20', '1e999'],
+    ],
+    ['0.05', ['0.15', '1.1', '3'], ['0.12']],
+    ['1e-8', ['0.00000029', '21000000.00000001'], ['1e-9']],
+    ['3', ['9', '9.0'], ['10', '4.5', '1e22']],
+    ['1024', ['1152921504606846976'], ['1000']],
+  ])('multipleOf %s accepts %j and rejects %j', (step, accepted, rejected) => {
+    const schema = parsed(parseJsonSchema, `{"multipleOf":${step}}`);
+    for (const value of accepted) expect(String(schema.encode(value))).toBe(value);
+    for (const value of rejected) expect(() => schema.encode(value), value).toThrow(`must be multiple of ${step}`);
+  });
+
   const schema = parsed(parseJsonSchema, '{}');
 
   test('invalid UTF-8 is rejected instead of decoded as U+FFFD', () => {

@@ -237,3 +237,44 @@ describe('JSON Schema', () => {
     expect([await accepts(valid), await accepts(invalid)]).toEqual([true, false]);
   });
 });
+
+describe('numbers in an Avro schema', () => {
+  const withDefault = (text: string, type = '"double"') => ({
+    schema: `{"type":"record","name":"O","fields":[{"name":"d","type":${type},"default":${text}}]}`,
+  });
+
+  test.each([
+    ['0.00', '0.0'],
+    ['-0', '0'],
+    ['-0.0', '-0.0'],
+    ['1e3', '1000.0'],
+    ['12345678.90', '1.23456789E7'],
+    ['"1.50"', '1.5'],
+    ['"NaN"', '"NaN"'],
+    ['12345678901234567890123', '12345678901234567890123'],
+  ])('the default %s is stored as %s, and both have one ID in all subjects', async (given, stored) => {
+    const { id } = await register('a', withDefault(given));
+    expect(await send(`GET /schemas/ids/${id}`)).toMatchObject(withDefault(stored));
+    expect(await send('POST /subjects/a', withDefault(stored))).toMatchObject({ id });
+    expect(await register('b', withDefault(stored))).toMatchObject({ id });
+  });
+
+  test('are printed the same way inside defaults and properties', async () => {
+    const array = (min: string) => `{"type":"array","items":"double","min":${min}}`;
+    const { id } = await register('a', withDefault('[0.50,1]', array('[1.10,{"a":2e0}]')));
+    expect(await send(`GET /schemas/ids/${id}`)).toMatchObject(withDefault('[0.5,1]', array('[1.1,{"a":2.0}]')));
+  });
+
+  test('an integer default and a fractional one are different schemas', async () => {
+    expect((await register('a', withDefault('0'))).id).not.toBe((await register('a', withDefault('0.0'))).id);
+  });
+
+  test('a version that is stored with 0.00 keeps its ID and text, and is found by both spellings', async () => {
+    await register('other', STRING);
+    const key = JSON.stringify({ keytype: 'SCHEMA', subject: 'a', version: 1, magic: 1 });
+    const value = JSON.stringify({ subject: 'a', version: 1, id: 41, ...withDefault('0.00'), deleted: false });
+    await broker.produce('_schemas', { key, value });
+    await expect.poll(() => send('GET /schemas/ids/41')).toMatchObject(withDefault('0.00'));
+    for (const text of ['0.00', '0.0']) expect(await register('a', withDefault(text))).toMatchObject({ id: 41 });
+  });
+});

@@ -39,6 +39,20 @@ export function exactInteger(text: string, scale = 0): bigint | undefined {
 }
 
 /**
+ * Whether `value` is a multiple of `step` when both are read as the decimals that they print as. In binary floating
+ * point, 19.99 / 0.01 is not an integer.
+ */
+export function isMultipleOf(value: number, step: number): boolean {
+  // This also covers integers above 2^53, which print with other digits than they have.
+  if (value % step === 0) return true;
+  const dividend = parseDecimal(String(value));
+  const divisor = parseDecimal(String(step));
+  if (dividend === undefined || divisor === undefined || divisor.unscaled === 0n) return false;
+  const shift = dividend.exponent - divisor.exponent;
+  return shift >= 0 && (dividend.unscaled * 10n ** BigInt(shift)) % divisor.unscaled === 0n;
+}
+
+/**
  * Parses a float or double. Returns undefined if the type cannot represent the number to the precision given. For
  * example, a float accepts 0.1 and 0.10000000149011612, but not 16777217, 1e300 or 1e-300.
  */

@@ -1,6 +1,7 @@
+import { javaDouble } from '../../../../common/config/value.ts';
 import { invalidSchema } from '../../errors.ts';
 import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
-import { type JsonMap, type JsonTree, parseJson, parseValue, printJson } from '../json-tree.ts';
+import { type JsonMap, JsonNumber, type JsonTree, parseJson, parseValue, printJson } from '../json-tree.ts';
 import { avroProblems } from './compatibility.ts';
 import { decodeAvro } from './decode.ts';
 import { encodeAvro } from './encode.ts';
@@ -82,6 +83,7 @@ class AvroSchema implements ParsedSchema {
 const OF_TYPES = ['type', 'name', 'namespace', 'doc', 'fields', 'items', 'values', 'size', 'symbols', 'aliases'];
 const OF_ENUMS = [...OF_TYPES, 'default'];
 const OF_FIELDS = ['name', 'type', 'doc', 'default', 'order', 'aliases'];
+const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 
 /**
  * Serializes a schema like `Schema.toString` in Avro's Java library. Confluent's registry stores schemas in this form.
@@ -143,6 +145,11 @@ class CanonicalWriter {
     out.set('type', this.write(type, namespace));
     if (typeof json.get('doc') === 'string') copy(out, json, 'doc');
     this.#addValue(out, json, 'default');
+    // Java reads a quoted default of a float or double as a number.
+    const given = json.get('default');
+    if ((type.kind === 'float' || type.kind === 'double') && typeof given === 'string' && DECIMAL.test(given)) {
+      out.set('default', asJavaDouble(given));
+    }
     const order = String(json.get('order') ?? 'ascending').toLowerCase();
     if (order !== 'ascending') out.set('order', order);
     this.#addAliases(out, aliases);
@@ -163,20 +170,30 @@ class CanonicalWriter {
 
   #addValue(out: JsonMap, json: JsonMap, key: string): void {
     const value = json.get(key);
-    if (value !== undefined) out.set(key, this.#isNormalized ? this.#sorted(value) : value);
+    if (value !== undefined) out.set(key, this.#value(value));
   }
 
-  #sorted(tree: JsonTree): JsonTree {
+  /** Java keeps an integer's digits, but reads any other number as a double, so that 0.00 is printed as 0.0. */
+  #value(tree: JsonTree): JsonTree {
+    if (tree instanceof JsonNumber) {
+      if (/[.e]/i.test(tree.text)) return asJavaDouble(tree.text);
+      return tree.text === '-0' ? new JsonNumber('0') : tree;
+    }
     if (Array.isArray(tree)) {
       const items: JsonTree[] = [];
-      for (const each of tree) items.push(this.#sorted(each));
+      for (const each of tree) items.push(this.#value(each));
       return items;
     }
     if (!(tree instanceof Map)) return tree;
     const out: JsonMap = new Map();
-    for (const key of [...tree.keys()].sort()) this.#addValue(out, tree, key);
+    for (const key of this.#isNormalized ? [...tree.keys()].sort() : tree.keys()) this.#addValue(out, tree, key);
     return out;
   }
+}
+
+function asJavaDouble(text: string): JsonTree {
+  const value = Number(text);
+  return Number.isFinite(value) ? new JsonNumber(javaDouble(value)) : javaDouble(value);
 }
 
 function copy(to: JsonMap, from: JsonMap, key: string): void {

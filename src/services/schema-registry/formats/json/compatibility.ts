@@ -4,6 +4,7 @@
  */
 import { Comparison, checkDepth, type Incompatibility, problem } from '../format.ts';
 import { JsonNumber, type JsonTree, numberOf, printJson } from '../json-tree.ts';
+import { isMultipleOf } from '../scalars.ts';
 import { arrayProblems, objectProblems } from './containers.ts';
 import type { Shape } from './shapes.ts';
 
@@ -91,10 +92,8 @@ function ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibilit
 }
 
 function multipleProblems(step: number | undefined, before: number | undefined): Incompatibility[] {
-  // Round the quotient, since 0.3 / 0.1 is not exactly 3 in floating point.
-  const divides = (a: number, b: number): boolean => Number.isInteger(Number((b / a).toPrecision(14)));
-  if (step === undefined || step === before || (before !== undefined && divides(step, before))) return [];
-  const change = before === undefined ? 'ADDED' : divides(before, step) ? 'EXPANDED' : 'CHANGED';
+  if (step === undefined || step === before || (before !== undefined && isMultipleOf(before, step))) return [];
+  const change = before === undefined ? 'ADDED' : isMultipleOf(step, before) ? 'EXPANDED' : 'CHANGED';
   const why = `multipleOf is ${step} in {reader} and ${before ?? 'not set'} in {writer}`;
   return [problem(`MULTIPLE_OF_${change}`, '/multipleOf', why)];
 }

@@ -3,7 +3,7 @@ import { invalidValue, messageOf } from '../../errors.ts';
 import { sortedJson } from '../../store/records.ts';
 import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
-import { exactText } from '../scalars.ts';
+import { exactText, isMultipleOf } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
 import { APPLICATORS, BY_NAME, SchemaGraph, type Subschema } from './graph.ts';
 import { patternOf } from './patterns.ts';
@@ -66,7 +66,8 @@ const ASSERTIONS =
 /**
  * Returns a function that validates values with Ajv and throws `RegistryError` for invalid ones. Ajv receives a copy of
  * the schema that is converted to a single JSON Schema dialect and has its references resolved. The `uniqueItems`
- * keyword is replaced with a custom one, because Ajv's implementation takes quadratic time.
+ * keyword is replaced with a custom one, because Ajv's implementation takes quadratic time, and so is `multipleOf`,
+ * because Ajv divides in binary floating point.
  */
 function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown) => void {
   const regExp = (source: string) => {
@@ -102,6 +103,14 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
     validate(_set: boolean, items: unknown[]) {
       return new Set(items.map(sortedJson)).size === items.length;
     },
+  });
+
+  ajv.removeKeyword('multipleOf').addKeyword({
+    keyword: 'multipleOf',
+    type: 'number',
+    error: { message: ({ schema }) => `must be multiple of ${schema}` },
+    errors: false,
+    validate: (step: number, value: number) => isMultipleOf(value, step),
   });
 
   const validate = ajv.compile(flattened(graph, root));

@@ -194,6 +194,8 @@ class Decoder {
       if (known.size === 0) return '{}';
       const url = field(1);
       const inner = typeOfUrl(type, JSON.parse(url));
+      // An `Any` usually holds a type that the schema does not import, so none of its fields are known.
+      if (inner === undefined) return `{"@type":${url},"${UNKNOWN_FIELDS}":${field(2)}}`;
       const text = this.message(inner, merged('bytes', WireType.LEN, known.get(fieldOf(type, 2)) ?? []), depth + 1);
       if (wellKnownName(inner) !== undefined) return `{"@type":${url},"value":${text}}`;
       return `{"@type":${url}${text === '{}' ? '' : ','}${text.slice(1)}`;

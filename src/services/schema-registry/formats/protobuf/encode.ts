@@ -93,17 +93,26 @@ class Encoder {
     if (object.size === 0) return;
     const url = object.get('@type');
     if (typeof url !== 'string') throw this.#mismatch('must be the URL of a message type', '@type');
-    const inner = typeOfUrl(type, url);
     const rest = new Map(object);
     rest.delete('@type');
+    const bytes = this.#packed(typeOfUrl(type, url), url, rest, depth);
+    if (url !== '') this.#fields([{ field: fieldOf(type, 1), value: url }], depth);
+    if (bytes.length > 0) this.#tag(2, WireType.LEN).bytes(bytes);
+  }
+
+  /** Encodes the message inside an `Any`. A type that the schema lacks can be given only as bytes. */
+  #packed(inner: protobuf.Type | undefined, url: string, rest: JsonMap, depth: number): Uint8Array {
+    if (inner === undefined) {
+      const bytes = rest.size === 1 ? bytesOf(rest.get(UNKNOWN_FIELDS) ?? null) : undefined;
+      if (bytes !== undefined) return bytes;
+      throw invalidValue(`the schema has no message for the @type ${url}; give only ${UNKNOWN_FIELDS}, in base64`);
+    }
     const isWrapped = wellKnownName(inner) !== undefined;
     if (isWrapped && (rest.size !== 1 || !rest.has('value'))) throw this.#mismatch('must have only @type and value');
     const encoder = new Encoder(protobuf.Writer.create());
     encoder.#path.push(...this.#path);
     encoder.message(inner, isWrapped ? (rest.get('value') ?? null) : rest, depth + 1);
-    const bytes = encoder.#writer.finish();
-    this.#fields([{ field: fieldOf(type, 1), value: url }], depth);
-    if (bytes.length > 0) this.#tag(2, WireType.LEN).bytes(bytes);
+    return encoder.#writer.finish();
   }
 
   #unknown(type: protobuf.Type, value: JsonTree): void {

@@ -97,13 +97,12 @@ export function fieldOf(type: protobuf.Type, number: number): protobuf.Field {
   return field;
 }
 
-/** Resolves the type URL of an `Any` to its message type. */
-export function typeOfUrl(any: protobuf.Type, url: string): protobuf.Type {
+/** Resolves the type URL of an `Any` to its message type. Returns undefined if the schema has no such message. */
+export function typeOfUrl(any: protobuf.Type, url: string): protobuf.Type | undefined {
   const fullName = `.${url.slice(url.lastIndexOf('/') + 1)}`;
   let found: protobuf.ReflectionObject | null = any.root;
   for (const name of fullName.split('.').slice(1)) {
     found = found instanceof protobuf.Namespace || found instanceof protobuf.Type ? found.get(name) : null;
   }
-  if (!(found instanceof protobuf.Type)) throw invalidValue(`the schema has no message for the @type ${url}`);
-  return found;
+  return found instanceof protobuf.Type ? found : undefined;
 }
