@@ -13,3 +13,14 @@ export function loadKoffi() {
   const load = process.getBuiltinModule('node:module').createRequire(import.meta.url);
   return load(`@koromix/koffi-${process.platform}-${process.arch}`);
 }
+
+const ARCHITECTURES_64_BIT: readonly string[] = ['arm64', 'ppc64', 'riscv64', 'x64'];
+
+/**
+ * Like `loadKoffi`, for calls that declare `off_t` or `ssize_t` as `int64_t`. Throws on 32-bit systems, where `ssize_t`
+ * is narrower and the width of `off_t` depends on the C library, so that such a call would read from a wrong position.
+ */
+export function loadKoffi64() {
+  if (!ARCHITECTURES_64_BIT.includes(process.arch)) throw new Error(`${process.arch} is not a 64-bit architecture`);
+  return loadKoffi();
+}

@@ -3,7 +3,7 @@
  * its disk has failed (SIGBUS), or if `unmap` has been called (SIGSEGV). Therefore, map only immutable files, and do
  * not keep references to the mapped bytes.
  */
-import { loadKoffi } from '../native.ts';
+import { loadKoffi64 } from '../native.ts';
 
 export interface MappedMemory {
   readonly bytes: Buffer;
@@ -38,7 +38,7 @@ export interface Maps {
 export function loadMaps(): Maps | undefined {
   if (process.platform !== 'linux' && process.platform !== 'darwin') return undefined;
   try {
-    const library = loadKoffi().load(null);
+    const library = loadKoffi64().load(null);
     const mmap: Mmap = library.func('void *mmap(void *, size_t, int, int, int, int64_t)');
     const munmap: Munmap = library.func('int munmap(void *, size_t)');
     return {
@@ -60,7 +60,7 @@ export function loadMaps(): Maps | undefined {
 export function loadMapFile(): MapFile | undefined {
   const maps = loadMaps();
   if (maps === undefined) return undefined;
-  const { view } = loadKoffi();
+  const { view } = loadKoffi64();
   return (descriptor, size) => {
     const address = maps.map(descriptor, 0, size);
     if (address === undefined) return undefined;

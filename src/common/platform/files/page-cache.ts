@@ -1,5 +1,5 @@
 import { promises, readSync } from 'node:fs';
-import { loadKoffi } from '../native.ts';
+import { loadKoffi64 } from '../native.ts';
 import { type FileSender, loadFileSender } from '../network/send-file.ts';
 import { setImmediate } from '../real-time.ts';
 
@@ -129,7 +129,7 @@ async function kindOf(path: string): Promise<Kind> {
  */
 function loadSystem(): System | undefined {
   try {
-    const koffi = loadKoffi();
+    const koffi = loadKoffi64();
     const span = koffi.struct({ iov_base: 'void *', iov_len: 'size_t' });
     const types = ['int', koffi.pointer(span), 'int', 'int64_t', 'int'];
     return { preadv2: koffi.load(null).func('preadv2', 'int64_t', types), errno: koffi.errno };

@@ -1,6 +1,6 @@
 /** Zero-copy transfer from a file to a socket, as in Kafka: Linux's `sendfile`, through koffi. */
 import { loadMaps } from '../files/mapped-memory.ts';
-import { loadKoffi } from '../native.ts';
+import { loadKoffi64 } from '../native.ts';
 
 /**
  * Sends file data to sockets. In all methods, `file` and `socket` are descriptors, and `position` and `bytes` specify a
@@ -32,7 +32,7 @@ export function loadFileSender(): FileSender | undefined {
   if (maps === undefined) return undefined;
 
   try {
-    const koffi = loadKoffi();
+    const koffi = loadKoffi64();
     const library = koffi.load(null);
     const sendfile: SendFile = library.func('int64_t sendfile(int, int, int64_t *, size_t)');
     const mincore: Mincore = library.func('int mincore(void *, size_t, void *)');
