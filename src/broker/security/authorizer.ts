@@ -13,6 +13,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { RESOLVED_TOPIC_SUFFIX } from '../../../protocol/samsa/dead-letters.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { additions } from '../../common/collections/layered-map.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
@@ -78,7 +79,7 @@ const DECISION_BYTES = 200;
 export class Authorizer {
   readonly #options: AuthorizerOptions;
   #acls: ReadonlyMap<string, Acl> | undefined;
-  #index = new AclIndex([]);
+  #index = new AclIndex();
   #configs: ReadonlyMap<string, Configs> | undefined;
   /** The dead-letter topics of the groups that have ACLs. Empty without `allowIfNoAcl`. */
   #protectedDeadLetters = new Set<string>();
@@ -156,7 +157,12 @@ export class Authorizer {
     if (acls === undefined) throw new KafkaError('UNKNOWN_SERVER_ERROR', 'this node has not loaded the ACLs yet');
     const configs = this.#options.allowIfNoAcl ? this.#options.configs() : undefined;
     if (acls === this.#acls && configs === this.#configs) return;
-    if (acls !== this.#acls) this.#index = new AclIndex(acls.values());
+    if (acls !== this.#acls) {
+      // New ACLs are added to the index. After a removal, it is rebuilt.
+      const added = this.#acls && additions(this.#acls, acls);
+      if (added === undefined) this.#index = new AclIndex();
+      this.#index.add(added ?? acls.values());
+    }
     this.#acls = acls;
     this.#configs = configs;
     this.#protectedDeadLetters = new Set();
@@ -288,7 +294,7 @@ class AclIndex {
   /** Address ranges, keyed by the ACL's host string. A malformed range matches no address. */
   readonly #ranges = new Map<string, AddressRange>();
 
-  constructor(acls: Iterable<Acl>) {
+  add(acls: Iterable<Acl>): void {
     for (const acl of acls) {
       if (acl.host !== WILDCARD) this.byHost.push(acl);
       if (acl.host.includes('/')) this.#addRange(acl.host);

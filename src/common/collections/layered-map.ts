@@ -17,7 +17,7 @@ const LAYERED_FROM = 1000;
  */
 export function withChanges<K, V>(from: ReadonlyMap<K, V>, changes: ReadonlyMap<K, V | undefined>): ReadonlyMap<K, V> {
   if (changes.size === 0) return from;
-  const [base, before] = from instanceof LayeredMap ? from.layers() : [from, undefined];
+  const [base, before] = layersOf(from);
   const all = before === undefined ? changes : new Map([...before, ...changes]);
   if (base.size >= LAYERED_FROM && all.size ** 2 <= base.size) return new LayeredMap(base, all);
   const merged = new Map(base);
@@ -26,6 +26,30 @@ export function withChanges<K, V>(from: ReadonlyMap<K, V>, changes: ReadonlyMap<
     else merged.set(key, value);
   }
   return merged;
+}
+
+/**
+ * Returns the values that `to` has in addition to those of `from`, or undefined if it also lacks or replaces any. If
+ * the maps share their base, only their overlays are compared.
+ */
+export function additions<K, V>(from: ReadonlyMap<K, V>, to: ReadonlyMap<K, V>): V[] | undefined {
+  const [fromBase, fromChanges] = layersOf(from);
+  const [toBase, toChanges] = layersOf(to);
+  const keys =
+    fromBase === toBase ? new Set([...(fromChanges?.keys() ?? []), ...(toChanges?.keys() ?? [])]) : to.keys();
+  const added: V[] = [];
+  for (const key of keys) {
+    const before = from.get(key);
+    const after = to.get(key);
+    if (before === after) continue;
+    if (before !== undefined || after === undefined) return undefined;
+    added.push(after);
+  }
+  return from.size + added.length === to.size ? added : undefined;
+}
+
+function layersOf<K, V>(map: ReadonlyMap<K, V>): [base: ReadonlyMap<K, V>, changes?: ReadonlyMap<K, V | undefined>] {
+  return map instanceof LayeredMap ? map.layers() : [map];
 }
 
 /** A read-only view of a base map with changes applied. A change to `undefined` hides the base entry. */

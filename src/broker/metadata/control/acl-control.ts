@@ -18,7 +18,7 @@ import { MetadataVersion } from '../features.ts';
 import { type AclFilter, aclKey, matchesAcl } from '../image/acls.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
-import { securityRecords } from '../image/security-records.ts';
+import { hasAcl, securityRecords } from '../image/security-records.ts';
 import { needsMetadataVersion } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
@@ -37,7 +37,7 @@ export function createAcls(
   acls: readonly Acl[],
 ): Decision<(KafkaError | null)[]> {
   const writer = new RecordWriter(state);
-  const known = new Set(possibleDuplicates(state, acls).map(aclKey));
+  const created = new Set<string>();
   const records: MetadataRecord[] = [];
   const response = acls.map((acl) => {
     const error = invalidAcl(acl);
@@ -45,23 +45,13 @@ export function createAcls(
     const rangeError = invalidRange(acl.host, writer.metadataVersion);
     if (rangeError !== undefined) return rangeError;
     const key = aclKey(acl);
-    if (known.has(key)) return null;
-    known.add(key);
+    if (created.has(key) || hasAcl(state, key)) return null;
+    created.add(key);
     records.push(writer.write('AccessControlEntryRecord', { id: randomUuid(random), ...acl }));
     checkUserRecords(records);
     return null;
   });
   return { records, response };
-}
-
-/** The stored ACLs that could equal one of `acls`. Filtering is much cheaper than building the key of each stored ACL. */
-function possibleDuplicates(state: MetadataImage, acls: readonly Acl[]): Acl[] {
-  let stored = [...securityRecords(state).acls.values()];
-  for (const field of ['resourceName', 'principal', 'host'] as const) {
-    const requested = new Set(acls.map((acl) => acl[field]));
-    stored = stored.filter((acl) => requested.has(acl[field]));
-  }
-  return stored;
 }
 
 /** Returns the deleted ACLs for each filter, including those already matched by an earlier filter in the request. */

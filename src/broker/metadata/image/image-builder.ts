@@ -15,6 +15,7 @@ import {
 } from './image.ts';
 import type { MetadataRecord, RecordOf } from './records.ts';
 import { type ScramCredential, scramKey } from './scram-credentials.ts';
+import { deriveSecurityRecords } from './security-records.ts';
 import { TopicsBuilder } from './topics-builder.ts';
 
 /** Values of the `fenced` field in BrokerRegistrationChangeRecord. */
@@ -174,6 +175,7 @@ export class ImageBuilder {
       scramCredentials: this.#scramCredentials.changes(),
       kept: this.#kept.changes(),
     };
+    deriveSecurityRecords(from.kept, image.kept, delta.kept.values());
 
     return { image, delta };
   }
