@@ -8,7 +8,7 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { root } from '../common/project.mjs';
+import { NODE_VERSIONS, root } from '../common/project.mjs';
 import { buildConsole } from './console.mjs';
 import { refreshIndexes } from './indexes.mjs';
 import { withLibraries } from './libraries.mjs';
@@ -94,6 +94,16 @@ const commandChunks = onTopOf([
 ]);
 
 /**
+ * Starts each file with a check of Node's version, since any chunk may be the first to run. npm only warns about
+ * `engines`, and the code would otherwise crash with a TypeError.
+ * @param {(message: string) => string} fail returns the statement that reports the message
+ */
+const nodeCheck = (fail) =>
+  `if (!process.getBuiltinModule) ${fail(`"Samsa needs Node ${NODE_VERSIONS}, but this is " + process.version + "."`)};`;
+const inLibrary = nodeCheck((message) => `throw new Error(${message})`);
+const inCommand = nodeCheck((message) => `console.error(${message}), process.exit(1)`);
+
+/**
  * Source maps are not generated, because the output is readable and each section of it names its source file.
  * @type {BuildOptions & { metafile: true, write: false }}
  */
@@ -123,7 +133,7 @@ const commonJs = {
   supported: { 'dynamic-import': false },
   outExtension: { '.js': '.cjs' },
   define: { 'import.meta.url': 'moduleUrl' },
-  banner: { js: "const moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
+  banner: { js: `${inLibrary}\nconst moduleUrl = require('node:url').pathToFileURL(__filename).href;` },
 };
 
 /**
@@ -164,8 +174,14 @@ const entryBuilds = [
     ...chunks,
     entryPoints: { ...entries, 'cli/start': 'src/cli/start.ts', 'cli/test-mode': 'src/cli/test-mode/test-mode.ts' },
     plugins: [neededAtOnce, brokerChunks],
+    banner: { js: inLibrary },
   },
-  { ...chunks, entryPoints: { 'cli/main': 'src/cli/main.ts' }, plugins: [neededAtOnce, startApart, commandChunks] },
+  {
+    ...chunks,
+    entryPoints: { 'cli/main': 'src/cli/main.ts' },
+    plugins: [neededAtOnce, startApart, commandChunks],
+    banner: { js: inCommand },
+  },
   { ...commonJs, entryPoints: entries },
 ];
 

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { refreshIndexes } from '../build/indexes.mjs';
-import { npm, root, stop } from './project.mjs';
+import { NODE_VERSIONS, npm, root, stop } from './project.mjs';
 
 export { root };
 
@@ -38,7 +38,8 @@ export async function ensureBuilt({ assetsOnly = false } = {}) {
 
 function requireNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if (major < 20 || (major === 20 && minor < 19)) stop(`Samsa needs Node 20.19 or newer; this is ${process.version}.`);
+  const isSupported = major > 22 || (major === 22 && minor >= 3) || (major === 20 && minor >= 19);
+  if (!isSupported) stop(`Samsa needs Node ${NODE_VERSIONS}, but this is ${process.version}.`);
 }
 
 /** Compares npm's record of what it installed with the lock file, package by package. */

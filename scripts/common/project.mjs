@@ -65,3 +65,6 @@ export function stop(sentence) {
   console.error(`samsa: ${sentence}`);
   process.exit(1);
 }
+
+/** The range of `engines` in words. Node 21, and 22 before 22.3, lack `process.getBuiltinModule`. */
+export const NODE_VERSIONS = '20.19, or 22.3 or later';
