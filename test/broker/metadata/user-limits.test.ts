@@ -40,13 +40,14 @@ it('a request can create at most 10,000 ACLs', { tags: 'long' }, async () => {
   expect(securityRecords(test.node.image()).acls.size).toBe(10_000);
 });
 
-it('CreateAcls builds no keys for the stored ACLs that cannot be duplicates', async () => {
+it('CreateAcls builds no keys for the stored ACLs', async () => {
   const requests = requestsTo(test.node.controller);
   await requests.createAcls(acls(0, 100));
   const spy = vi.spyOn(aclRules, 'aclKey');
   onTestFinished(() => spy.mockRestore());
   await requests.createAcls(acls(99, 2));
-  expect(spy).toHaveBeenCalledTimes(3);
+  // One for each requested ACL, and one for the new ACL in each of the controller's and the loader's image.
+  expect(spy).toHaveBeenCalledTimes(4);
   expect(securityRecords(test.node.image()).acls.size).toBe(101);
 });
 
