@@ -58,6 +58,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   produce: [
     'echo hello | samsa produce orders',
     'samsa produce orders --key-delimiter : < lines.txt',
+    'samsa produce orders --csv --key-field id < orders.csv',
     'samsa produce orders --json -X partitioner=consistent_random < failed.jsonl',
     `echo '{"id":1}' | samsa produce orders --schema orders-value`,
     'echo reminder | samsa produce emails --delay 2h',
@@ -90,6 +91,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'samsa schema register carts-value cart.proto --reference item.proto=items-value@1',
   ],
   'schema check': ['samsa schema check orders-value order.avsc'],
+  'schema delete': ['samsa schema delete orders-value@2', 'samsa schema delete orders-value --permanent'],
   'schema compatibility': ['samsa schema compatibility orders-value full'],
   'config get': ['samsa config get topic orders', 'samsa config get broker 1 --all'],
   'config set': [

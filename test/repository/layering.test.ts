@@ -127,7 +127,7 @@ const folderRules: ImportRules = {
     'broker/diagnostics/evidence.ts',
     'broker/diagnostics/libraries.ts',
   ],
-  'broker/mirroring': [...clusterClient, 'admin'],
+  'broker/mirroring': [...clusterClient, 'admin', 'common/security/pem.ts'],
   'broker/balancing': [...clusterClient, 'admin'],
   'broker/metrics': [
     ...shared,
@@ -137,6 +137,7 @@ const folderRules: ImportRules = {
   'broker/node': [...shared, 'client', 'admin', 'broker'],
 
   'services/schema-registry': [...configured, 'common/metrics', 'client'],
+  'services/record-files': [...runtime, 'services/schema-registry'],
   'services/init': [...shared, 'client', 'admin', 'broker', 'services'],
   'services/http': [...shared, 'client', 'admin', 'broker', 'services/schema-registry'],
 

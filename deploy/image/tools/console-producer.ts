@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { produce } from '../../../src/cli/commands/produce.ts';
 import { clientProperties, parseAssignment, UsageError } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
+import { utf8Chunks } from '../../../src/common/platform/decode-text.ts';
 import { CONNECTION, Options, type Tool, whenConnected } from './options.ts';
 
 /** Kafka 4 has removed or deprecated these names, but Compose files for older images use them. */
@@ -38,7 +39,7 @@ export const consoleProducer: Tool = (args, environment) => {
     async function* lines() {
       let number = 0;
       for await (const line of createInterface({
-        input: session.stdin,
+        input: Readable.from(utf8Chunks(session.stdin, 'standard input')),
         crlfDelay: Infinity,
         signal: session.signal(),
       })) {
@@ -56,6 +57,8 @@ export const consoleProducer: Tool = (args, environment) => {
     const produceCode = await produce({ ...session, stdin }, topic, {
       // Samsa's producer always waits for a response.
       acks: (properties.get('acks') ?? 'all').trim().replace(/^0$/, '1'),
+      // The lines have been decoded above.
+      delimiter: '\\n',
       batchMessages: options.has('sync') ? 1 : undefined,
       parseLine: (line) => parseLine(line.toString(), format).message,
     });

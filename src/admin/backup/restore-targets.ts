@@ -17,6 +17,7 @@ import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { readTopics, topicMatcher } from '../copy/topics.ts';
 import { adaptConfigs, listMirrorTopics, type NewMirrorTopic } from '../mirror/mirror-topics.ts';
 import { BackupError } from './archive.ts';
+import { usedTopicsError } from './restore-conflicts.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import type { RestoreSource, SourceTopic } from './restore-source.ts';
 import { findUnused } from './unused-topics.ts';
@@ -157,10 +158,7 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
 
   const taken = existing.filter(({ name }) => !unused.has(name!));
   if (taken.length > 0 && !isPromoting) {
-    throw new BackupError(
-      `a restore never overwrites a topic, and these have been used: ${taken.map(({ name }) => name).join(', ')}. ` +
-        'Delete them, select others with --topics, or use --rename OLD=NEW',
-    );
+    throw usedTopicsError(taken.map(({ name }) => name!));
   }
 
   const absent = topics.filter(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);

@@ -41,6 +41,7 @@ import { addGroupConfigs, addQuotas } from './cluster-state.ts';
 import type { Cut } from './cut.ts';
 import { isArchive } from './maintenance.ts';
 import type { PartitionScan } from './partition-scan.ts';
+import { ownSchemasError } from './restore-conflicts.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { planRestore } from './restore-plan.ts';
 import {
@@ -363,8 +364,8 @@ async function restoreSchemas(
   }
 
   if (archived === undefined) return 0;
-  const { records, skipped, omission, notCopied } = await copy(archived, 'restore');
-  if (skipped !== undefined) throw new BackupError(skipped);
+  const { records, skipped, ownSubjects = [], omission, notCopied } = await copy(archived, 'restore');
+  if (skipped !== undefined) throw ownSchemasError(skipped, ownSubjects);
   notCopied.forEach(summary.note);
   if (omission !== undefined) summary.omit(omission);
   return records.length;

@@ -24,6 +24,8 @@ export interface SchemaSelection {
   readonly subjects: number;
   /** Set if schemas are skipped because this cluster has its own. The copy must then fail. */
   readonly skipped: string | undefined;
+  /** If `skipped` is set, the subjects that are in the way, each before those that it may refer to. */
+  readonly ownSubjects?: readonly string[];
   /** Set if a selected schema is malformed or too large. */
   readonly omission: string | undefined;
   /** One sentence for each other kind of record that is left out. */
@@ -56,7 +58,16 @@ export function selectSchemas(source: RegistrySnapshot, local: RegistrySnapshot,
   if (own.length > 0) {
     const isMissing = (entry: Entry) => entry.schema && !isSameVersion(entry, local.entries.get(entry.key));
     const skipped = wanted.some(isMissing) ? skippedBecauseOf(own) : undefined;
-    return { records: reservation(source, local, []), subjects: 0, skipped, omission: undefined, notCopied: [] };
+    const newestFirst = own.toSorted((a, b) => b.schema!.id - a.schema!.id);
+    const ownSubjects = [...new Set(newestFirst.map(({ subject }) => subject!))];
+    return {
+      records: reservation(source, local, []),
+      subjects: 0,
+      skipped,
+      ownSubjects,
+      omission: undefined,
+      notCopied: [],
+    };
   }
   const changes = wanted.filter(mayWrite);
   const kept = wanted.filter((entry) => !mayWrite(entry));

@@ -4,8 +4,10 @@ import { checkUnprivileged, parseDefinition, sourceConfig } from '../../admin/mi
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';
 import { BrokerConnection } from '../../client/connection/broker-connection.ts';
 import { type ClientConfig, checkPaths, clientConfig } from '../../client/connection/client-config.ts';
+import { VERBATIM_KEYS, withJavaKeys } from '../../client/connection/client-synonyms.ts';
 import { MIRROR_CLIENT_ID, MIRROR_NAME } from '../../common/config/mirror-keys.ts';
-import { parsePropertiesFile } from '../config/sources/properties-file.ts';
+import { pemOfFile } from '../../common/security/pem.ts';
+import { parseClientPropertiesFile } from '../config/sources/properties-file.ts';
 import { openClient } from '../peers/admin-client.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
 
@@ -49,13 +51,13 @@ async function configFromFile(
   if (!MIRROR_NAME.test(name)) throw new Error('its name is invalid');
   const file = `${name}.properties`;
   const read = async () => {
-    const { entries } = parsePropertiesFile(await fs.readFile(join(directory, file)), file);
-    const properties = new Map([['client.id', MIRROR_CLIENT_ID], ...entries]);
+    const entries = parseClientPropertiesFile(await fs.readFile(join(directory, file)), file, VERBATIM_KEYS);
+    const properties = withJavaKeys([['client.id', MIRROR_CLIENT_ID], ...entries]);
     checkPaths(properties);
     const stores = new Map<string, string>();
-    for (const key of ['ssl.truststore.location', 'ssl.keystore.location']) {
+    for (const key of ['ssl.truststore.location', 'ssl.keystore.location', 'ssl.key.location']) {
       const path = properties.get(key);
-      if (path !== undefined) stores.set(path, (await fs.readFile(path)).toString());
+      if (path !== undefined) stores.set(path, pemOfFile(await fs.readFile(path), path));
     }
     return { properties, client: clientConfig(properties, (path) => stores.get(path)!) };
   };

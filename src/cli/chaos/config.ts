@@ -34,7 +34,7 @@ export async function loadConfig(command: readonly string[], given: ChaosFlags):
   return {
     commands: command.length > 0 ? [command] : commandsIn(source, entries),
     flags,
-    init: initIn(flags.init === undefined ? inline : await fileSource(flags.init)),
+    init: await initIn(flags.init === undefined ? inline : await fileSource(flags.init)),
     directory: resolve(source.directory),
   };
 }
@@ -82,8 +82,8 @@ function commandsIn(source: Source, entries: ReadonlyMap<string, unknown>): Comm
 }
 
 /** Extracts the broker's initial state. Paths are made absolute, because the broker does not know where the file is. */
-function initIn(source: Source): InitState {
-  const { schemas = [], users = [], ...rest } = validated(source);
+async function initIn(source: Source): Promise<InitState> {
+  const { schemas = [], users = [], ...rest } = await validated(source);
   const absolute = (path: string): string => resolve(source.directory, path);
   return {
     ...rest,

@@ -173,7 +173,7 @@ function addQueueCommands(program: Command, run: Run): void {
 }
 
 function addSchemaCommands(program: Command, run: Run): void {
-  const schema = program.command('schema').description('list, show, register and check schemas');
+  const schema = program.command('schema').description('list, show, register, check and delete schemas');
   const command = (name: string): Command =>
     withClientOptions(schema.command(name)).option(
       SCHEMAS_TOPIC[0],
@@ -216,6 +216,14 @@ function addSchemaCommands(program: Command, run: Run): void {
     .argument('[level]', 'backward, forward or full, each optionally with _transitive, or none')
     .option(...force)
     .action(run((actions) => actions.schemaCompatibility));
+
+  command('delete')
+    .description('delete subjects or versions; their messages can still be decoded')
+    .argument('<subject...>', 'SUBJECT for all its versions, or SUBJECT@VERSION')
+    .option('--permanent', 'also remove the schemas, so that their messages can no longer be decoded')
+    .option('-y, --yes', 'with --permanent, do not ask for confirmation; required without a terminal')
+    .option(...force)
+    .action(run((actions) => actions.deleteSchemas));
 }
 
 function addConfigCommands(program: Command, run: Run): void {
@@ -463,13 +471,19 @@ function addBackupCommands(program: Command, run: Run): void {
 function addProduceCommand(program: Command, run: Run): void {
   withClientOptions(program.command('produce'))
     .summary('send each line of standard input as a message')
-    .description('send each line of standard input as a message; with --json a line is {"key", "value", "headers" …}')
+    .description('send each line of standard input as a message; --json reads what consume --json or kcat -J prints')
     .argument('<topic>')
+    .option('--csv', 'read CSV with a header row, and send each row as a JSON object')
+    .option('--header-line <n>', 'with --csv, the line of the header row (default: detected)', integer)
+    .option('--key-field <name>', 'take the key from this CSV column, or this field of a JSON value')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
     .option('--same-partition', 'with --json, send each line to its "partition"')
     .option('-k, --key <text>', 'the key of every message')
     .option('-K, --key-delimiter <text>', 'the separator between key and value')
-    .option('-D, --delimiter <text>', 'the message delimiter', '\\n')
+    .option(
+      '-D, --delimiter <text>',
+      'the message delimiter (default: a line break), or with --csv the column delimiter (default: detected)',
+    )
     .option('-H, --header <key=value>', 'a header to add to every message', collect)
     .option(
       '-z, --compression <codec>',
@@ -477,7 +491,7 @@ function addProduceCommand(program: Command, run: Run): void {
       choice('none', 'gzip', 'snappy', 'lz4', 'zstd'),
     )
     .option('--acks <n>', 'all or 1', 'all')
-    .option('--skip-rejected', 'report and skip messages that the topic rejects, instead of stopping')
+    .option('--skip-rejected', 'report and skip messages that the topic or schema rejects, instead of stopping')
     .option('--resume <file>', 'continue a stopped run with the same input; its error message names the file')
     .option('--delay <duration>', 'deliver the messages after this time, such as 90s or 2h, and print their IDs')
     .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')

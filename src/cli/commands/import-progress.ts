@@ -3,12 +3,8 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import type { NumberedLines } from '../../services/record-files/lines.ts';
 import { readText, UsageError } from './session.ts';
-
-export interface NumberedLines {
-  readonly lines: Buffer[];
-  readonly numbers: number[];
-}
 
 interface State {
   readonly topic: string;
@@ -35,16 +31,16 @@ export class ImportProgress {
   }
 
   /** Yields the lines that are not done yet, after checking that the input has the same lines as in earlier runs. */
-  async *remaining(batches: AsyncIterable<Buffer[]>): AsyncGenerator<NumberedLines> {
+  async *remaining(batches: AsyncIterable<NumberedLines>): AsyncGenerator<NumberedLines> {
     const { lastLine, checksum: expected } = this.#state;
     const unwritten = new Set(this.#state.unwritten);
     let batch: NumberedLines = { lines: [], numbers: [] };
     let number = 0;
     let checksum = 0;
 
-    for await (const lines of batches) {
-      for (const line of lines) {
-        number += 1;
+    for await (const { lines, numbers } of batches) {
+      for (const [at, line] of lines.entries()) {
+        number = numbers[at]!;
         if (number > lastLine || unwritten.has(number)) {
           batch.lines.push(line);
           batch.numbers.push(number);

@@ -1,27 +1,26 @@
-/** Implements `samsa produce`, which reads text or JSON lines from standard input and sends them as messages. */
-import { addAbortSignal, PassThrough, pipeline, Readable } from 'node:stream';
+/** Implements `samsa produce`, which reads text, JSON lines or CSV from standard input and sends them as messages. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { isTransientFailure } from '../../client/cluster.ts';
 import { parseTime } from '../../client/consume/offset-spec.ts';
-import type { Message } from '../../client/messages.ts';
+import { type Message, toBytes } from '../../client/messages.ts';
 import { isOriginHeader, originsOf } from '../../client/produce/dead-letter-origin.ts';
 import type { ProduceOutcome } from '../../client/produce/delivery.ts';
 import { PARTITIONER_NAMES, type PartitionerName } from '../../client/produce/partitioner.ts';
 import { Producer } from '../../client/produce/producer.ts';
 import { isRejection } from '../../client/produce/rejections.ts';
 import { cancelScheduled } from '../../client/samsa/scheduling.ts';
-import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import { withoutUnit } from '../../common/config/units.ts';
-import type { Clock } from '../../common/platform/clock.ts';
 import { count } from '../../common/text/wording.ts';
 import { parseJsonLine } from '../../services/http/messages/json-lines.ts';
 import { toMessage } from '../../services/http/messages/messages.ts';
+import { keyFromField } from '../../services/record-files/key-field.ts';
+import { type NumberedLines, TOO_LONG } from '../../services/record-files/lines.ts';
 import { ExitCode } from '../exit-code.ts';
-import { ImportProgress, type NumberedLines } from './import-progress.ts';
-import { unescaped } from './message-format.ts';
+import { ImportProgress } from './import-progress.ts';
+import { delimiterBytes, type InputFlags, ProduceInput } from './produce-input.ts';
 import { retentionWarning } from './retention-warning.ts';
-import { type SchemaFlags, Schemas } from './schemas.ts';
+import { Schemas } from './schemas.ts';
 import {
   type ClientFlags,
   clientProperties,
@@ -34,31 +33,22 @@ import {
 } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
-export interface ProduceFlags extends SchemaFlags, ClientFlags {
+export interface ProduceFlags extends InputFlags, ClientFlags {
   readonly partition?: number;
   readonly samePartition?: boolean;
   readonly skipRejected?: boolean;
   readonly resume?: string;
   readonly key?: string;
-  readonly keyDelimiter?: string;
-  readonly delimiter?: string;
   readonly header?: readonly string[];
   readonly compression?: CompressionType;
   readonly acks?: string;
   readonly delay?: string;
   readonly at?: string;
-  readonly emptyAsNull?: boolean;
-  /** `kafka-console-producer` has its own line format, and sends one message at a time with `--sync`. */
+  /** `kafka-console-producer` has its own line format. */
   readonly parseLine?: (line: Buffer) => Message;
-  readonly batchMessages?: number | undefined;
 }
 
-/** Input arrives in chunks of at most 64 KiB. Like `linger.ms`, a short wait lets several of them share a request. */
-const LINGER_MS = 5;
-const READ_AHEAD_BYTES = 512 * 1024;
 const METADATA_MAX_AGE_MS = 1000;
-const BATCH_MESSAGES = 10_000;
-const BATCH_BYTES = 4 * 1024 * 1024;
 const PARTITIONER_NOTE =
   'samsa: partitioning by key as in the Java client. For a topic that librdkafka writes, use ' +
   '-X partitioner=consistent_random; to keep the partition numbers, use --same-partition.\n';
@@ -70,10 +60,10 @@ const PARTITIONER_NOTE =
  */
 export async function produce(given: Session, topic: string, flags: ProduceFlags): Promise<number> {
   const session = reportingWaits(given);
-  const { cluster, output, stdin, stderr } = session;
+  const { cluster, output, stderr } = session;
   const acks = parseAcks(flags.acks ?? 'all');
   const schedule = scheduleOf(flags);
-  const delimiter = delimiterBytes(flags.delimiter ?? '\\n', '--delimiter');
+  const input = new ProduceInput(session, topic, flags);
   const partitioner = partitionerOf(session, flags);
   const { skipRejected = false } = flags;
   const progress = new ImportProgress(topic, flags.resume);
@@ -85,15 +75,38 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
     failsAlone: skipRejected,
     compression: flags.compression ?? 'none',
     metadataMaxAgeMs: METADATA_MAX_AGE_MS,
-    onWritten: (at, outcome) => inFlight?.written.set(at, outcome),
+    onWritten: (at, outcome) => inFlight?.written.set(inFlight.indexes[at]!, outcome),
   });
 
   // Look up the topic first, so that an unavailable topic is reported before the user types any input.
   const { partitions } = await cluster.topic(topic, true);
   const target = { topic, partitioner, numPartitions: partitions.length };
-  const parse = flags.parseLine ?? (output.isJson ? jsonMessage(session, target, flags) : textMessage(flags));
+  const parse = flags.parseLine ?? lineParser(session, target, flags);
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
   const checkRetention = retentionWarning(session, topic);
+
+  /** Converts a batch to messages. A line that cannot be sent stops the import, or is left out with its outcome. */
+  const prepare = async ({ lines, numbers }: NumberedLines) => {
+    const rejected = new Map<number, RejectedLine>();
+    for (const [at, line] of lines.entries()) {
+      if (line === TOO_LONG) rejected.set(at, tooLong(await input.maxLineBytes(), topic));
+    }
+    const parsed = lines.map((line, at) => (rejected.has(at) ? {} : parse(line, numbers[at]!)));
+    const encoded = await encode(parsed, (at, { error, message }) =>
+      rejected.set(at, new RejectedLine(error, message)),
+    );
+
+    if (rejected.size > 0 && !skipRejected) {
+      const at = lines.findIndex((_, each) => rejected.has(each));
+      const { error, message } = rejected.get(at)!;
+      throw new RejectedLine(error, `line ${numbers[at]}: ${message}`);
+    }
+
+    const indexes = [...lines.keys()].filter((at) => !rejected.has(at));
+    const known = new Map<number, ProduceOutcome>();
+    for (const [at, error] of rejected) known.set(at, { partition: -1, offset: -1, timestamp: -1, error });
+    return { messages: indexes.map((at) => Object.assign(encoded[at]!, schedule)), indexes, known };
+  };
 
   const totals: Totals = { written: 0, skipped: 0, unconfirmed: 0, ids: [] };
   const signal = session.signal(() => {
@@ -105,22 +118,24 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
     stderr.write('samsa: stopping once the current batch is acknowledged. Press Ctrl-C again to exit immediately.\n');
   });
 
-  const batches = batchesOf(stdin, delimiter, cluster.ports.clock, signal, flags.batchMessages);
   const isDone = ({ error, mayBeWritten }: ProduceOutcome) =>
-    error === null || (skipRejected && isRejection(error.error) && mayBeWritten !== true);
+    error === null || (skipRejected && isSkippable(error) && mayBeWritten !== true);
   try {
-    for await (const batch of progress.remaining(batches)) {
-      const { lines, numbers } = batch;
-      const parsed = lines.map((line, at) => parse(line, numbers[at]!));
-      const encoded = await encode(parsed, numbers);
-      const messages = encoded.map((message) => Object.assign(message, schedule));
-      await checkRetention(messages, numbers);
+    for await (const batch of progress.remaining(input.batches(signal))) {
+      const { numbers } = batch;
+      const { messages, indexes, known } = await prepare(batch);
+      await checkRetention(
+        messages,
+        indexes.map((at) => numbers[at]!),
+      );
 
-      inFlight = { batch, written: new Map() };
-      const outcomes = await producer.send(topic, messages).finally(() => {
+      inFlight = { batch, indexes, written: known };
+      const sent = await producer.send(topic, messages).finally(() => {
         inFlight = undefined;
       });
+      for (const [at, outcome] of sent.entries()) known.set(indexes[at]!, outcome);
 
+      const outcomes = numbers.map((_, at) => known.get(at)!);
       progress.record(batch, (at) => isDone(outcomes[at]!));
       outcomes.forEach((outcome, at) => {
         if (isDone(outcome)) {
@@ -133,7 +148,8 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
       }
     }
   } catch (failure) {
-    return reportFailure(session, failure, totals, progress, flags);
+    const cause = failure instanceof SyntaxError ? new UsageError(failure.message, { cause: failure }) : failure;
+    return reportFailure(session, cause, totals, progress, flags);
   }
 
   const { written, skipped, ids } = totals;
@@ -141,10 +157,25 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
   return ExitCode.OK;
 }
 
-/** The batch that is being sent, and the outcomes of its acknowledged lines by their index in it. */
+/** The batch that is being sent. */
 interface InFlight {
   readonly batch: NumberedLines;
+  /** For each message, the index of its line in the batch. */
+  readonly indexes: readonly number[];
+  /** The outcomes of the acknowledged and skipped lines, by their index in the batch. */
   readonly written: Map<number, ProduceOutcome>;
+}
+
+/** A line that this command rejects itself, because it is too long or does not fit the schema. */
+class RejectedLine extends KafkaError {}
+
+function isSkippable(error: KafkaError): boolean {
+  return error instanceof RejectedLine || isRejection(error.error);
+}
+
+function tooLong(maxBytes: number, topic: string): RejectedLine {
+  const fix = `Put one message on each line, or raise max.message.bytes of ${topic}`;
+  return new RejectedLine('MESSAGE_TOO_LARGE', `it is longer than the limit of ${count(maxBytes, 'byte')}. ${fix}`);
 }
 
 interface Totals {
@@ -227,7 +258,7 @@ function adviseOnFailure({ stderr }: Session, failure: unknown, progress: Import
     const fix = isAbort(failure) ? '' : 'fix the cause and ';
     stderr.write(`To send the rest, ${fix}repeat the command on the same input with --resume "${progress.save()}"\n`);
   }
-  if (flags.skipRejected !== true && failure instanceof KafkaError && isRejection(failure.error)) {
+  if (flags.skipRejected !== true && failure instanceof KafkaError && isSkippable(failure)) {
     stderr.write(
       `To leave out the lines that the topic rejects, ${progress.hasBegun ? 'also ' : ''}add --skip-rejected\n`,
     );
@@ -236,8 +267,8 @@ function adviseOnFailure({ stderr }: Session, failure: unknown, progress: Import
 
 /** Checks the flags that choose partitions, and returns the partitioner that the user has configured, if any. */
 function partitionerOf({ env, output }: Session, flags: ProduceFlags): PartitionerName | undefined {
-  if (flags.samePartition === true && (!output.isJson || flags.partition !== undefined)) {
-    throw new UsageError('--same-partition needs --json, and cannot be used with --partition');
+  if (flags.samePartition === true && (!output.isJson || flags.csv === true || flags.partition !== undefined)) {
+    throw new UsageError('--same-partition needs --json, and cannot be used with --partition or --csv');
   }
 
   const properties = clientProperties(flags, env);
@@ -283,9 +314,21 @@ function parseAcks(text: string): 1 | -1 {
   throw new UsageError(`--acks ${text} is invalid: expected all or 1`);
 }
 
-function delimiterBytes(text: string, flag: string): Buffer {
-  if (text === '') throw new UsageError(`${flag} must not be empty`);
-  return unescaped(text);
+function lineParser(session: Session, target: Target, flags: ProduceFlags): (line: Buffer, number: number) => Message {
+  const { keyField, key, keyDelimiter, keySchema } = flags;
+  const parse = session.output.isJson && flags.csv !== true ? jsonMessage(session, target, flags) : textMessage(flags);
+  if (keyField === undefined) return parse;
+  if (key !== undefined || keyDelimiter !== undefined) {
+    throw new UsageError('--key-field cannot be used with --key or --key-delimiter');
+  }
+
+  return (line, number) => {
+    const message = parse(line, number);
+    const value = toBytes('value', message.value);
+    // A tombstone keeps its own key.
+    if (value === null) return message;
+    return { ...message, key: keyFromField(value, keyField, keySchema !== undefined, `line ${number}`) };
+  };
 }
 
 function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
@@ -342,7 +385,7 @@ function jsonMessage(
       timestamp,
       keySchema,
       valueSchema,
-    } = parseJson(line, where);
+    } = parseJsonLine(line, where);
     if (keySchema && flags.keySchema === undefined) throw lacksSchema(where, 'key', `--key-schema ${keySchema.id}`);
     if (valueSchema && flags.schema === undefined) throw lacksSchema(where, 'value', `--schema ${valueSchema.id}`);
     if (samePartition && sourcePartition === undefined) {
@@ -392,58 +435,4 @@ function originalPartitions({ stderr }: Pick<Session, 'stderr'>, { topic, numPar
 function lacksSchema(where: string, part: string, flag: string): UsageError {
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
   return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
-}
-
-function parseJson(line: Buffer, where: string) {
-  try {
-    return parseJsonLine(line, where);
-  } catch (cause) {
-    throw cause instanceof SyntaxError ? new UsageError(cause.message, { cause }) : cause;
-  }
-}
-
-/**
- * Splits the input at the delimiter and yields the complete messages received so far. The final message needs no
- * trailing delimiter. Throws an `AbortError` if the signal cuts the input short.
- */
-async function* batchesOf(
-  stdin: NodeJS.ReadableStream,
-  delimiter: Buffer,
-  clock: Clock,
-  signal: AbortSignal,
-  maxMessages = BATCH_MESSAGES,
-): AsyncGenerator<Buffer[]> {
-  // Close standard input when the signal is aborted, even if the user is in the middle of typing a line.
-  if (stdin instanceof Readable) addAbortSignal(signal, stdin);
-
-  let rest: Buffer = Buffer.alloc(0);
-  // A failure of standard input also fails the iteration, so the callback has nothing to do.
-  for await (const chunk of pipeline(stdin, new PassThrough({ readableHighWaterMark: READ_AHEAD_BYTES }), () => {})) {
-    signal.throwIfAborted();
-    rest = Buffer.concat([rest, chunk]);
-
-    let lines: Buffer[] = [];
-    let bytes = 0;
-    let start = 0;
-    for (let end = rest.indexOf(delimiter); end >= 0; end = rest.indexOf(delimiter, start)) {
-      lines.push(rest.subarray(start, end));
-      bytes += end - start;
-      start = end + delimiter.length;
-      if (lines.length < maxMessages && bytes < BATCH_BYTES) continue;
-      yield lines;
-      lines = [];
-      bytes = 0;
-    }
-
-    rest = rest.subarray(start);
-    if (lines.length > 0) yield lines;
-    if (chunk.length < READ_AHEAD_BYTES) await sleep(clock, LINGER_MS);
-  }
-
-  // Ctrl-C also stops the program that writes the input, so the end of the input does not show that it is complete.
-  // The end can even be seen first, because Node handles signals after other I/O.
-  await sleep(clock, LINGER_MS);
-  await nextIteration(clock);
-  if (isInterrupted(signal)) throw signal.reason;
-  if (rest.length > 0) yield [rest];
 }

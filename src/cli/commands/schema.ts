@@ -1,11 +1,11 @@
 /**
- * Implements the `samsa schema` subcommands: list, show, register, check and compatibility. Like `produce` and
+ * Implements the `samsa schema` subcommands: list, show, register, check, compatibility and delete. Like `produce` and
  * `consume`, they access the schema registry topic directly.
  */
 import { extname } from 'node:path';
-import { text as streamText } from 'node:stream/consumers';
 import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import type { Reference } from '../../client/schemas/schema-content.ts';
+import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { shellCommand } from '../../common/text/wording.ts';
 import { RegistryError } from '../../services/schema-registry/errors.ts';
 import { reasonsOf } from '../../services/schema-registry/reasons.ts';
@@ -13,8 +13,9 @@ import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
 import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';
 import { ExitCode } from '../exit-code.ts';
+import { isConfirmed } from './confirm.ts';
 import { choiceOf, Schemas } from './schemas.ts';
-import { readText, type Session, UsageError } from './session.ts';
+import { readTextArgument, type Session, UsageError } from './session.ts';
 import { brokerSetting, type ForceFlag, schemasTopicOf } from './system-topics.ts';
 
 const TYPES_BY_EXTENSION: Readonly<Record<string, string>> = { '.avsc': 'AVRO', '.proto': 'PROTOBUF' };
@@ -134,6 +135,48 @@ export async function schemaCompatibility(
   }
 }
 
+interface DeleteFlags extends RegistryFlags, ForceFlag {
+  readonly permanent?: boolean;
+  readonly yes?: boolean;
+}
+
+export async function deleteSchemas(session: Session, names: readonly string[], flags: DeleteFlags): Promise<number> {
+  const { cluster, output } = session;
+  const { permanent = false } = flags;
+  if (flags.force !== true) await requireOwnRegistry(session);
+  const { registry, state, deleteSubject, deleteVersion, versionOf, LATEST } = await open(session, flags);
+
+  // Look up all names first, so that a misspelled one deletes nothing.
+  const targets = names.map((name) => {
+    const { subject = name, version } = choiceOf(name);
+    versionOf(state, subject, version ?? LATEST, permanent);
+    return { subject, version };
+  });
+  const action = `the permanent deletion of ${names.join(', ')}, whose messages can then no longer be decoded`;
+  if (permanent && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
+
+  for (const { subject, version } of targets) {
+    const remove = async (isPermanent: boolean): Promise<number[]> => {
+      const deleted = await registry.store.change<number | number[]>(cluster, (now) =>
+        version === undefined
+          ? runToEnd(deleteSubject(now, subject, isPermanent))
+          : runToEnd(deleteVersion(now, subject, version, isPermanent)),
+      );
+      return [deleted].flat();
+    };
+
+    // The registry removes only what has been soft-deleted.
+    const isLive = state.versions(subject).some((each) => (version ?? each.version) === each.version);
+    if (permanent && isLive) await remove(false);
+    const versions = await remove(permanent);
+    output.json({ subject, versions, permanent });
+    output.line(
+      `${permanent ? 'permanently ' : ''}deleted ${subject}, ${versions.length > 1 ? 'versions' : 'version'} ${versions.join(', ')}`,
+    );
+  }
+  return ExitCode.OK;
+}
+
 async function open({ cluster }: Session, { schemasTopic }: RegistryFlags) {
   const registry = await new Schemas(cluster, schemasTopic ?? (await schemasTopicOf(cluster))).registry();
   const queries = await import('../../services/schema-registry/load.ts');
@@ -167,7 +210,7 @@ async function requestOf(
   const schemaType =
     type?.toUpperCase() ?? TYPES_BY_EXTENSION[extname(file)] ?? state.versions(subject).at(-1)?.schemaType;
   if (schemaType === undefined) throw new UsageError('specify the schema type: --type avro, json or protobuf');
-  const schema = file === '-' ? await streamText(stdin) : readText(file);
+  const schema = await readTextArgument(file, stdin);
   // Reject an empty schema here, because the registry would interpret it as a reference to the latest version.
   if (schema.trim() === '') throw new UsageError(`${file === '-' ? 'standard input' : file} is empty`);
   const references = reference.map(referenceOf);

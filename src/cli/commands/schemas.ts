@@ -1,3 +1,4 @@
+import type { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import { TimeBudget } from '../../common/async/time-budget.ts';
@@ -16,6 +17,9 @@ export interface SchemaFlags {
   readonly protoMessage?: string;
   readonly schemasTopic?: string;
 }
+
+/** A message that does not fit its schema is passed to `onMisfit` by its index, and must not be sent. */
+type Encode = (messages: Message[], onMisfit: (index: number, error: KafkaError) => void) => Promise<Message[]>;
 
 /** The maximum size of a chunk of decoded text. The same limit applies to a single value. */
 const PIECE_BYTES = 8 * 1024 * 1024;
@@ -61,11 +65,8 @@ export class Schemas {
     }
   }
 
-  /**
-   * Returns a function that encodes a batch of messages; that function also takes the input line number of each
-   * message. Rejects immediately if a requested schema does not exist.
-   */
-  async encoder(flags: SchemaFlags): Promise<(messages: Message[], lineNumbers: number[]) => Promise<Message[]>> {
+  /** Returns a function that encodes a batch of messages. Rejects immediately if a requested schema does not exist. */
+  async encoder(flags: SchemaFlags & { readonly csv?: boolean }): Promise<Encode> {
     const { schema, keySchema, protoMessage: message } = flags;
     if (schema === undefined && message !== undefined) throw new UsageError('--proto-message needs --schema');
     if (schema === undefined && keySchema === undefined) return async (messages) => messages;
@@ -75,12 +76,14 @@ export class Schemas {
     };
     const { SchemaValues } = await import('../../services/schema-registry/load.ts');
     const values = await SchemaValues.read(await this.registry(), this.#cluster, TASK_OPTIONS);
-    const encode = (messages: Message[], lineNumbers: number[]) =>
+    const encode: Encode = (messages, onMisfit) =>
       values.encodeAll(messages, choices, {
         maxBytes: MAX_ENCODED_BYTES,
-        where: (at) => `line ${lineNumbers[at]}: the `,
+        where: () => 'the ',
+        hasCells: flags.csv,
+        onMisfit,
       });
-    await encode([], []);
+    await encode([], () => {});
     return encode;
   }
 

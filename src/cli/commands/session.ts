@@ -1,8 +1,9 @@
 /** Configuration, connections and error handling shared by all commands that connect to a cluster. */
 
 import { readFileSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { parsePropertiesFile } from '../../broker/config/sources/properties-file.ts';
+import { parseClientPropertiesFile } from '../../broker/config/sources/properties-file.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { identifyProtocol, isCertificateError } from '../../client/connection/advice.ts';
 import {
@@ -11,6 +12,7 @@ import {
   checkPaths,
   clientConfig,
 } from '../../client/connection/client-config.ts';
+import { VERBATIM_KEYS, withJavaKeys } from '../../client/connection/client-synonyms.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/consume/offset-spec.ts';
 import { MissingTopicError } from '../../client/errors.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
@@ -19,10 +21,12 @@ import { plainValue } from '../../common/config/units.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { isTlsRecord } from '../../common/net/other-protocols.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
+import { decodeText, EncodingError, toUtf8 } from '../../common/platform/decode-text.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import type * as JavaKeystore from '../../common/security/java-keystore.ts';
-import { programName } from '../../common/text/advice.ts';
+import { pemOfFile } from '../../common/security/pem.ts';
+import { commandLines, programName, withRunnableCommands } from '../../common/text/advice.ts';
 import { ExitCode } from '../exit-code.ts';
 import { ProgressBar } from '../progress.ts';
 import { sentence } from '../sentence.ts';
@@ -98,6 +102,10 @@ export async function withCluster(
   } catch (failure) {
     const { text, code } = explain(failure, program);
     stderr.write(`samsa: ${text}\n`);
+    if (failure instanceof Error && 'commands' in failure && Array.isArray(failure.commands)) {
+      const advice = withRunnableCommands({ commands: failure.commands }, { env, address: flags.bootstrapServer });
+      for (const line of commandLines(advice)) stderr.write(`${line}\n`);
+    }
     return code;
   } finally {
     progress.clear();
@@ -116,7 +124,7 @@ export function reportingWaits(session: Session): Session {
  * how to fix it.
  */
 export async function loadClientConfig(flags: ClientFlags, env: NodeJS.ProcessEnv): Promise<ClientConfig> {
-  return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readText);
+  return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readPem);
 }
 
 /**
@@ -130,7 +138,7 @@ export async function portableProperties(file: string | undefined): Promise<Map<
     ['ssl.keystore', 'ssl.keystore.certificate.chain'],
   ] as const) {
     const location = properties.get(`${store}.location`);
-    if (location !== undefined && !properties.has(inline)) properties.set(inline, readText(location));
+    if (location !== undefined && !properties.has(inline)) properties.set(inline, readPem(location));
     properties.delete(`${store}.location`);
     properties.delete(`${store}.password`);
   }
@@ -140,9 +148,11 @@ export async function portableProperties(file: string | undefined): Promise<Map<
 /** Merges the client properties. Flags override the environment, which overrides the properties file. */
 export function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
   const file = flags.commandConfig ?? (env.SAMSA_COMMAND_CONFIG || undefined);
-  const properties = new Map(file === undefined ? [] : parsePropertiesFile(readBytes(file), file).entries);
+  const properties = withJavaKeys(
+    file === undefined ? [] : parseClientPropertiesFile(readBytes(file), file, VERBATIM_KEYS),
+  );
   if (env.SAMSA_BOOTSTRAP_SERVER !== undefined) properties.set('bootstrap.servers', env.SAMSA_BOOTSTRAP_SERVER);
-  for (const [key, value] of (flags.set ?? []).map(parseSetting)) properties.set(key, value);
+  for (const [key, value] of withJavaKeys((flags.set ?? []).map(parseSetting))) properties.set(key, value);
   checkPaths(properties);
   if (flags.bootstrapServer !== undefined) properties.set('bootstrap.servers', flags.bootstrapServer);
   return new Map([...properties].map(([key, value]) => [key, plainValue(key, value)]));
@@ -168,7 +178,16 @@ export function parseAssignment(text: string): [key: string, value: string] {
 }
 
 export function readText(path: string): string {
-  return readBytes(path).toString();
+  return decodeText(readBytes(path), path);
+}
+
+/** Reads a file argument, where `-` stands for standard input. */
+export async function readTextArgument(file: string, stdin: NodeJS.ReadableStream): Promise<string> {
+  return file === '-' ? decodeText(await buffer(stdin), 'standard input') : readText(file);
+}
+
+function readPem(path: string): string {
+  return pemOfFile(readBytes(path), path);
 }
 
 function readBytes(path: string): Buffer {
@@ -194,7 +213,7 @@ export function isAbort(failure: unknown): boolean {
 
 /** Returns the message and the exit code for a failed command. */
 export function explain(failure: unknown, program = 'samsa'): { text: string; code: number } {
-  if (failure instanceof UsageError || failure instanceof ClientConfigError) {
+  if (failure instanceof UsageError || failure instanceof ClientConfigError || failure instanceof EncodingError) {
     return { text: failure.message, code: ExitCode.USAGE };
   }
   if (isAbort(failure)) {
@@ -226,7 +245,7 @@ async function withStoresAsPem(properties: ReadonlyMap<string, string>): Promise
   const changed = new Map(properties);
   // librdkafka's key, for a private key in its own file, as in the TLS Secrets of Kubernetes.
   const keyFile = properties.get('ssl.key.location');
-  if (keyFile !== undefined) changed.set('ssl.keystore.key', readText(keyFile));
+  if (keyFile !== undefined) changed.set('ssl.keystore.key', readPem(keyFile));
   changed.delete('ssl.key.location');
   const trusted = await readStore(changed, 'ssl.truststore', (java, config, bytes, password) =>
     java.readJavaTruststore(config, bytes, password),
@@ -258,7 +277,7 @@ async function readStore<T>(
   } catch (cause) {
     throw new ClientConfigError(`${store}.location=${location} cannot be read: ${String(cause)}`, { cause });
   }
-  if (bytes.includes('-----BEGIN')) return undefined;
+  if (toUtf8(bytes, location).includes('-----BEGIN')) return undefined;
   const java = await import('../../common/security/java-keystore.ts');
   const password = properties.get(`${store}.password`) ?? null;
   try {

@@ -2,6 +2,7 @@
 import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
+import { InputDecoder } from '../../common/platform/decode-text.ts';
 import { byText } from './output.ts';
 import { parseConfig, type Session, UsageError } from './session.ts';
 
@@ -63,12 +64,13 @@ function mechanismOf(text: string): ScramMechanism {
 
 async function firstLine({ stdin }: Session): Promise<string> {
   if (stdin.isTTY === true) throw new UsageError('set the password with --password, SAMSA_PASSWORD or a line on stdin');
+  const decoder = new InputDecoder('the password on standard input');
   let text = '';
   for await (const chunk of stdin) {
-    text += String(chunk);
-    if (text.includes('\n')) break;
+    text += decoder.text(Buffer.from(chunk));
+    if (text.includes('\n')) return text.split(/\r?\n/, 1)[0]!;
   }
-  return text.split(/\r?\n/, 1)[0] ?? '';
+  return text + decoder.text(Buffer.alloc(0), true);
 }
 
 export interface QuotaFlags {

@@ -7,7 +7,7 @@ import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
 import { stringify } from '../../services/http/json/json-text.ts';
 import { isJsonValue } from '../../services/http/json/json-values.ts';
-import { parseRequestJson } from '../../services/http/json/request-json.ts';
+import { bodyText, parseRequestJson } from '../../services/http/json/request-json.ts';
 import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
 import { rejectBrowsers } from './browser-check.ts';
 import { Fields } from './fields.ts';
@@ -125,7 +125,7 @@ async function readBody(request: IncomingMessage): Promise<object> {
   }
   if (bytes > MAX_BODY_BYTES) throw new KafkaError('MESSAGE_TOO_LARGE', `the body exceeds ${MAX_BODY_BYTES} bytes`);
   if (bytes === 0) return {};
-  const body = parseRequestJson(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)), isJsonValue);
+  const body = parseRequestJson(bodyText(Buffer.concat(chunks)), isJsonValue);
   if (typeof body === 'object' && body !== null && !Array.isArray(body)) return body;
   throw new TypeError('the body must be a JSON object');
 }

@@ -3,6 +3,7 @@ import type { ScramMechanismName } from '../../../protocol/sasl/scram.ts';
 import { JaasError, parseJaas } from '../../common/config/jaas.ts';
 import { whyNotPath } from '../../common/config/misplaced-secrets.ts';
 import type { ClientTls } from '../../common/platform/network/network.ts';
+import { normalizedPem } from '../../common/security/pem.ts';
 
 export interface Address {
   readonly host: string;
@@ -129,7 +130,7 @@ function milliseconds(properties: ReadonlyMap<string, string>, key: string, othe
 function tlsOf(properties: ReadonlyMap<string, string>, readFile: (path: string) => string): ClientTls {
   const ca = pem(properties, 'ssl.truststore', 'ssl.truststore.certificates', readFile);
   const cert = pem(properties, 'ssl.keystore', 'ssl.keystore.certificate.chain', readFile);
-  const key = properties.get('ssl.keystore.key') ?? cert;
+  const key = pem(properties, 'ssl.key', 'ssl.keystore.key', readFile) ?? cert;
   const passphrase = properties.get('ssl.key.password');
   return {
     ...(ca === undefined ? {} : { ca }),
@@ -156,7 +157,7 @@ function pem(
   readFile: (path: string) => string,
 ): string | undefined {
   const text = properties.get(inline);
-  if (text !== undefined) return text;
+  if (text !== undefined) return normalizedPem(text);
   const location = properties.get(`${store}.location`);
   if (location === undefined) return undefined;
   const content = readFile(location);

@@ -1,6 +1,7 @@
 /** Connection options for a queue. The option names are the same as in kafkajs. */
 
 import type { ClientTls } from '../../common/platform/network/network.ts';
+import { pemOfFile } from '../../common/security/pem.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import {
   type ClientConfig,
@@ -92,7 +93,7 @@ function tlsOf(options: TlsOptions): ClientTls {
 }
 
 function pem(name: string, parts: readonly (string | Uint8Array)[]): string {
-  const text = parts.map((part) => Buffer.from(part).toString()).join('\n');
+  const text = parts.map((part) => pemOfFile(Buffer.from(part), `ssl.${name}`)).join('\n');
   if (text.includes('-----BEGIN')) return text;
   throw new TypeError(`ssl.${name} must be the content of a PEM file, not its path: use readFileSync(path)`);
 }

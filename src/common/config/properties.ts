@@ -1,11 +1,14 @@
 /** Parses Java's .properties format in the same way as `java.util.Properties.load`. */
 
-/** Returns the entries in file order. For duplicate keys, the last value wins. */
-export function parseProperties(text: string): Map<string, string> {
+/**
+ * Returns the entries in file order. For duplicate keys, the last value wins.
+ * @param verbatimKeys the keys in whose values a backslash is not an escape character
+ */
+export function parseProperties(text: string, verbatimKeys?: ReadonlySet<string>): Map<string, string> {
   const entries = new Map<string, string>();
   for (const line of logicalLines(text)) {
     const [key, value] = splitEntry(line);
-    entries.set(unescapeText(key), unescapeText(value));
+    entries.set(unescapeText(key), verbatimKeys?.has(key) ? value : unescapeText(value));
   }
   return entries;
 }

@@ -6,7 +6,9 @@ import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { ConfigError } from '../config/config-error.ts';
 import type { Settings } from '../config/settings.ts';
+import { EncodingError } from '../platform/decode-text.ts';
 import { whyUnreadable } from '../platform/files/disk-advice.ts';
+import { normalizedPem, pemOfFile } from './pem.ts';
 import type { KeyStoreConfig, SslConfig } from './ssl-config.ts';
 
 /** Options for `tls.createSecureContext`. */
@@ -52,13 +54,13 @@ export async function trustedCertificates(
     if (location !== null) throw new ConfigError(`Only one of ${key}.location and ${key}.certificates may be set.`);
   }
   if (type === 'PEM' && password !== null) throw new ConfigError(`${key}.password has no effect with PEM; remove it.`);
-  if (certificates !== null) return pemCertificates(`${key}.certificates`, certificates);
+  if (certificates !== null) return pemCertificates(`${key}.certificates`, normalizedPem(certificates));
   if (location === null) {
     if (password === null) return null;
     throw new ConfigError(`${key}.password is set, but ${key}.location is not.`);
   }
+  if (type === 'PEM') return pemCertificates(`${key}.location=${location}`, await readPem(`${key}.location`, location));
   const bytes = await read(`${key}.location`, location);
-  if (type === 'PEM') return pemCertificates(`${key}.location=${location}`, bytes.toString());
   checkType(key, type);
   const { readJavaTruststore } = await import('./java-keystore.ts');
   return readJavaTruststore(`${key}.location=${location}`, bytes, password, { mayBeEmpty });
@@ -98,8 +100,8 @@ function checkTogether(key: string, { type, location, password, certificates, ke
 async function pemIdentity(prefix: string, keystore: KeyStoreConfig) {
   const { location, keyLocation, certificates, key: own, keyPassword } = keystore;
   const passphrase = keyPassword === null ? {} : { passphrase: keyPassword };
-  if (location === null) return { cert: certificates!, key: own!, ...passphrase };
-  const pem = (await read(`${prefix}ssl.keystore.location`, location)).toString();
+  if (location === null) return { cert: normalizedPem(certificates!), key: normalizedPem(own!), ...passphrase };
+  const pem = await readPem(`${prefix}ssl.keystore.location`, location);
   if (pem.includes('PRIVATE KEY-----')) return { cert: pem, key: pem, ...passphrase };
   if (keyLocation === null) {
     // A file that has no certificate either is the wrong file, and adding a key would not help.
@@ -108,7 +110,7 @@ async function pemIdentity(prefix: string, keystore: KeyStoreConfig) {
       `${prefix}ssl.keystore.location=${location} holds no private key; add it to the file, or set ssl.key.location.`,
     );
   }
-  return { cert: pem, key: (await read(`${prefix}ssl.key.location`, keyLocation)).toString(), ...passphrase };
+  return { cert: pem, key: await readPem(`${prefix}ssl.key.location`, keyLocation), ...passphrase };
 }
 
 async function javaIdentity(key: string, { type, location, password, keyPassword }: KeyStoreConfig) {
@@ -151,6 +153,15 @@ function checkIdentity(key: string, { cert, key: own, passphrase }: TlsIdentity)
     );
   }
   if (!fits) throw new ConfigError(`${key}: the private key does not match the first certificate.`);
+}
+
+async function readPem(key: string, location: string): Promise<string> {
+  const bytes = await read(key, location);
+  try {
+    return pemOfFile(bytes, `${key}=${location}`);
+  } catch (cause) {
+    throw cause instanceof EncodingError ? new ConfigError(`${cause.message}.`, { cause }) : cause;
+  }
 }
 
 async function read(key: string, location: string): Promise<Buffer> {

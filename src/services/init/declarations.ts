@@ -26,9 +26,10 @@ import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 import { invalid } from '../http/json/invalid.ts';
 import { toBytes, toHeaders } from '../http/json/json-values.ts';
 import type { SchemaChoices } from '../schema-registry/wire.ts';
+import { DeclaredRecords } from './declared-records.ts';
 import initSchema from './init.schema.json' with { type: 'json' };
-import type { InitAcl, InitSchema, InitState, InitTopic, InitUser } from './init-state.ts';
-import { withFileRecords } from './records-file.ts';
+import type { InitAcl, InitRecord, InitSchema, InitState, InitTopic, InitUser } from './init-state.ts';
+import { fileRecords, withFileDefaults } from './records-file.ts';
 import { type Path, placeIn, type Source } from './source.ts';
 
 export interface InitDeclaration {
@@ -37,7 +38,9 @@ export interface InitDeclaration {
 }
 
 export interface DeclaredTopic extends InitDeclaration, NewTopic, SchemaChoices {
-  readonly records: readonly Message[];
+  readonly records: DeclaredRecords;
+  /** Whether the records are CSV rows. */
+  readonly hasCells: boolean;
 }
 
 export interface DeclaredSchema extends InitDeclaration, SchemaContent {
@@ -62,7 +65,7 @@ export interface Declarations {
  * the first error.
  */
 export async function declarationsOf(source: Source): Promise<Declarations> {
-  const { topics = [], configs = {}, schemas = [], users = [], acls = [] } = validated(source);
+  const { topics = [], configs = {}, schemas = [], users = [], acls = [] } = matchingSchema(source);
   const placeAt =
     (...base: Path): InitDeclaration['place'] =>
     (...path) =>
@@ -75,7 +78,7 @@ export async function declarationsOf(source: Source): Promise<Declarations> {
     }
   }
   return {
-    topics: topics.map((topic, at) => declaredTopic(topic, placeAt('topics', at))),
+    topics: await Promise.all(topics.map((topic, at) => declaredTopic(topic, placeAt('topics', at), source))),
     configs: Object.entries(configs).map(([name, value]) => {
       const place = placeAt('configs', name);
       // Check the name here, because the broker, like Kafka, would accept and store an unknown dynamic config.
@@ -98,15 +101,16 @@ const validate = new Ajv({
 }).compile<InitState>(initSchema);
 
 /** Checks the content against the JSON Schema, and replaces each `recordsFile` with its records. */
-export function validated(source: Source): InitState {
+export async function validated(source: Source): Promise<InitState> {
   const state = matchingSchema(source);
-  const topics = state.topics?.map((topic, at) =>
-    checked(
-      () => withFileRecords(topic, source.directory),
-      () => placeIn(source, ['topics', at, 'recordsFile']),
-    ),
-  );
-  return { ...state, ...(topics && { topics }) };
+  const inlined = async (topic: InitTopic, at: number): Promise<InitTopic> => {
+    const groups: InitRecord[][] = [];
+    const place = (...path: Path): string => placeIn(source, ['topics', at, ...path]);
+    await readRecordsFile(topic, source, place, (group) => groups.push(group));
+    if (topic.recordsFile === undefined) return topic;
+    return { ...withFileDefaults(topic), records: [...groups.flat(), ...(topic.records ?? [])] };
+  };
+  return { ...state, ...(state.topics && { topics: await Promise.all(state.topics.map(inlined)) }) };
 }
 
 function matchingSchema(source: Source): InitState {
@@ -127,14 +131,29 @@ function matchingSchema(source: Source): InitState {
   throw new InitError(`${location}: ${invalid(validate.errors, 'the declared state').message}`);
 }
 
-function declaredTopic(topic: InitTopic, place: InitDeclaration['place']): DeclaredTopic {
-  const { name, partitions, replicationFactor, configs = {}, keySchema, valueSchema, records = [] } = topic;
+async function declaredTopic(
+  topic: InitTopic,
+  place: InitDeclaration['place'],
+  source: Source,
+): Promise<DeclaredTopic> {
+  const { name, partitions, replicationFactor, configs = {}, keySchema, valueSchema, csv } = withFileDefaults(topic);
   for (const key of Object.keys(configs)) {
     checked(
       () => rejectUnknownTopicConfigs({ [key]: '' }),
       () => place('configs', key),
     );
   }
+
+  const records = new DeclaredRecords();
+  await readRecordsFile(topic, source, place, (group) => records.add(group));
+  records.add(
+    (topic.records ?? []).map((each, at) =>
+      checked(
+        () => declaredRecord(each, topic),
+        () => place('records', at),
+      ),
+    ),
+  );
   return {
     place,
     name,
@@ -143,18 +162,32 @@ function declaredTopic(topic: InitTopic, place: InitDeclaration['place']): Decla
     configs: Object.fromEntries(Object.entries(configs).map(([key, value]) => [key, plainValue(key, String(value))])),
     keySchema,
     valueSchema,
-    records: records.map(({ key, value, headers, partition, timestamp }, at) => {
-      const convert = (): Message => {
-        if (partition !== undefined && partitions !== undefined && partition >= partitions) {
-          throw new RangeError(`${name} has no partition ${partition}; its partition count is ${partitions}`);
-        }
-        const list = toHeaders(headers, 'headers');
-        if (list.some(isScheduleHeader)) throw new TypeError('a seed record cannot be delayed; remove the header');
-        return { key: toBytes(key, 'key'), value: toBytes(value, 'value'), headers: list, partition, timestamp };
-      };
-      return checked(convert, () => place('records', at));
-    }),
+    records,
+    hasCells: csv !== undefined,
   };
+}
+
+function declaredRecord(record: InitRecord, { name, partitions }: InitTopic): Message {
+  const { key, value, headers, partition, timestamp } = record;
+  if (partition !== undefined && partitions !== undefined && partition >= partitions) {
+    throw new RangeError(`${name} has no partition ${partition}; its partition count is ${partitions}`);
+  }
+  const list = toHeaders(headers, 'headers');
+  if (list.some(isScheduleHeader)) throw new TypeError('a seed record cannot be delayed; remove the header');
+  return { key: toBytes(key, 'key'), value: toBytes(value, 'value'), headers: list, partition, timestamp };
+}
+
+async function readRecordsFile(
+  topic: InitTopic,
+  source: Source,
+  place: InitDeclaration['place'],
+  add: (records: InitRecord[]) => void,
+): Promise<void> {
+  try {
+    for await (const group of fileRecords(topic, source.directory)) add(group);
+  } catch (cause) {
+    throw new InitError(`${place('recordsFile')}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
 }
 
 async function declaredSchema(

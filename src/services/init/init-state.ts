@@ -29,8 +29,12 @@ export interface InitTopic {
   readonly keySchema?: SubjectChoice;
   readonly valueSchema?: SubjectChoice;
   readonly records?: readonly InitRecord[];
-  /** A file with the output of `samsa consume --json`. Its records come before `records`. */
+  /** A CSV file, or the output of `samsa consume --json` or `kcat -J`. Its records come before `records`. */
   readonly recordsFile?: string;
+  /** The CSV column, or the field of a JSON value, that gives the records of `recordsFile` their key. */
+  readonly keyField?: string;
+  /** Marks the records as CSV rows, which is the default for `.csv` and `.tsv` files. What is not set here is detected. */
+  readonly csv?: { readonly delimiter?: string; readonly headerLine?: number };
 }
 
 export interface InitRecord {

@@ -10,6 +10,7 @@ import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Message } from '../../client/messages.ts';
 import { alterConfigs, describeConfigs } from '../../client/resources/configs.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
+import { nextIteration } from '../../common/async/sleep.ts';
 import { InitError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { superUsersOf } from '../../common/config/super-users.ts';
@@ -18,6 +19,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
+import type { SchemaValues } from '../schema-registry/values.ts';
 import { type Declarations, type DeclaredTopic, declarationsOf, type InitDeclaration } from './declarations.ts';
 import type { InitState } from './init-state.ts';
 import { seedRecords } from './seed-records.ts';
@@ -306,11 +308,22 @@ class InitRun {
     }
   }
 
-  async #encode(topic: DeclaredTopic): Promise<readonly Message[]> {
-    if (topic.keySchema === undefined && topic.valueSchema === undefined) return topic.records;
-    const { SchemaValues } = await import('../schema-registry/load.ts');
-    const values = await SchemaValues.read(await this.#schemas(), this.#client.cluster, { owner: 'init' });
-    return values.encodeAll(topic.records, topic, { maxBytes: 2 ** 31, where: (at) => `records[${at}].` });
+  async *#encode(topic: DeclaredTopic): AsyncGenerator<readonly Message[]> {
+    const { cluster } = this.#client;
+    const { keySchema, valueSchema, hasCells } = topic;
+    const values = (keySchema ?? valueSchema) && (await this.#schemaValues());
+    for (const { start, records } of topic.records.groups()) {
+      // A large file must not keep the broker from sending heartbeats.
+      if (start > 0) await nextIteration(cluster.ports.clock);
+
+      const where = (at: number): string => `records[${start + at}].`;
+      yield values ? await values.encodeAll(records, topic, { maxBytes: 2 ** 31, where, hasCells }) : records;
+    }
+  }
+
+  async #schemaValues(): Promise<SchemaValues> {
+    const loaded = await import('../schema-registry/load.ts');
+    return loaded.SchemaValues.read(await this.#schemas(), this.#client.cluster, { owner: 'init' });
   }
 
   /**

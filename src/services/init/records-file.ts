@@ -1,35 +1,69 @@
-/** Loads a topic's `recordsFile`, which holds the output of `samsa consume --json` (ADR 0260). */
+/** Loads a topic's `recordsFile`: the output of `samsa consume --json` or `kcat -J`, or CSV (ADR 0260). */
 import { resolve } from 'node:path';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
-import { readLinesSync } from '../../common/platform/files/read-text-file.ts';
+import { readUtf8Chunks } from '../../common/platform/files/read-text-file.ts';
 import { fromBytes } from '../http/json/json-values.ts';
 import { parseJsonLine } from '../http/messages/json-lines.ts';
 import { toMessage } from '../http/messages/messages.ts';
+import { keyFromField } from '../record-files/key-field.ts';
+import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../record-files/lines.ts';
 import type { InitRecord, InitTopic } from './init-state.ts';
 
-/** Returns the topic as if the records of its file had been declared inline. */
-export function withFileRecords({ recordsFile, ...topic }: InitTopic, directory: string): InitTopic {
+const CSV_EXTENSION = /\.[ct]sv$/i;
+
+/** Returns the topic with the settings that its file implies, and without the reference to the file. */
+export function withFileDefaults({ recordsFile, keyField: _, ...topic }: InitTopic): InitTopic {
   if (recordsFile === undefined) return topic;
-  // Retention goes by the records' timestamps, so old ones can be kept only if it is turned off.
-  const configs = { 'retention.ms': -1, ...topic.configs };
-  const keepsTimestamps = Number(configs['retention.ms']) === -1;
-  const loaded = readLinesSync(resolve(directory, recordsFile)).flatMap((line, at) =>
-    line.toString().trim() === '' ? [] : recordOf(line, `${recordsFile}, line ${at + 1}`, topic, keepsTimestamps),
-  );
-  return { ...topic, configs, records: [...loaded, ...(topic.records ?? [])] };
+  return {
+    ...(CSV_EXTENSION.test(recordsFile) && { csv: {} }),
+    ...topic,
+    // Retention goes by the records' timestamps, so old ones can be kept only if it is turned off.
+    configs: { 'retention.ms': -1, ...topic.configs },
+  };
 }
 
-function recordOf(line: Buffer, where: string, topic: InitTopic, keepsTimestamp: boolean): InitRecord {
-  const json = parseJsonLine(line, where);
+/** Yields the records of the topic's file in small groups, as if they had been declared inline. */
+export async function* fileRecords(topic: InitTopic, directory: string): AsyncGenerator<InitRecord[]> {
+  const { recordsFile } = topic;
+  if (recordsFile === undefined) {
+    if (topic.keyField !== undefined) throw new TypeError('it is missing, but keyField applies only to a file');
+    return;
+  }
+
+  const { csv, configs } = withFileDefaults(topic);
+  const keepsTimestamps = Number(configs?.['retention.ms']) === -1;
+  const chunks = readUtf8Chunks(resolve(directory, recordsFile));
+  const groups: AsyncIterable<NumberedLines> =
+    csv === undefined
+      ? splitLines(chunks, { skipsBlank: true, maxBytes: () => MAX_LINE_BYTES })
+      : (await import('../record-files/csv.ts')).csvRows(chunks, 'the file', csv);
+  try {
+    for await (const { lines, numbers } of groups) {
+      yield lines.map((line, at) => recordOf(line, `line ${numbers[at]}`, topic, csv !== undefined, keepsTimestamps));
+    }
+  } catch (cause) {
+    throw new Error(`${recordsFile}, ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+}
+
+function recordOf(line: Buffer, where: string, topic: InitTopic, isRow: boolean, keepsTimestamp: boolean): InitRecord {
+  if (line === TOO_LONG)
+    throw new RangeError(`${where} has more than ${MAX_LINE_BYTES} bytes; put one record on each line`);
+
+  const json = isRow ? { value: line.toString() } : parseJsonLine(line, where);
   for (const part of ['key', 'value'] as const) {
-    if (json[`${part}Schema`] === undefined || topic[`${part}Schema`] !== undefined) continue;
+    if (!Object.hasOwn(json, `${part}Schema`) || topic[`${part}Schema`] !== undefined) continue;
     const fix = `set the topic's ${part}Schema, or export the records without --decode`;
     throw new TypeError(`${where} has a ${part} that was decoded with a schema: ${fix}`);
   }
-  const { key, value, headers, partition = 0, timestamp } = toMessage(json, `${where}: `);
+  const { key: ownKey, value, headers, partition = 0, timestamp } = toMessage(json, `${where}: `);
   if (headers.some(isScheduleHeader)) {
     throw new TypeError(`${where}: a seed record cannot be delayed; remove the header`);
   }
+
+  const { keyField, keySchema } = topic;
+  const key =
+    keyField === undefined || value === null ? ownKey : keyFromField(value, keyField, keySchema !== undefined, where);
   return {
     key: fromBytes(key, 'text'),
     value: fromBytes(value, 'text'),

@@ -10,6 +10,7 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { type Message, recordSizeBound, toRecord } from '../../client/messages.ts';
 import { appendOnce } from '../../client/produce/conditional-append.ts';
 import { partitionForKey } from '../../client/produce/partitioner.ts';
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { DeclaredTopic } from './declarations.ts';
 
 const BATCH_BYTES = 512 * 1024;
@@ -20,12 +21,13 @@ const COMPARED_RECORDS = 1000;
  * Makes one attempt to write a topic's seed records; call it again after a transient failure. Every attempt forms the
  * same batches, so it can continue after the last one that was written. A topic that has ever contained other records is
  * left unchanged.
- * @param encode encodes the records with the topic's schemas
+ * @param encode yields the records in groups, encoded with the topic's schemas. It is called twice, so that they never
+ * have to be in memory all at once.
  */
 export async function seedRecords(
   cluster: Cluster,
   { name: topic, records }: DeclaredTopic,
-  encode: () => Promise<readonly Message[]>,
+  encode: () => AsyncIterable<readonly Message[]>,
 ): Promise<void> {
   const metadata = (await cluster.metadata([topic])).topics[0]!;
   throwIfFailed(metadata, `topic ${topic}`);
@@ -36,48 +38,69 @@ export async function seedRecords(
   if ([...found.values()].reduce((sum, offset) => sum + offset, 0) >= records.length) return;
   if (failure !== undefined) throw failure;
 
-  const placed = partitions.map((): NewRecord[] => []);
-  const nowMs = cluster.ports.clock.now();
-  for (const message of await encode()) {
-    const record = toRecord(message, nowMs);
-    const partition = message.partition ?? (record.key ? partitionForKey(record.key, partitions.length) : 0);
-    if (partition >= partitions.length) {
-      throw new KafkaError(
-        'INVALID_REQUEST',
-        `${topic} has no partition ${partition}; its partition count is ${partitions.length}`,
-      );
-    }
-    placed[partition]!.push(record);
-  }
   const ends = partitions.map((each) => found.get(partitionName(each))!);
-  const batches = placed.map(batchesOf);
-  const isBetweenBatches = (end: number, partition: number): boolean =>
-    end === placed[partition]!.length || batches[partition]!.some(({ offset }) => offset === end);
-  if (!ends.every(isBetweenBatches)) return;
-  for (const each of partitions.filter(({ partition }) => ends[partition] !== 0)) {
-    if (!(await startsWith(cluster, each, batches[each.partition]![0]!.records.slice(0, COMPARED_RECORDS)))) return;
+  const batches = () => batchesOf(encode(), topic, partitions.length, cluster.ports.clock.now());
+
+  // Check all records before writing any. Each partition must be empty, or end with one of its own batches.
+  const unmatched = new Set(partitions.map(({ partition }) => partition).filter((partition) => ends[partition] !== 0));
+  for await (const group of batches()) {
+    for (const { partition, offset, records: batch } of group.filter((each) => unmatched.has(each.partition))) {
+      if (offset === 0 && !(await startsWith(cluster, { topic, partition }, batch.slice(0, COMPARED_RECORDS)))) return;
+      if (offset + batch.length === ends[partition]) unmatched.delete(partition);
+    }
   }
-  const appendMissing = async (place: TopicPartition): Promise<void> => {
-    for (const { offset, records: batch } of batches[place.partition]!) {
-      if (offset >= ends[place.partition]!) await appendOnce(cluster, place, offset, batch);
+  if (unmatched.size > 0) return;
+
+  const appendMissing = async (ofPartition: readonly Batch[]): Promise<void> => {
+    for (const { partition, offset, records: batch } of ofPartition) {
+      if (offset >= ends[partition]!) await appendOnce(cluster, { topic, partition }, offset, batch);
     }
   };
-  await Promise.all(partitions.map(appendMissing));
+  for await (const group of batches()) {
+    await Promise.all([...groupBy(group, ({ partition }) => partition).values()].map(appendMissing));
+  }
 }
 
-/** Splits a partition's records into batches, each with its base offset. */
-function batchesOf(records: readonly NewRecord[]) {
-  const batches: { offset: number; bytes: number; records: NewRecord[] }[] = [];
-  for (const [offset, record] of records.entries()) {
-    const last = batches.at(-1);
-    const bytes = recordSizeBound(record);
-    if (last === undefined || last.bytes + bytes > BATCH_BYTES) batches.push({ offset, bytes, records: [record] });
-    else {
-      last.bytes += bytes;
-      last.records.push(record);
+interface Batch {
+  readonly partition: number;
+  readonly offset: number;
+  readonly records: NewRecord[];
+  bytes: number;
+}
+
+/** Partitions the records, and yields the batches that each group completes. */
+async function* batchesOf(
+  groups: AsyncIterable<readonly Message[]>,
+  topic: string,
+  numPartitions: number,
+  nowMs: number,
+): AsyncGenerator<Batch[]> {
+  const open = new Map<number, Batch>();
+  for await (const messages of groups) {
+    const full: Batch[] = [];
+    for (const message of messages) {
+      const record = toRecord(message, nowMs);
+      const partition = message.partition ?? (record.key ? partitionForKey(record.key, numPartitions) : 0);
+      if (partition >= numPartitions) {
+        const why = `${topic} has no partition ${partition}; its partition count is ${numPartitions}`;
+        throw new KafkaError('INVALID_REQUEST', why);
+      }
+
+      const last = open.get(partition);
+      const bytes = recordSizeBound(record);
+      if (last !== undefined && last.bytes + bytes <= BATCH_BYTES) {
+        last.bytes += bytes;
+        last.records.push(record);
+        continue;
+      }
+
+      if (last !== undefined) full.push(last);
+      const offset = last === undefined ? 0 : last.offset + last.records.length;
+      open.set(partition, { partition, offset, records: [record], bytes });
     }
+    yield full;
   }
-  return batches;
+  yield [...open.values()];
 }
 
 /** Whether the first records of the partition have the same keys and values as `batch`. */

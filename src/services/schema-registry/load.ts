@@ -3,6 +3,7 @@
  * bundler put the whole registry in one chunk.
  */
 
+export { deleteSubject, deleteVersion } from './deletions.ts';
 export { LATEST, versionOf, versionsWithId } from './queries.ts';
 export { SchemaRegistry } from './registry.ts';
 export { configIn, updateConfig } from './settings.ts';

@@ -10,6 +10,7 @@ import type { TaskCache } from '../../common/platform/workers/task-cache.ts';
 import { abridged } from '../../common/text/wording.ts';
 import { invalidSchema, messageOf, RegistryError } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
+import { withTypedCells } from './formats/cells.ts';
 import { type Incompatibility, type ParsedSchema, type Source, ValueTooLargeError } from './formats/format.ts';
 import { parseJsonSchema } from './formats/json/json.ts';
 import { parseProtobuf } from './formats/protobuf/protobuf.ts';
@@ -51,7 +52,6 @@ export interface DecodedValue {
 }
 
 export interface EncodeFailure {
-  readonly index: number;
   readonly kind: 'notJson' | 'tooLarge' | 'misfit';
   readonly why: string;
 }
@@ -173,19 +173,22 @@ interface EncodeInput {
   readonly values: readonly Uint8Array[];
   /** The limit on the total encoded size. */
   readonly maxBytes: number;
+  /** Whether the values come from CSV, so that their strings may stand for other types. */
+  readonly hasCells?: boolean | undefined;
+  /** Whether to continue after a value that does not fit the schema. */
+  readonly continues?: boolean | undefined;
 }
 
-/**
- * Encodes JSON values with a schema. Returns the encoded values, or a description of the first one that could not be
- * encoded.
- */
-export const encodeValues = task('encode', (input: EncodeInput, cache): Uint8Array[] | EncodeFailure => {
+/** Encodes JSON values with a schema. The results end with the first failure, unless `continues` is set. */
+export const encodeValues = task('encode', (input: EncodeInput, cache): (Uint8Array | EncodeFailure)[] => {
   const schema = parsed(input.source, cache);
-  const all: Uint8Array[] = [];
+  const all: (Uint8Array | EncodeFailure)[] = [];
   let bytesLeft = input.maxBytes;
-  for (const [index, json] of input.values.entries()) {
+  for (const json of input.values) {
     try {
-      const data = schema.encode(exactText(bufferOf(json)), input.message, bytesLeft);
+      const given = exactText(bufferOf(json));
+      const text = input.hasCells === true ? withTypedCells(schema, given, input.message) : given;
+      const data = schema.encode(text, input.message, bytesLeft);
       bytesLeft -= data.length;
       if (bytesLeft < 0) throw new ValueTooLargeError();
       // Copy the bytes, because posting a view to another thread clones its whole buffer.
@@ -193,7 +196,8 @@ export const encodeValues = task('encode', (input: EncodeInput, cache): Uint8Arr
     } catch (cause) {
       const kind =
         cause instanceof ValueTooLargeError ? 'tooLarge' : cause instanceof SyntaxError ? 'notJson' : 'misfit';
-      return { index, kind, why: cut(messageOf(cause)) };
+      all.push({ kind, why: cut(messageOf(cause)) });
+      if (kind === 'tooLarge' || input.continues !== true) break;
     }
   }
   return all;

@@ -35,6 +35,10 @@ export interface EncodeOptions {
    * encoding.
    */
   readonly reserve?: (bytes: number) => void;
+  /** Whether the keys and values come from CSV, so that their strings may stand for other types. */
+  readonly hasCells?: boolean | undefined;
+  /** If set, a message that does not fit its schema is reported here and left as it is, and the others are encoded. */
+  readonly onMisfit?: ((index: number, error: KafkaError) => void) | undefined;
 }
 
 interface DecodeOptions {
@@ -212,30 +216,46 @@ export class SchemaValues {
     const source = sourceOf(this.#state, schema);
     const head = Buffer.alloc(ID_BYTES);
     head.writeInt32BE(schema.id, 1);
-    const reject = (at: number, failure: Omit<EncodeFailure, 'index'>): KafkaError =>
-      encodeError(options.where(at) + part, schema, failure, options.maxBytes);
+    const { hasCells, onMisfit } = options;
+    const reject = (at: number, failure: EncodeFailure): void => {
+      const error = encodeError(options.where(at) + part, schema, failure, options.maxBytes);
+      if (onMisfit === undefined || failure.kind === 'tooLarge') throw error;
+      onMisfit(at, error);
+    };
 
     let usedBytes = 0;
-    for (const batch of batchesOf(messages, part)) {
-      const large = batch.find(({ json }) => json.length > this.#maxValueBytes);
-      if (large) throw reject(large.at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
+    for (const given of batchesOf(messages, part)) {
+      const batch = given.filter(({ json }) => json.length <= this.#maxValueBytes);
+      for (const { at } of given.filter(({ json }) => json.length > this.#maxValueBytes)) {
+        reject(at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
+      }
 
-      const values = batch.map(({ json }) => json);
-      const input = { source, message: choice.message, values, maxBytes: maxBytes - usedBytes };
-      const encoded = await this.#parser.run(encodeValues, input);
-      if (!Array.isArray(encoded)) throw reject(batch[encoded.index]!.at, encoded);
+      const results = await this.#parser.run(encodeValues, {
+        source,
+        message: choice.message,
+        values: batch.map(({ json }) => json),
+        maxBytes: maxBytes - usedBytes,
+        hasCells,
+        continues: onMisfit !== undefined,
+      });
+      const encoded: { at: number; data: Uint8Array }[] = [];
+      for (const [index, result] of results.entries()) {
+        const { at } = batch[index]!;
+        if ('why' in result) reject(at, result);
+        else encoded.push({ at, data: result });
+      }
 
-      const bytes = encoded.reduce((sum, data) => sum + data.length, 0);
+      const bytes = encoded.reduce((sum, { data }) => sum + data.length, 0);
       options.reserve?.(bytes);
       usedBytes += bytes;
 
-      for (const [index, { at }] of batch.entries()) {
+      for (const { at, data } of encoded) {
         // Remove any existing schema ID header. Deserializers give the header precedence, and would misread the new
         // schema ID prefix as data.
         const headers = headerEntries(messages[at]!.headers ?? []).flatMap(([key, value]) =>
           key === `__${part}_schema_id` ? [] : { key, value },
         );
-        messages[at] = { ...messages[at], headers, [part]: Buffer.concat([head, encoded[index]!]) };
+        messages[at] = { ...messages[at], headers, [part]: Buffer.concat([head, data]) };
       }
     }
 
@@ -275,7 +295,7 @@ function* batchesOf(messages: readonly Message[], part: MessagePart) {
 function encodeError(
   name: string,
   { version, subject }: SchemaVersion,
-  { kind, why }: Omit<EncodeFailure, 'index'>,
+  { kind, why }: EncodeFailure,
   maxBytes: number,
 ): KafkaError {
   if (kind === 'tooLarge') {

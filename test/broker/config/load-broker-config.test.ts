@@ -297,10 +297,14 @@ describe('startup', () => {
   test.each([
     ['little-endian', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['big-endian', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
-    ['without a BOM', Buffer.from(text, 'utf16le')],
-  ])('fails if the config file is UTF-16 (%s)', (_, bytes) => {
-    const path = file(bytes);
-    expect(() => loadBrokerConfig({ files: [path] })).toThrow(`${path} is not saved as ASCII or UTF-8`);
+    ['UTF-8 with a Latin-1 comment', Buffer.concat([Buffer.from(`\ufeff${text}# caf`), Buffer.of(0xe9)])],
+  ])('reads a config file with a byte order mark (%s)', (_, bytes) => {
+    expect(loadBrokerConfig({ files: [file(bytes)] }).config.nodeId).toBe(4);
+  });
+
+  test('fails if the config file is UTF-16 without a byte order mark', () => {
+    const path = file(Buffer.from(text, 'utf16le'));
+    expect(() => loadBrokerConfig({ files: [path] })).toThrow(`${path} is not UTF-8`);
   });
 
   test.each([

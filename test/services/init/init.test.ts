@@ -400,7 +400,9 @@ describe('recordsFile', () => {
   });
 
   test('is part of the validated state, from which samsa chaos takes its input', async () => {
-    const { topics } = validated(await fileSource(initWith(['{"partition":7,"value":{"json":12345678901234567891}}'])));
+    const { topics } = await validated(
+      await fileSource(initWith(['{"partition":7,"value":{"json":12345678901234567891}}'])),
+    );
     expect(topics).toMatchObject([{ records: [{ partition: 1, value: '12345678901234567891' }] }]);
     expect(topics![0]).not.toHaveProperty('recordsFile');
   });

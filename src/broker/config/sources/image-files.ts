@@ -13,6 +13,7 @@ import { listenerPrefix } from '../../../common/config/listener-values.ts';
 import { parseEndpoints, parseProtocolMap } from '../../../common/config/listeners.ts';
 import { defaultText } from '../../../common/config/settings.ts';
 import { splitList } from '../../../common/config/value.ts';
+import { decodeText, EncodingError, toUtf8 } from '../../../common/platform/decode-text.ts';
 import { whyUnreadable } from '../../../common/platform/files/disk-advice.ts';
 import { OAUTH_MODULE } from '../security/oauth-config.ts';
 import { PLAIN_MODULE, SCRAM_MODULE } from '../security/sasl-config.ts';
@@ -61,7 +62,7 @@ function readPassword(source: string, name: string): string {
       `${source} names no file in ${SECRETS}. Set it to the name of the file that holds the password.`,
     );
   }
-  return read(source, path).replace(/\n+$/, '');
+  return read(source, path, decodeText).replace(/(?:\r?\n)+$/, '');
 }
 
 function variable(key: string): string {
@@ -103,6 +104,9 @@ export function readJaasFile(options: string, given: ReadonlyMap<string, string>
         .filter((entry) => entry.loginModule === loginModule)
         .flatMap((entry) => [...entry.options].map(([option, value]) => ` ${quoted(option)}=${quoted(value)}`));
       if (options.length === 0) continue;
+      if (options.some((option) => option.includes('\ufffd'))) {
+        throw new ConfigError(`${path} (from KAFKA_OPTS) is not UTF-8. Save it with the encoding UTF-8.`);
+      }
       for (const mechanism of mechanisms) found.set(keyOf(mechanism), `${loginModule} required${options.join('')};`);
     }
   }
@@ -123,7 +127,7 @@ function listenersWithSasl(given: ReadonlyMap<string, string>): string[] {
 
 function sectionsOf(path: string): ReturnType<typeof parseJaasFile> {
   try {
-    return parseJaasFile(read('KAFKA_OPTS', path));
+    return parseJaasFile(read('KAFKA_OPTS', path, jaasText));
   } catch (cause) {
     if (!(cause instanceof JaasError)) throw cause;
     throw new ConfigError(`${path} (from KAFKA_OPTS) is not a valid JAAS file: ${cause.message}.`, { cause });
@@ -134,10 +138,16 @@ function quoted(text: string): string {
   return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`;
 }
 
-function read(name: string, path: string): string {
+/** Invalid bytes do not matter in a comment, so only the options are validated, after parsing. */
+function jaasText(bytes: Buffer, name: string): string {
+  return toUtf8(bytes, name).toString();
+}
+
+function read(name: string, path: string, decode: typeof decodeText): string {
   try {
-    return readFileSync(path, 'utf8');
+    return decode(readFileSync(path), `${path} (from ${name})`);
   } catch (cause) {
+    if (cause instanceof EncodingError) throw new ConfigError(`${cause.message}.`, { cause });
     throw new ConfigError(`${path} (from ${name}) cannot be read: ${whyUnreadable(cause)}.`, { cause });
   }
 }

@@ -8,6 +8,8 @@ import { dirname, join, resolve } from 'node:path';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { parseProperties } from '../../../common/config/properties.ts';
 import { splitList } from '../../../common/config/value.ts';
+import { decodeLatin1, decodeText, EncodingError } from '../../../common/platform/decode-text.ts';
+import { javaTrim } from '../../../common/text/java-trim.ts';
 
 export interface PropertiesFile {
   readonly entries: ReadonlyMap<string, string>;
@@ -16,24 +18,15 @@ export interface PropertiesFile {
 }
 
 const PATH_KEY = /^(?:.*\.)?(?:log\.dirs?|metadata\.log\.dir|ssl\.(?:keystore|truststore|key)\.location)$/;
-/** The byte order mark, which some Windows editors write at the start of UTF-8 files. */
-const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
-const UTF_8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
  * Parses a .properties file. Throws `ConfigError` if the file has an unsupported encoding, or if the Latin-1 and UTF-8
  * decodings of a path both refer to directories that contain broker data.
  * @param file the file path, used in error messages and warnings
+ * @param verbatimKeys the keys whose values are UTF-8 without escapes
  */
-export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile {
-  // Detect UTF-16. Java would read its keys with a zero byte after each letter and recognize none of them.
-  if (bytes.includes(0)) {
-    throw new ConfigError(
-      `The configuration file ${file} is not saved as ASCII or UTF-8, but probably as UTF-16 ("Unicode" in editors on ` +
-        'Windows, and what PowerShell writes with >). Save it as UTF-8.',
-    );
-  }
-  const entries = parseProperties(bytes.toString('latin1').replace(BYTE_ORDER_MARK, ''));
+export function parsePropertiesFile(bytes: Buffer, file: string, verbatimKeys?: ReadonlySet<string>): PropertiesFile {
+  const entries = entriesOf(bytes, file, verbatimKeys);
   const warnings: string[] = [];
   for (const [key, value] of entries) {
     if (!PATH_KEY.test(key)) continue;
@@ -52,11 +45,29 @@ export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile
   return { entries, warnings };
 }
 
+/** Parses a client's properties file. Like Kafka's tools, it ignores whitespace around a value. */
+export function parseClientPropertiesFile(bytes: Buffer, file: string, verbatimKeys: ReadonlySet<string>) {
+  const { entries } = parsePropertiesFile(bytes, file, verbatimKeys);
+  return [...entries].map(([key, value]) => [key, javaTrim(value)] as const);
+}
+
+function entriesOf(bytes: Buffer, file: string, verbatimKeys?: ReadonlySet<string>): Map<string, string> {
+  try {
+    const entries = parseProperties(decodeLatin1(bytes, file), verbatimKeys);
+    for (const [key, value] of entries) {
+      if (verbatimKeys?.has(key)) entries.set(key, decodeText(Buffer.from(value, 'latin1'), `${key} in ${file}`));
+    }
+    return entries;
+  } catch (cause) {
+    throw cause instanceof EncodingError ? new ConfigError(`${cause.message}.`, { cause }) : cause;
+  }
+}
+
 /** Reinterprets a Latin-1 string as UTF-8. Returns the string unchanged if it is not valid UTF-8. */
 function readAsUtf8(text: string): string {
   if (!/[\x80-\xff]/.test(text) || /[^\0-\xff]/.test(text)) return text;
   try {
-    return UTF_8.decode(Buffer.from(text, 'latin1'));
+    return decodeText(Buffer.from(text, 'latin1'), 'the path');
   } catch {
     return text;
   }

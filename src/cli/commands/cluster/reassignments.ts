@@ -1,5 +1,4 @@
 /** Implements `samsa cluster moves` and `samsa cluster throttle`. */
-import { text as readAll } from 'node:stream/consumers';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import {
   type Assignment,
@@ -11,7 +10,7 @@ import {
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
 import { count } from '../../../common/text/wording.ts';
-import { parseAssignment, readText, type Session, UsageError } from '../session.ts';
+import { parseAssignment, readTextArgument, type Session, UsageError } from '../session.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
 
 export interface ChoiceFlags {
@@ -48,7 +47,7 @@ export async function startMoves(
   if (pairs.length === 0 && file === undefined) {
     throw new UsageError('no reassignments specified: pass one such as orders-0=2,3, or use --file');
   }
-  const ofFile = file === undefined ? [] : parsePlan(file === '-' ? await readAll(stdin) : readText(file), file);
+  const ofFile = file === undefined ? [] : parsePlan(await readTextArgument(file, stdin), file);
   const assignments = [...ofFile, ...pairs.map(parseMove)];
   const plan = await planManualReassignments(cluster, assignments);
   output.json(plan);

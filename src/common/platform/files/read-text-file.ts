@@ -1,16 +1,14 @@
-import { readFileSync } from 'node:fs';
+/** Reads a user's files from the real disk, even if the broker uses an in-memory file system. */
+import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { decodeText, utf8Chunks } from '../decode-text.ts';
 
-/**
- * Reads a user-supplied text file from the real disk, even if the broker uses an in-memory file system. Rejects if the
- * file is not valid UTF-8.
- */
+/** Rejects with `EncodingError` if the file is not valid text. */
 export async function readTextFile(path: string): Promise<string> {
-  return new TextDecoder('utf-8', { fatal: true }).decode(await readFile(path));
+  return decodeText(await readFile(path), path);
 }
 
-/** Reads the lines of a file as bytes, so that the caller can report the line that is not valid text. */
-export function readLinesSync(path: string): Buffer[] {
-  const withoutBom = readFileSync(path, 'latin1').replace(/^\xef\xbb\xbf/, '');
-  return withoutBom.split('\n').map((line) => Buffer.from(line, 'latin1'));
+/** Reads a file in chunks, as if it had been saved as UTF-8 without a byte order mark. */
+export function readUtf8Chunks(path: string): AsyncIterable<Buffer> {
+  return utf8Chunks(createReadStream(path), path);
 }

@@ -1,9 +1,9 @@
 /** Fetches small documents from configured URLs, such as an identity provider's keys and tokens. */
-import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import type { RequestOptions } from 'node:https';
 import { fileURLToPath, urlToHttpOptions } from 'node:url';
 import { codeOf } from '../failure.ts';
+import { readTextFile } from '../files/read-text-file.ts';
 import type { ClientTls } from './network.ts';
 import { tlsOptions } from './node-network.ts';
 
@@ -37,7 +37,7 @@ const MAX_REDIRECTS = 20;
  */
 export async function readUrl(url: string, request: WebRequest): Promise<string> {
   try {
-    return url.startsWith('file:') ? await readFile(fileURLToPath(url), 'utf8') : await download(new URL(url), request);
+    return url.startsWith('file:') ? await readTextFile(fileURLToPath(url)) : await download(new URL(url), request);
   } catch (error) {
     // For an aborted request, the reason is in `cause`. If the host has several addresses, the error has a code but no
     // message.

@@ -3,14 +3,13 @@
  * pages can send that content type without a preflight, so `Origins` rejects their requests.
  */
 
-import { isUtf8 } from 'node:buffer';
 import { errorCodes, type FastifyBodyParser, type FastifyInstance, type FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Slices, TimeBudget } from '../../../common/async/time-budget.ts';
 import { type Problem, problem } from '../problem.ts';
 import type { IsKept } from './json-text.ts';
 import { isJsonValue } from './json-values.ts';
-import { InvalidJsonRequest, parseInSlices } from './request-json.ts';
+import { bodyText, InvalidJsonRequest, parseInSlices } from './request-json.ts';
 
 /** Fastify's error codes for unreadable bodies. */
 const BODY_ERRORS: Readonly<Record<string, string>> = {
@@ -52,9 +51,7 @@ export function slicesOf({ socket }: FastifyRequest, timeBudget: TimeBudget): Sl
 
 async function parseBody(bytes: Buffer, isKept: IsKept | undefined, slices: Slices): Promise<unknown> {
   if (bytes.length === 0) return undefined;
-  if (!isUtf8(bytes)) throw new InvalidJsonRequest('the body is not UTF-8');
-  // Strip the byte order mark that some Windows tools write.
-  const text = bytes.toString().replace(/^\uFEFF/, '');
+  const text = bodyText(bytes);
   const body = await parseInSlices(text, isKept, slices);
   if (/proto|\\u00/.test(text) && hasPrototype(body)) {
     throw new InvalidJsonRequest('the body contains a forbidden property: __proto__ or constructor.prototype');

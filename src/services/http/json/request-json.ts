@@ -6,6 +6,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import { MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
 import { checkPropertyNames, PropertyNameTooLong } from '../../../common/json/untrusted-json.ts';
+import { decodeText, EncodingError } from '../../../common/platform/decode-text.ts';
 import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import { parseKeepingText, type Steps } from './json-skeleton.ts';
 import { type IsKept, JsonText } from './json-text.ts';
@@ -98,5 +99,14 @@ function checkNames(root: unknown): void {
     } else if (typeof node === 'object' && node !== null && !(node instanceof JsonText)) {
       for (const name of Object.keys(node)) visit(Reflect.get(node, name), name, property);
     }
+  }
+}
+
+/** Decodes a request body. Throws `InvalidJsonRequest` if it is not valid text. */
+export function bodyText(bytes: Buffer): string {
+  try {
+    return decodeText(bytes, 'the body');
+  } catch (cause) {
+    throw cause instanceof EncodingError ? new InvalidJsonRequest(cause.message) : cause;
   }
 }

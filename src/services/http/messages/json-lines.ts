@@ -1,11 +1,13 @@
-/** Parses the lines that `samsa consume --json` prints and the console exports (ADR 0260). */
+/** Parses the lines that `samsa consume --json` prints and the console exports, and those of `kcat -J` (ADR 0260). */
 import { isUtf8 } from 'node:buffer';
 import { Ajv } from 'ajv';
 import { parseRecordJson } from '../../../common/json/untrusted-json.ts';
+import { decodeLatin1, decodeText } from '../../../common/platform/decode-text.ts';
 import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import { parseKeepingText } from '../json/json-skeleton.ts';
 import { isJsonValue } from '../json/json-values.ts';
 import { bytes as bytesSchema, headers as headersSchema } from '../open-api/schemas.ts';
+import { fromKcatLine, isKcatLine } from './kcat-lines.ts';
 import type { JsonRecord } from './messages.ts';
 
 /**
@@ -34,15 +36,20 @@ const isMessage = ajv.compile<JsonLine>({
   },
 });
 
-/** Parses and validates a line. Throws a `SyntaxError` whose message starts with `where`. */
+/** Parses and validates a line. Throws a `SyntaxError` or `EncodingError` whose message starts with `where`. */
 export function parseJsonLine(line: Buffer, where: string): JsonLine {
-  if (!isUtf8(line)) throw new SyntaxError(`${where} is not UTF-8; write bytes as {"base64": …}`);
+  // kcat prints binary keys and values as they are, so its lines need not be UTF-8.
+  const isBinary = !isUtf8(line) && line.includes('"tstype":');
+  const text = isBinary ? decodeLatin1(line, where) : decodeText(line, where);
   let value: unknown;
   try {
-    const text = line.toString();
     value = MAY_HAVE_JSON_VALUE.test(text) ? runToEnd(parseKeepingText(text, isJsonValue)) : parseRecordJson(text);
   } catch (cause) {
     throw new SyntaxError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+  if (isKcatLine(value)) value = fromKcatLine(value, where, isBinary);
+  if (Array.isArray(value)) {
+    throw new SyntaxError(`${where} is a JSON array; put one message on each line, as jq -c ".[]" does`);
   }
   if (isMessage(value)) {
     // Reject unknown properties. Otherwise a misspelled `value` property would leave the message without a value,

@@ -30,6 +30,12 @@ export interface ParsedSchema {
   /** Returns the names of the fields of the top-level Avro record, JSON object or Protobuf messages. */
   fieldNames(): readonly string[];
   /**
+   * Returns the JSON types, such as `number`, that a CSV cell can be converted to for a top-level field, or for the whole
+   * value if `field` is undefined.
+   * @param message the Protobuf message type; default: the first in the schema
+   */
+  cellTypes(field: string | undefined, message?: string): readonly string[];
+  /**
    * Returns the reasons why this schema cannot read data written with `writer`, or an empty list if it can read all
    * such data. Both schemas must have the same format.
    */

@@ -1,11 +1,10 @@
 /** The REST Proxy v2 API: producing, metadata and consumer instances, in the binary and JSON formats. */
 
-import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance } from 'fastify';
 import { systemRandom } from '../../../../common/platform/random.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser, slicesOf } from '../../json/json-bodies.ts';
-import { InvalidJsonRequest, parseInSlices } from '../../json/request-json.ts';
+import { bodyText, InvalidJsonRequest, parseInSlices } from '../../json/request-json.ts';
 import { RestError, respondToFailures } from '../rest-error.ts';
 import { ConsumerInstances } from './consumer-instances.ts';
 import { consumerRoutes } from './consumers.ts';
@@ -33,9 +32,9 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
   await app.register(async (v2) => {
     v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.timeBudget, isRecordData));
     v2.addContentTypeParser<Buffer>(/^application\/vnd\.kafka/, { parseAs: 'buffer' }, (request, bytes, done) => {
-      if (!isUtf8(bytes)) return done(new RestError(RestCode.UNPROCESSABLE, 'the body is not UTF-8'));
       if (bytes.length === 0) return done(null, undefined);
-      parseInSlices(bytes.toString(), isRecordData, slicesOf(request, context.timeBudget)).then(
+      const parse = async () => parseInSlices(bodyText(bytes), isRecordData, slicesOf(request, context.timeBudget));
+      parse().then(
         (body) => done(null, body),
         (cause: unknown) => {
           const why = cause instanceof InvalidJsonRequest ? cause.message : 'the body is not JSON';

@@ -1,4 +1,5 @@
 import { depthChange, JsonScanner, Token } from '../../../../common/json/json-scanner.ts';
+import { EncodingError, InputDecoder } from '../../../../common/platform/decode-text.ts';
 
 /** Thrown if an object is too large or the input is not a JSON object. */
 export class JsonStreamError extends Error {
@@ -11,7 +12,7 @@ export class JsonStreamError extends Error {
  */
 export class JsonStream {
   readonly #maxChars: number;
-  readonly #decoder = new TextDecoder('utf-8', { fatal: true });
+  readonly #decoder = new InputDecoder('the body');
   /**
    * The chunks of the current object. They are joined only when the object is complete, so many small chunks are no
    * slower than a few large ones.
@@ -61,9 +62,9 @@ export class JsonStream {
 
   #decode(bytes: Buffer): string {
     try {
-      return this.#decoder.decode(bytes, { stream: true });
+      return this.#decoder.text(bytes);
     } catch (cause) {
-      throw new JsonStreamError('the body is not UTF-8', { cause });
+      throw cause instanceof EncodingError ? new JsonStreamError(cause.message, { cause }) : cause;
     }
   }
 

@@ -62,6 +62,13 @@ class AvroSchema implements ParsedSchema {
     return this.#type.kind === 'record' ? [...this.#type.fields.keys()] : [];
   }
 
+  cellTypes(field: string | undefined): string[] {
+    const root = this.#type;
+    const type = field === undefined ? root : root.kind === 'record' ? root.fields.get(field)?.type : undefined;
+    const branches = type?.kind === 'union' ? type.branches : type === undefined ? [] : [type];
+    return branches.map(({ kind }) => (['int', 'long', 'float', 'double'].includes(kind) ? 'number' : kind));
+  }
+
   problemsReading(writer: ParsedSchema): Incompatibility[] {
     if (!(writer instanceof AvroSchema)) throw new TypeError('the schemas have different formats');
     return avroProblems(this.#type, writer.#type);

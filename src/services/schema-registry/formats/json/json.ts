@@ -42,6 +42,29 @@ class JsonSchema implements ParsedSchema {
     return properties instanceof Map ? [...properties.keys()] : [];
   }
 
+  cellTypes(field: string | undefined): string[] {
+    const roots = this.#alternatives([this.#root]);
+    const ofField = (schema: JsonMap, name: string): JsonTree | undefined => {
+      const properties = schema.get('properties');
+      return properties instanceof Map ? properties.get(name) : undefined;
+    };
+    const schemas = field === undefined ? roots : this.#alternatives(roots.map((each) => ofField(each, field)));
+    const types = schemas.flatMap((each) => each.get('type') ?? []);
+    return types.length === 0 ? ['string'] : types.map((type) => (type === 'integer' ? 'number' : String(type)));
+  }
+
+  /** Returns the schemas, and those that they refer to or combine. */
+  #alternatives(schemas: readonly (JsonTree | undefined)[]): JsonMap[] {
+    const found = new Set(schemas);
+    // The loop also visits the schemas that it adds.
+    for (const schema of found) {
+      if (!(schema instanceof Map)) continue;
+      found.add(this.#graph.target(schema));
+      for (const each of ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => schema.get(keyword) ?? [])) found.add(each);
+    }
+    return [...found].filter((each) => each instanceof Map);
+  }
+
   problemsReading(writer: ParsedSchema): Incompatibility[] {
     if (!(writer instanceof JsonSchema)) throw new TypeError('the schemas have different formats');
     return jsonProblems(new Shapes(this.#graph).of(this.#root), new Shapes(writer.#graph).of(writer.#root));

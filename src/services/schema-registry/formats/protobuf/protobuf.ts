@@ -6,7 +6,7 @@ import { protobufProblems } from './compatibility.ts';
 import { decodeProtobuf } from './decode.ts';
 import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
 import { encodeProtobuf } from './encode.ts';
-import { declaredNameOf, jsonNameOf } from './fields.ts';
+import { declaredNameOf, fieldsOf, jsonNameOf } from './fields.ts';
 import { Linker } from './link.ts';
 import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
@@ -139,7 +139,22 @@ class ProtobufSchema implements ParsedSchema {
     return this.#hasRenamedFields ? decodeProtobuf(this.#type(name), data, maxLength, declaredNameOf) : undefined;
   }
 
-  encode(text: string, given?: string): Buffer {
+  cellTypes(field: string | undefined, message?: string): string[] {
+    // Protobuf's JSON format accepts numbers as text.
+    const type = fieldsOf(this.#message(message).type).byName.get(field ?? '')?.type;
+    return type === 'bool' ? ['boolean'] : type === 'string' ? [type] : [];
+  }
+
+  encode(text: string, message?: string): Buffer {
+    const { type, indexes } = this.#message(message);
+    const writer = protobuf.Writer.create();
+    for (const each of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(each);
+    encodeProtobuf(type, parseValue(text), writer);
+    return Buffer.from(writer.finish());
+  }
+
+  /** Finds a message type by its name, with the indexes that identify it in an encoded value. */
+  #message(given: string | undefined): { type: protobuf.Type; indexes: number[] } {
     const message = given || (this.file.messageType?.[0]?.name ?? '');
     const scope = scopeOf(this.file);
     const local = `.${message}`.startsWith(`${scope}.`) ? message.slice(scope.length) : message;
@@ -150,10 +165,7 @@ class ProtobufSchema implements ParsedSchema {
       messages = messages[index]!.nestedType ?? [];
       return index;
     });
-    const writer = protobuf.Writer.create();
-    for (const each of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(each);
-    encodeProtobuf(this.#type(`${scope}.${local}`), parseValue(text), writer);
-    return Buffer.from(writer.finish());
+    return { type: this.#type(`${scope}.${local}`), indexes };
   }
 
   #type(fullName: string): protobuf.Type {

@@ -1,0 +1,136 @@
+/** Reads CSV with a header row. Each row becomes a JSON object whose values are strings, so that `007` stays `007`. */
+import { finished } from 'node:stream/promises';
+import { CsvError, parse } from 'csv-parse';
+import { InputDecoder } from '../../common/platform/decode-text.ts';
+import { abridged, count } from '../../common/text/wording.ts';
+import { type CsvOptions, csvLayout, fromLine, HEADER_ADVICE, isFilled, LINE_BREAKS, linesOf } from './csv-layout.ts';
+import type { NumberedLines } from './lines.ts';
+
+const SAMPLE_CHARACTERS = 64 * 1024;
+const MAX_ROW_BYTES = 16 * 1024 * 1024;
+
+/**
+ * Yields the rows as JSON text, with the line on which each starts. Throws `EncodingError`, or a `SyntaxError` that names
+ * the line.
+ * @param name what an `EncodingError` calls the input
+ */
+export async function* csvRows(
+  chunks: AsyncIterable<Buffer>,
+  name: string,
+  options: CsvOptions,
+): AsyncGenerator<NumberedLines> {
+  const decoder = new InputDecoder(name);
+  let sample = '';
+  let reader: RowReader | undefined;
+  const read = (text: string, isLast: boolean): Promise<NumberedLines> | undefined => {
+    if (reader !== undefined) return reader.read(text, isLast);
+
+    sample += text;
+    if (sample.length < SAMPLE_CHARACTERS && !isLast) return undefined;
+
+    const { delimiter, headerLine } = csvLayout(sample.slice(0, SAMPLE_CHARACTERS), options);
+    const table = fromLine(sample, headerLine);
+    if (table === '' && headerLine > 1) throw new SyntaxError(`there is no header row on line ${headerLine}`);
+    reader = new RowReader(delimiter, headerLine, hasPadding(table, delimiter));
+    return reader.read(table, isLast);
+  };
+
+  for await (const chunk of chunks) {
+    const rows = await read(decoder.text(chunk), false);
+    if (rows !== undefined && rows.lines.length > 0) yield rows;
+  }
+  const rows = await read(decoder.text(Buffer.alloc(0), true), true)!;
+  if (rows.lines.length > 0) yield rows;
+}
+
+/** Spaces belong to a cell, unless the header shows that they only align the columns, as in `id, name`. */
+function hasPadding(table: string, delimiter: string): boolean {
+  const [header = ''] = table.split(/[\r\n]/, 1);
+  return header.replace(/"[^"]*"/g, '""').includes(`${delimiter} `);
+}
+
+class RowReader {
+  readonly #parser: ReturnType<typeof parse>;
+  #line: number;
+  #header: { readonly line: number; readonly names: readonly string[] } | undefined;
+  #rows: NumberedLines = { lines: [], numbers: [] };
+
+  constructor(delimiter: string, firstLine: number, trim: boolean) {
+    this.#line = firstLine;
+    this.#parser = parse({
+      delimiter,
+      trim,
+      record_delimiter: LINE_BREAKS,
+      relax_column_count: true,
+      max_record_size: MAX_ROW_BYTES,
+      on_record: (cells: string[]) => {
+        if (cells.some(isFilled)) this.#add(cells);
+        this.#line += linesOf(cells);
+        return null;
+      },
+    });
+    // `read` gets each error through its callback.
+    this.#parser.on('error', () => {}).resume();
+  }
+
+  async read(text: string, isLast: boolean): Promise<NumberedLines> {
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.#parser.write(text, (failure) => (failure ? reject(failure) : resolve()));
+      });
+      if (isLast) await finished(this.#parser.end());
+    } catch (cause) {
+      throw cause instanceof CsvError ? new SyntaxError(`line ${this.#line} ${problemOf(cause)}`, { cause }) : cause;
+    }
+
+    const rows = this.#rows;
+    this.#rows = { lines: [], numbers: [] };
+    return rows;
+  }
+
+  #add(cells: readonly string[]): void {
+    if (this.#header === undefined) {
+      this.#header = { line: this.#line, names: namesOf(cells, this.#line) };
+      return;
+    }
+
+    const { line, names } = this.#header;
+    // Files that were concatenated repeat their header.
+    if (cells.every((cell, at) => cell.trim() === (names[at] ?? ''))) return;
+
+    const unnamed = cells.findIndex((cell, at) => !names[at] && isFilled(cell));
+    if (unnamed >= 0 || cells.length < names.length) {
+      const problem =
+        unnamed >= 0
+          ? `has a value in column ${unnamed + 1}, which has no name in the header on line ${line}`
+          : `has ${count(cells.length, 'cell')}, but the header on line ${line} has ${names.length}`;
+      throw new SyntaxError(`line ${this.#line} ${problem}: correct the file, or ${HEADER_ADVICE}`);
+    }
+
+    const fields = names.flatMap((name, at) => (name ? `${JSON.stringify(name)}:${JSON.stringify(cells[at])}` : []));
+    this.#rows.lines.push(Buffer.from(`{${fields.join()}}`));
+    this.#rows.numbers.push(this.#line);
+  }
+}
+
+/** Returns the names up to the last column that has one. Spreadsheets can export empty columns after it. */
+function namesOf(cells: readonly string[], line: number): string[] {
+  const names = cells.slice(0, cells.findLastIndex(isFilled) + 1).map((cell) => cell.trim());
+  const seen = new Set<string>();
+  for (const name of names.filter(isFilled)) {
+    if (seen.has(name)) {
+      throw new SyntaxError(`line ${line} names the column ${abridged(name)} twice: rename one, or ${HEADER_ADVICE}`);
+    }
+    seen.add(name);
+  }
+  return names;
+}
+
+/** The library's own messages quote the record's content. */
+function problemOf({ code }: CsvError): string {
+  if (code === 'CSV_MAX_RECORD_SIZE') {
+    return `starts a row of more than ${MAX_ROW_BYTES} bytes: check its quotes and line breaks`;
+  }
+  const what = code === 'CSV_QUOTE_NOT_CLOSED' ? 'a quote that is never closed' : 'a misplaced quote';
+  return `has ${what}: put the whole cell in quotes, and write "" for a quote within it`;
+}

@@ -1,0 +1,31 @@
+import { decodeText } from '../../common/platform/decode-text.ts';
+import { abridged, someOf } from '../../common/text/wording.ts';
+import { type JsonTree, parseValue, printJson } from '../schema-registry/formats/json-tree.ts';
+
+const MAX_LISTED_FIELDS = 20;
+
+/**
+ * Takes a record's key from a field of its JSON value. A number keeps all its digits, and null or an empty string gives
+ * no key. Throws a `SyntaxError` whose message starts with `where`.
+ * @param field a property name, or else a path such as `customer.id`
+ * @param asJson whether a string keeps its quotes, because a key schema will encode it
+ */
+export function keyFromField(value: Buffer, field: string, asJson: boolean, where: string): Buffer | null {
+  const text = decodeText(value, where);
+  let root: JsonTree;
+  try {
+    root = parseValue(text);
+  } catch (cause) {
+    throw new SyntaxError(`${where} has no key field, because its value is not valid JSON`, { cause });
+  }
+
+  const path = root instanceof Map && root.has(field) ? [field] : field.split('.');
+  const key = path.reduce<JsonTree | undefined>((at, name) => (at instanceof Map ? at.get(name) : undefined), root);
+  if (key === undefined) {
+    const known = root instanceof Map ? `its fields are ${someOf(root.keys(), MAX_LISTED_FIELDS)}` : 'it is no object';
+    throw new SyntaxError(`${where} has no field ${field} to use as the key; ${abridged(known)}`);
+  }
+
+  if (key === null || key === '') return null;
+  return Buffer.from(typeof key === 'string' && !asJson ? key : printJson(key));
+}

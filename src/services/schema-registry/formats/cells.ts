@@ -1,0 +1,31 @@
+/** Gives the cells of a CSV row, which are all text, the types that a schema declares. */
+import type { ParsedSchema } from './format.ts';
+import { JsonNumber, type JsonTree, parseValue, printJson } from './json-tree.ts';
+
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[-+]?\d+)?$/i;
+
+/**
+ * Converts the JSON text of a row, or of one cell that serves as a key. A cell that does not fit its type stays text, so
+ * that the encoder reports it.
+ */
+export function withTypedCells(schema: ParsedSchema, text: string, message: string | undefined): string {
+  const row = parseValue(text);
+  if (!(row instanceof Map)) return printJson(typed(row, schema.cellTypes(undefined, message)) ?? null);
+
+  for (const [name, cell] of row) {
+    const value = typed(cell, schema.cellTypes(name, message));
+    if (value === undefined) row.delete(name);
+    else row.set(name, value);
+  }
+  return printJson(row);
+}
+
+/** Returns undefined for an empty cell that is left out, so that the field's default applies. */
+function typed(cell: JsonTree, types: readonly string[]): JsonTree | undefined {
+  if (typeof cell !== 'string') return cell;
+  if (cell === '' && types.includes('null')) return null;
+  if (types.includes('string')) return cell;
+  if (cell === '') return undefined;
+  if (types.includes('boolean') && /^(?:true|false)$/i.test(cell)) return cell.toLowerCase() === 'true';
+  return types.includes('number') && NUMBER.test(cell) ? new JsonNumber(cell) : cell;
+}

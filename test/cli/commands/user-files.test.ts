@@ -1,0 +1,238 @@
+/** Tests the commands with files from Windows tools, spreadsheets and other Kafka programs. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { loadClientConfig } from '../../../src/cli/commands/session.ts';
+import { type InitState, startBroker } from '../../../src/index.ts';
+import { SAVED_AS } from '../../support/saved-text.ts';
+import { cli } from './support.ts';
+
+function directory(): string {
+  const path = mkdtempSync(join(tmpdir(), 'samsa-files-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  return path;
+}
+
+function file(name: string, content: string | Buffer): string {
+  const path = join(directory(), name);
+  writeFileSync(path, content);
+  return path;
+}
+
+async function start(init: InitState = {}) {
+  const broker = await startBroker({ init });
+  onTestFinished(() => broker.close());
+  const samsa = (line: string | string[], input: string | Buffer | Readable = '') =>
+    cli(broker.port, typeof line === 'string' ? line.split(' ') : line, {
+      stdin: Buffer.isBuffer(input) ? Readable.from([input]) : input,
+    });
+  const shown = async (topic: string) => (await samsa(`consume ${topic} -e -f %k=%s;`)).stdout;
+  return { broker, samsa, shown };
+}
+
+const avro = (...fields: object[]) => ({ type: 'record', name: 'Order', fields });
+const PLACE = { name: 'place', type: 'string' };
+const PLACES = { subject: 'orders-value', schema: avro(PLACE) };
+
+describe.each(SAVED_AS)('in %s with CRLF', (_, save) => {
+  test('records, schemas and plans are read as in the clean file', async () => {
+    const { samsa, shown } = await start();
+    await samsa('produce bare', save('thé\r\n\r\nmilk\r\n'));
+    expect(await shown('bare')).toBe('=thé;=;=milk;');
+    await samsa('produce keyed -K :', save('ada:thé\r\n\r\n'));
+    await samsa('produce keyed --json', save('{"key":"bob","value":"é"}\r\n \r\n'));
+    await samsa('produce keyed --csv --key-field id', save('id;é\r\ncy;1\r\n'));
+    expect(await shown('keyed')).toBe('ada=thé;bob=é;cy={"id":"cy","é":"1"};');
+
+    await samsa('schema register s - --type json', save('{"enum": ["café"]}\r\n'));
+    expect(JSON.parse((await samsa('schema show s')).stdout)).toEqual({ enum: ['café'] });
+    const plan = file('plan.json', save('{"version": 1, "partitions": []}\r\n'));
+    expect((await samsa(['cluster', 'moves', 'start', '--file', plan])).stdout).toBe('nothing to move\n');
+  });
+
+  test("librdkafka's client properties are understood", async () => {
+    const pem = (label: string) => `-----BEGIN ${label}-----\nQUJD\n-----END ${label}-----\n`;
+    const pasted = (label: string) =>
+      file(
+        'a.pem',
+        save(
+          pem(label)
+            .replace(/^(?=.)/gm, '    ')
+            .replaceAll('\n', '\r\n'),
+        ),
+      );
+    const lines = [
+      'metadata.broker.list=kafka:9093',
+      'security.protocol=sasl_ssl ',
+      'sasl.mechanisms=PLAIN  ',
+      'sasl.username=zoë',
+      'sasl.password=a\\tb',
+      `ssl.ca.location=${pasted('CERTIFICATE')}`,
+      'ssl.certificate.pem=-----BEGIN CERTIFICATE----- QU JD -----END CERTIFICATE-----',
+      `ssl.key.location=${pasted('PRIVATE KEY').replaceAll('\\', '/')}`,
+      'ssl.endpoint.identification.algorithm=none',
+    ];
+    const commandConfig = file('kcat.conf', save(lines.join('\r\n')));
+    expect(await loadClientConfig({ commandConfig }, {})).toMatchObject({
+      bootstrapServers: [{ host: 'kafka', port: 9093 }],
+      sasl: { mechanism: 'PLAIN', username: 'zoë', password: 'a\\tb' },
+      tls: { ca: pem('CERTIFICATE'), cert: pem('CERTIFICATE'), key: pem('PRIVATE KEY'), verifiesHostName: false },
+    });
+    const overridden = await loadClientConfig({ commandConfig, set: ['sasl.mechanism=SCRAM-SHA-256'] }, {});
+    expect(overridden.sasl?.mechanism).toBe('SCRAM-SHA-256');
+  });
+});
+
+test.each(['user add ada', 'schema register s - --type json', 'produce t --json', 'produce t --csv'])(
+  '%s refuses Windows-1252, and writes nothing',
+  async (command) => {
+    const { samsa, shown } = await start({ topics: [{ name: 't' }] });
+    const refused = await samsa(command, Buffer.from('{"value":"café"}\n', 'latin1'));
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('Save it with the encoding UTF-8') });
+    expect(await shown('t')).toBe('');
+    for (const kind of ['user', 'schema']) expect((await samsa(`${kind} list --json`)).stdout).not.toMatch(/\w/);
+  },
+);
+
+test('binary values stay bytes', async () => {
+  const { broker, samsa } = await start();
+  const values = [Buffer.of(0xe9, 0xff, 0), Buffer.of(0xff, 0xfe, 0x41, 0x0d)];
+  await samsa('produce t', values[0]!);
+  await samsa('produce t --delimiter \\n', values[1]!);
+  expect((await broker.records('t')).map(({ value }) => value)).toEqual(values);
+});
+
+test('produce and recordsFile take the output of kcat -J, with its raw bytes', async () => {
+  const head = '{"topic":"t","partition":3,"offset":0,"tstype":"create","ts":1000,"broker":1';
+  const dump = Buffer.concat([
+    Buffer.from(`${head},"headers":["a","1","a",null],"key":"zoë","payload":"tea"}\n`),
+    Buffer.from(`${head},"key":null,"payload":"\\u0000\xff\xfe"}\n${head},"key":"k","payload":null}\n`, 'latin1'),
+  ]);
+  const { samsa } = await start({ topics: [{ name: 'file', recordsFile: file('dump.json', dump) }] });
+  await samsa('produce cli --json', dump);
+  for (const topic of ['file', 'cli']) {
+    const lines = (await samsa(`consume ${topic} -e --json`)).stdout.trim().split('\n');
+    expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+      { key: 'zoë', value: 'tea', headers: { a: ['1', null] }, timestamp: 1000 },
+      { key: null, value: { base64: 'AP/+' } },
+      { key: 'k', value: null },
+    ]);
+  }
+});
+
+test('--key-field keeps all digits of a nested field, and names the fields if it is missing', async () => {
+  const { samsa, shown } = await start();
+  const line = '{"user":{"id":12345678901234567891}}';
+  await samsa('produce t --key-field user.id', line);
+  expect(await shown('t')).toBe(`12345678901234567891=${line};`);
+  expect((await samsa('produce t --key-field id', line)).stderr).toContain(
+    'line 1 has no field id to use as the key; its fields are user',
+  );
+});
+
+test.each([
+  [
+    'AVRO',
+    avro(
+      { name: 'id', type: 'int' },
+      { name: 'zip', type: 'string' },
+      { name: 'paid', type: 'boolean' },
+      { name: 'tip', type: ['null', 'double'] },
+    ),
+    { tip: null },
+  ],
+  [
+    'JSON',
+    {
+      properties: { id: { $ref: '#/$defs/id' }, paid: { type: 'boolean' }, tip: { type: 'number' } },
+      $defs: { id: { type: 'integer' } },
+    },
+    {},
+  ],
+  [
+    'PROTOBUF',
+    'syntax = "proto3"; message Order { int32 id = 1; string zip = 2; bool paid = 3; optional double tip = 4; }',
+    {},
+  ],
+] as const)('CSV cells get the types of a %s schema', async (schemaType, schema, tip) => {
+  const csv = 'id,zip,paid,tip\n7,01234,TRUE,\n';
+  const choices = { keySchema: { subject: 'id' }, valueSchema: { subject: 'order' } };
+  const { samsa, shown } = await start({
+    schemas: [
+      { subject: 'order', schemaType, schema },
+      { subject: 'id', schema: '"int"' },
+    ],
+    topics: [{ name: 'file', recordsFile: file('orders.CSV', csv), keyField: 'id', ...choices }],
+  });
+  await samsa('produce cli --csv --key-field id --key-schema id --schema order', csv);
+  for (const topic of ['file', 'cli']) {
+    expect(await shown(topic)).toBe(`7=${JSON.stringify({ id: 7, zip: '01234', paid: true, ...tip })};`);
+  }
+});
+
+test('--skip-rejected skips and lists the lines that do not fit the schema', async () => {
+  const { samsa, shown } = await start({ schemas: [PLACES] });
+  const input = '{"place":"a"}\n{"place":7}\n\nnot JSON\n{"place":"b"}\n';
+  const stopped = await samsa('produce t --schema orders-value', input);
+  expect(stopped).toMatchObject({ code: 1, stderr: expect.stringMatching(/line 2: the value.*add --skip-rejected/s) });
+
+  const { code, stderr } = await samsa('produce t --schema orders-value --skip-rejected', input);
+  expect(code).toBe(0);
+  expect(stderr).toMatch(/^samsa: skipped line 2: .*must be a string\nsamsa: skipped line 4: .*is not JSON.*\n$/);
+  expect(await shown('t')).toBe('={"place":"a"};={"place":"b"};');
+});
+
+test('input without line breaks is refused before it ends, unless the topic accepts its size', async () => {
+  const { broker, samsa, shown } = await start({ topics: [{ name: 'big', configs: { 'max.message.bytes': 6e6 } }] });
+  function* endless() {
+    for (;;) yield Buffer.alloc(65_536, 'x');
+  }
+  const refused = await samsa('produce t', Readable.from(endless()));
+  expect(refused.stderr).toContain('MESSAGE_TOO_LARGE: line 1: it is longer than the limit of 1048588 bytes');
+
+  const input = `a\n${'x'.repeat(5e6)}\nb\n`;
+  expect((await samsa('produce t --skip-rejected', input)).stderr).toContain('skipped line 2');
+  expect(await shown('t')).toBe('=a;=b;');
+  for (const command of ['produce big', 'produce packed -z gzip']) {
+    await samsa(command, input);
+    expect((await broker.records(command.split(' ')[1]!)).map(({ value }) => value!.length)).toEqual([1, 5e6, 1]);
+  }
+});
+
+test('schema delete keeps messages readable unless it is permanent, which needs a confirmation', async () => {
+  const newer = { ...PLACES, schema: avro(PLACE, { name: 'note', type: 'string', default: '' }) };
+  const { samsa, shown } = await start({ schemas: [PLACES, newer] });
+  await samsa('produce t --schema orders-value@1', '{"place":"a"}');
+  expect((await samsa('schema delete orders-value misspelled')).code).toBe(1);
+  expect((await samsa('schema delete orders-value@1')).stdout).toBe('deleted orders-value, version 1\n');
+  expect(await shown('t')).toBe('={"place":"a"};');
+
+  expect((await samsa('schema delete orders-value --permanent')).stderr).toContain('add --yes');
+  expect((await samsa('schema delete orders-value --permanent -y')).stdout).toBe(
+    'permanently deleted orders-value, versions 1, 2\n',
+  );
+  expect((await samsa('schema show 1')).code).toBe(1);
+});
+
+test("a restore over an init file's records and changed schema succeeds after the commands that it prints", async () => {
+  const topics = [{ name: 'orders' }, { name: 'prices', records: [{ key: 'tea', value: '250' }] }];
+  const backups = directory();
+  const old = await start({ topics, schemas: [PLACES] });
+  await old.samsa('produce orders --schema orders-value', '{"place":"bar"}');
+  await old.samsa('produce prices -K :', 'tea:300');
+  await old.samsa(['backup', '--to', backups]);
+
+  const newer = { ...PLACES, schema: avro({ name: 'note', type: 'string', default: '' }, PLACE) };
+  const { broker, samsa, shown } = await start({ topics, schemas: [newer] });
+  const address = `localhost:${broker.port}`;
+  const restore = () => samsa(['restore', '--from', backups, '-b', address]);
+  for (const command of ['topic delete prices', 'schema delete orders-value --permanent']) {
+    expect((await restore()).stderr).toContain(`restore again: samsa ${command} -b ${address}\n`);
+    expect((await samsa(`${command} --yes`)).code).toBe(0);
+  }
+  expect((await restore()).code).toBe(0);
+  expect(await shown('orders')).toBe('={"place":"bar"};');
+  expect(await shown('prices')).toBe('tea=250;tea=300;');
+});
