@@ -130,7 +130,12 @@ async function round(request: Requester, topic: string, transactionalId: string)
     succeeded(...(await request('DeleteGroups', 2, { groupsNames: [groupId] })).results);
   });
   await Promise.all([...groups, queue(topic)]);
-  const topicNames = [topic, `${topic}-streamsGroup-counts-repartition`, `${topic}-streamsGroup-counts-changelog`];
+  const topicNames = [
+    topic,
+    `dlq.${topic}`,
+    `${topic}-streamsGroup-counts-repartition`,
+    `${topic}-streamsGroup-counts-changelog`,
+  ];
   succeeded(...(await request('DeleteTopics', 5, { topicNames, timeoutMs: TIMEOUT_MS })).responses);
 }
 

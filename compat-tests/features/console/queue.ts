@@ -19,7 +19,7 @@ const mail = (to: string, template = 'order-shipped') => ({
 export async function startQueue({ address: brokers, url }: Broker) {
   const queues: Queue<Mail>[] = [];
   const open = (clientId: string) => {
-    queues.push(queue('emails', { brokers, clientId, deadLetterTopic: 'dlq.emails' }));
+    queues.push(queue('emails', { brokers, clientId, retryDelayMs: 0 }));
     return queues.at(-1)!;
   };
   const state = () => fetchJson<State>(`${url}/queues/emails`);

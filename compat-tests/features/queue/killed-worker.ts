@@ -52,7 +52,9 @@ async function handle(message: QueueMessage) {
   if (fails) throw new Error('by chance');
 }
 
-const worker = queue(name, { brokers: brokers.split(','), attempts: 10, lockMs: Number(lockMs) }).process(handle, {
+// Without a delay, the broker redelivers each message itself, which is what the history is checked for.
+const settings = { attempts: 10, retryDelayMs: 0, lockMs: Number(lockMs) };
+const worker = queue(name, { brokers: brokers.split(','), ...settings }).process(handle, {
   concurrency: 2,
 });
 worker.on('completed', (message) => report('confirmed', message));

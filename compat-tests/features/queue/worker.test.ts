@@ -160,6 +160,22 @@ describe.concurrent.each(['samsa', 'kafka'] as const)('%s', async (kind) => {
     assert.ok(seen.failed[0]![1] instanceof assert.AssertionError);
   });
 
+  test('a queue without settings keeps a rejected message, and warns only if it cannot back off', async () => {
+    const jobs = open();
+    await jobs.send({ value: 'v' });
+    const warnings: string[] = [];
+    const { worker } = watch(jobs.process(() => Promise.reject(new Reject('never'))));
+    await worker.on('warning', ({ message }) => warnings.push(message)).ready();
+    assert.equal(
+      warnings.some((each) => each.includes('without a delay')),
+      kind === 'kafka',
+    );
+    await until('the dead letter', async () => (await jobs.deadLetters()).length === 1);
+    await open({ retryDelayMs: 0, deadLetterTopic: '' })
+      .process(() => {})
+      .ready();
+  });
+
   test('rejected messages and those out of attempts are dead-lettered', async () => {
     const name = fresh('queue');
     const jobs = open({ attempts: 2, deadLetterTopic: `dlq.${name}` }, name);

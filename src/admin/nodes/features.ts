@@ -1,11 +1,10 @@
-/** Describes, upgrades and downgrades the feature levels of a cluster (KIP-584, KIP-778). */
+/** Upgrades and downgrades the feature levels of a cluster (KIP-584, KIP-778). */
 import { UpgradeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
-import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import { UPDATE_FEATURES } from '../../../protocol/schema/57-update-features.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { listFeatures } from '../../client/resources/features.ts';
 import { retry } from '../../common/async/retry.ts';
 
 const UPGRADE_TYPES = {
@@ -36,20 +35,6 @@ export interface FeatureRequest {
   /** The target levels of individual features, by feature name. They take precedence over the levels in `release`. */
   readonly levels: ReadonlyMap<string, number>;
   readonly dryRun: boolean;
-}
-
-/**
- * The features that the queried broker supports, sorted by name, with their finalized levels. Level 0 means disabled.
- */
-export async function listFeatures(cluster: Cluster) {
-  const body = { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: '1' };
-  const response = await (await cluster.any()).send(API_VERSIONS, body);
-  throwIfFailed(response, 'the features');
-  const finalized = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
-  const features = response.supportedFeatures
-    .map(({ name, minVersion: min, maxVersion: max }) => ({ feature: name, min, max, level: finalized.get(name) ?? 0 }))
-    .sort((a, b) => (a.feature < b.feature ? -1 : 1));
-  return { features, epoch: response.finalizedFeaturesEpoch };
 }
 
 /**

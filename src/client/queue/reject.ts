@@ -6,7 +6,7 @@ const BRAND = Symbol.for('samsa.queue.Reject');
 
 /**
  * Throw this from a handler if the message can never be processed. The message is not redelivered, and goes to the
- * dead-letter topic if the queue has one.
+ * queue's dead-letter topic.
  * @example
  * emails.process((message) => {
  *   if (!message.json().to.includes('@')) throw new Reject('invalid address');

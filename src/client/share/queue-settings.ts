@@ -13,11 +13,11 @@ import { jobRetention } from './job-retention.ts';
 import { consumedTopics, isShareGroup } from './share-offsets.ts';
 
 export const BACKOFF_MODE = 'share.release.backoff.mode';
-const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
+export const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
 const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 /** Topic names have at most 249 characters, and the topic of resolved letters adds a suffix. */
-const MAX_DEAD_LETTER_NAME = 249 - RESOLVED_TOPIC_SUFFIX.length;
+export const MAX_DEAD_LETTER_NAME = 249 - RESOLVED_TOPIC_SUFFIX.length;
 /** How many times, and at what interval, to check whether a broker has applied a config change. */
 const CHECKS = 50;
 const CHECK_INTERVAL_MS = 20;
@@ -40,15 +40,16 @@ export interface QueueSettings {
    */
   readonly lockMs?: number | undefined;
   /**
-   * The delay before the second attempt, doubled for each further attempt (`share.release.backoff.ms`). Default: 0.
-   * Requires Samsa.
+   * The delay before the second attempt, doubled for each further attempt (`share.release.backoff.ms`). Default:
+   * 1,000. Values above 0 require Samsa.
    */
   readonly retryDelayMs?: number | undefined;
   /** The maximum retry delay (`share.release.backoff.max.ms`). Default: 60,000. */
   readonly maxRetryDelayMs?: number | undefined;
   /**
    * The topic for messages that were rejected or ran out of attempts. It is created if necessary, and its name must
-   * start with `dlq.`. Default: none; such messages are skipped. Requires Samsa or Apache Kafka 4.4.
+   * start with `dlq.`. Default: `dlq.` and the queue's name. With `''`, such messages are discarded. Requires Samsa or
+   * Apache Kafka 4.4.
    */
   readonly deadLetterTopic?: string | undefined;
   /**
@@ -128,6 +129,23 @@ const OF_NEW_QUEUES = [
   [CONFIG_OF.isolation, 'read_committed'],
 ] as const;
 
+/** Whether the error is Apache Kafka's for a backoff config. */
+export function lacksBackoff(failure: unknown): boolean {
+  return failure instanceof KafkaError && /^Unknown group config name: share\.release/.test(failure.message);
+}
+
+/** Brokers omit the configs for backoff and long retries unless they are set. */
+export function describeQueueConfigs(cluster: Cluster, name: string): ReturnType<typeof describeConfigs> {
+  const keys = [...Object.values(CONFIG_OF), BACKOFF_MODE, COPY_DEAD_LETTERS, ...LONG_SETTINGS.map(({ key }) => key)];
+  return describeConfigs(cluster, { type: ConfigResourceType.GROUP, name }, { keys });
+}
+
+/** Whether a group's configs appear to have been written for a queue, rather than for a plain share group. */
+export function isQueue(configs: readonly { readonly name: string; readonly configSource: number }[]): boolean {
+  const own = configs.filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG);
+  return OF_NEW_QUEUES.every(([key]) => own.some(({ name }) => name === key));
+}
+
 /**
  * Writes any settings that the group does not have yet. A new group also gets Samsa's defaults, unless those configs
  * are already set. Rejects with INVALID_CONFIG, or with GROUP_AUTHORIZATION_FAILED if the user may not write the given
@@ -159,12 +177,15 @@ export async function prepareQueue(
   let needsPermission = wanted.size > 0;
 
   try {
-    const current = new Map((await describeConfigs(cluster, resource)).map((config) => [config.name, config]));
+    const current = new Map((await describeQueueConfigs(cluster, groupId)).map((config) => [config.name, config]));
     for (const [name, value] of wanted) {
       if (current.get(name)?.configSource === ConfigSource.GROUP_CONFIG && current.get(name)?.value === value) {
         changes.delete(name);
       }
     }
+    // Dead letters are already off on brokers that do not have them.
+    if (settings.deadLetterTopic === '' && !current.has(CONFIG_OF.deadLetterTopic))
+      changes.delete(CONFIG_OF.deadLetterTopic);
     needsPermission = changes.size > 0;
 
     for (const [name, value] of defaults) {
@@ -175,7 +196,6 @@ export async function prepareQueue(
       if (config?.configSource === ConfigSource.GROUP_CONFIG && config.value !== null) recent.set(name, config.value);
     }
 
-    const operations = [...changes].map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
     const outdated = LONG_SETTINGS.filter(
       ({ setting, key }) =>
         settings[setting] !== undefined &&
@@ -183,14 +203,23 @@ export async function prepareQueue(
         current.get(key)?.configSource === ConfigSource.GROUP_CONFIG,
     ).map(({ key }) => ({ name: key, value: null, configOperation: AlterConfigOp.DELETE }));
     needsPermission ||= outdated.length > 0;
-    if (operations.length + outdated.length > 0) await alterConfigs(cluster, resource, [...operations, ...outdated]);
+    const write = async (): Promise<void> => {
+      const operations = [...changes].map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
+      if (operations.length + outdated.length > 0) await alterConfigs(cluster, resource, [...operations, ...outdated]);
+    };
+    await write().catch((failure: unknown) => {
+      // Backoff is already off on brokers that do not have it.
+      if (settings.retryDelayMs !== 0 || !lacksBackoff(failure)) throw failure;
+      changes.delete(BACKOFF_MODE);
+      return write();
+    });
   } catch (cause) {
     // These two messages are Apache Kafka's. Samsa knows both configs.
     if (cause instanceof KafkaError && cause.message.startsWith('Unknown group config name: samsa.retry')) {
       const fix = 'use 2 to 10 attempts, and omit maxRetryDelayMs and retryDelayMs';
       throw new KafkaError(cause.error, `retry settings beyond Apache Kafka's limits require Samsa: ${fix}`, { cause });
     }
-    if (cause instanceof KafkaError && /^Unknown group config name: share\.release/.test(cause.message)) {
+    if (cause instanceof KafkaError && lacksBackoff(cause)) {
       throw new KafkaError(
         cause.error,
         'this cluster does not support retry delays: omit maxRetryDelayMs and retryDelayMs',
@@ -223,13 +252,13 @@ export async function prepareQueue(
 export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<boolean> {
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
   try {
-    const keys = [...Object.values(CONFIG_OF), BACKOFF_MODE, COPY_DEAD_LETTERS, ...LONG_SETTINGS.map(({ key }) => key)];
-    const removals = (await describeConfigs(cluster, resource, { keys }))
+    const configs = await describeQueueConfigs(cluster, groupId);
+    if (!isQueue(configs)) return false;
+    const removals = configs
       .filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG)
       .map(({ name }) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
-    const isQueue = OF_NEW_QUEUES.every(([key]) => removals.some(({ name }) => name === key));
-    if (isQueue) await alterConfigs(cluster, resource, removals);
-    return isQueue;
+    await alterConfigs(cluster, resource, removals);
+    return true;
   } catch (error) {
     if (!(error instanceof KafkaError) || error.error !== 'GROUP_AUTHORIZATION_FAILED') throw error;
     return false;
@@ -279,8 +308,14 @@ function configsOf(settings: QueueSettings): Map<string, string> {
 
 /**
  * Validates the dead-letter topic up front: if it is unsuitable, Samsa holds the failed messages, and Kafka drops them.
+ * @param adopts whether to turn an existing ordinary topic into a dead-letter topic
  */
-async function prepareDeadLetters(cluster: Cluster, name: string, sources: readonly string[]): Promise<void> {
+export async function prepareDeadLetters(
+  cluster: Cluster,
+  name: string,
+  sources: readonly string[],
+  { adopts = true } = {},
+): Promise<void> {
   const problem = reservedNameProblem(name);
   if (problem !== undefined) throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}': ${problem}`);
   await checkPrefix(cluster, name);
@@ -290,13 +325,21 @@ async function prepareDeadLetters(cluster: Cluster, name: string, sources: reado
     const rule = `use at most ${MAX_DEAD_LETTER_NAME} letters, digits, periods, underscores and hyphens`;
     throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}' is not a valid topic name: ${rule}`);
   }
-  if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+  const keys = [DEAD_LETTERS_ALLOWED, 'cleanup.policy'];
+  // Metadata does not reveal whether the topic exists to a user who may only create it and describe its configs.
+  const existing =
+    topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      ? undefined
+      : await describeConfigs(cluster, resource, { keys }).catch((failure: unknown) => {
+          if (failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;
+          throw failure;
+        });
+  if (existing === undefined) {
     const retention = await jobRetention(cluster, name, sources);
     const created = await createTopic(cluster, { name, configs: { ...retention, [DEAD_LETTERS_ALLOWED]: true } });
     if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) return throwIfFailed(created, `topic ${name}`);
   }
-  const keys = [DEAD_LETTERS_ALLOWED, 'cleanup.policy'];
-  const configs = await describeConfigs(cluster, resource, { keys });
+  const configs = existing ?? (await describeConfigs(cluster, resource, { keys }));
   const [allowed, policy] = keys.map((key) => configs.find((config) => config.name === key)?.value);
   if (policy?.includes('compact')) {
     const fix = 'set its cleanup.policy to delete';
@@ -306,22 +349,30 @@ async function prepareDeadLetters(cluster: Cluster, name: string, sources: reado
     );
   }
   if (allowed === 'true') return;
+  if (!adopts) {
+    throw new KafkaError('INVALID_CONFIG', `the topic ${name} already exists: set deadLetterTopic to it or to another`);
+  }
   const change = { name: DEAD_LETTERS_ALLOWED, value: 'true', configOperation: AlterConfigOp.SET };
   await alterConfigs(cluster, resource, [change]);
 }
 
-async function checkPrefix(cluster: Cluster, topic: string): Promise<void> {
+/** The prefix that the brokers require of dead-letter topics, or an empty string if the user may not read it. */
+export async function deadLetterPrefix(cluster: Cluster): Promise<string> {
   const { brokers } = await cluster.metadata([]);
   const broker = { type: ConfigResourceType.BROKER, name: String(brokers[0]?.nodeId) };
   const found = await describeConfigs(cluster, broker, { keys: [DEAD_LETTER_PREFIX] }).catch((failure: unknown) => {
     if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return null;
     throw failure;
   });
-  if (found === null) return;
+  if (found === null) return '';
   if (found.length === 0) {
     throw new KafkaError('UNSUPPORTED_VERSION', 'deadLetterTopic needs Samsa or Apache Kafka 4.4 or later');
   }
-  const prefix = found[0]!.value ?? '';
+  return found[0]!.value ?? '';
+}
+
+async function checkPrefix(cluster: Cluster, topic: string): Promise<void> {
+  const prefix = await deadLetterPrefix(cluster);
   if (topic.startsWith(prefix)) return;
   const sentence = `deadLetterTopic must start with ${prefix} on this cluster: use ${prefix}${topic}`;
   throw new KafkaError('INVALID_CONFIG', sentence);
@@ -331,7 +382,7 @@ async function checkPrefix(cluster: Cluster, topic: string): Promise<void> {
  * Waits until all brokers have the configs. Otherwise a leader could initialize a partition at the wrong start offset
  * on the first fetch, and that offset would persist.
  */
-async function untilBrokersHave(
+export async function untilBrokersHave(
   cluster: Cluster,
   groupId: string,
   configs: ReadonlyMap<string, string>,

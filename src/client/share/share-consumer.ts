@@ -4,6 +4,7 @@ import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-par
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { Backoff } from './backoff.ts';
+import { applyFailureDefaults } from './failure-defaults.ts';
 import { type PlannedFetch, planFetches, type Source } from './fetch-plan.ts';
 import { LeaderSearch } from './leader-search.ts';
 import type { Delivery } from './lock.ts';
@@ -111,6 +112,7 @@ export class ShareConsumer {
   /** Whether the first assignment has arrived and the leaders are known. */
   #isStarted = false;
   #lastTrouble: unknown;
+  #warnings: readonly KafkaError[] = [];
   /** Why the consumer stopped; null if it was closed, undefined while it is running. */
   #ended: { readonly failure: unknown } | null | undefined;
   #closed: Promise<void> | undefined;
@@ -157,6 +159,8 @@ export class ShareConsumer {
           (failure) => options.onTrouble?.(failure),
           this.#search.topics,
         );
+        this.#warnings = await applyFailureDefaults(this.#cluster, groupId, settings, this.#search.topics);
+        for (const warning of this.#warnings) options.onTrouble?.(warning);
         await this.#retries.prepare();
       },
       onHeartbeat: () => {
@@ -166,6 +170,11 @@ export class ShareConsumer {
       onFailure: (failure) => this.#fail(failure),
     });
     this.#member.start();
+  }
+
+  /** Why the queue may not back off or keep failed messages, as found when the consumer joined. */
+  get warnings(): string[] {
+    return this.#warnings.map(({ message }) => message);
   }
 
   get hasEnded(): boolean {

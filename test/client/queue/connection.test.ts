@@ -139,8 +139,24 @@ test('a worker reports the missing ACL if it lacks permission to read dead lette
   expect(warnings).toEqual([expect.stringMatching(/Read.*samsa\.retry\.dead/)]);
 });
 
+test('a worker that may not create the default dead-letter topic warns until it has the documented ACLs', async () => {
+  const options = await withoutRetryTopic('plain');
+  await letAliceRead(ResourceType.TOPIC, 'samsa.retry.plain');
+  const warningsAtStart = async () => {
+    const warnings: string[] = [];
+    const worker = open('plain', options).process(() => {});
+    await worker.on('warning', ({ message }) => warnings.push(message)).ready();
+    return warnings;
+  };
+  expect(await warningsAtStart()).toEqual([expect.stringMatching(/are discarded: not authorized .*dlq\.plain/)]);
+  for (const operation of [AclOperation.CREATE, AclOperation.DESCRIBE_CONFIGS]) {
+    await letAlice(operation, ResourceType.TOPIC, 'dlq.plain');
+  }
+  expect(await warningsAtStart()).toEqual([]);
+});
+
 test('a worker never moves a message to a retry topic that it cannot read', async () => {
-  const jobs = open('blind', await withoutRetryTopic('blind'));
+  const jobs = open('blind', { ...(await withoutRetryTopic('blind')), retryDelayMs: 0, deadLetterTopic: '' });
   for (const operation of [AclOperation.CREATE, AclOperation.WRITE]) {
     await letAlice(operation, ResourceType.TOPIC, 'samsa.retry.blind');
   }

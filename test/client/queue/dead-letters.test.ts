@@ -14,7 +14,7 @@ afterEach(() => broker.reset());
 afterAll(() => broker.close());
 
 test("a dead letter contains the handler's last error, and the headers and timestamp of the original message", async () => {
-  const jobs = broker.queue('jobs', SETTINGS);
+  const jobs = broker.queue('jobs', { ...SETTINGS, retryDelayMs: 0 });
   const headers = { trace: 'a', '__dlq.errors.group': 'forged', 'samsa-dlq-error': 'forged' };
   await jobs.send(['failing', 'rejected', 'long'].map((value) => ({ value, headers, timestamp: 1_700_000_000_000 })));
   const handler = ({ text, deliveryCount }: { text(): string; deliveryCount: number }) => {

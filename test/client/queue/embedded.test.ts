@@ -218,7 +218,7 @@ test('a broker reset closes all workers, and a new queue with the same name star
   await closed;
   expect(message.signal.aborted).toBe(true);
   await expect(before.add('late')).rejects.toThrow('queue jobs is closed');
-  const after = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
+  const after = broker.queue('jobs', { retryDelayMs: 0 });
   await after.add('new');
   const worker = after.process(({ deliveryCount }) => {
     throw deliveryCount < 3 ? new Error('again') : new Reject();
@@ -241,7 +241,7 @@ test("handler failures are logged as a single warning if nothing listens for the
 
 test('docs/guides/developing/queues.md lists the config key and the actual default of each queue setting', async () => {
   const text = readFileSync(new URL('../../../docs/guides/developing/queues.md', import.meta.url), 'utf8');
-  const rows = [...text.matchAll(/^\| `(\w+)` \| `?(\w+)`? \| `([\w.]+)` \|/gm)];
+  const rows = [...text.matchAll(/^\| `(\w+)` \| `?([\w.<>]+)`? \| `([\w.]+)` \|/gm)];
   expect(Object.fromEntries(rows.map(([, setting, , config]) => [setting, config]))).toEqual(CONFIG_OF);
   await broker
     .queue('jobs')
@@ -252,7 +252,9 @@ test('docs/guides/developing/queues.md lists the config key and the actual defau
   const told = new Map(results[0]!.configs.map(({ name, value }) => [name, value || 'none']));
   // DescribeConfigs omits the retry delay configs, since Apache Kafka does not have them.
   const shown = rows.filter(([, setting]) => !setting!.endsWith('DelayMs'));
-  expect(shown.map(([, , , config]) => told.get(config!))).toEqual(shown.map(([, , value]) => value));
+  expect(shown.map(([, , , config]) => told.get(config!))).toEqual(
+    shown.map(([, , value]) => value!.replace('<queue>', 'jobs')),
+  );
 });
 
 test('invalid arguments produce descriptive errors', async () => {

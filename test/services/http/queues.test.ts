@@ -125,6 +125,7 @@ describe('receiving messages, acknowledging them and extending their locks', () 
   });
 
   test('the messages of a compressed batch can be delivered across several requests', async () => {
+    await post('settings', { retryDelayMs: 0 });
     await broker.produce(
       'jobs',
       ['a', 'b', 'c', 'd'].map((value) => ({ value })),
@@ -177,7 +178,7 @@ describe('queue state', () => {
       retrying: 1,
       attempts: 4,
       lockMs: 30_000,
-      deadLetterTopic: null,
+      deadLetterTopic: 'dlq.jobs',
       workers: [{ clientId: 'http', inFlight: 1 }],
       partitions: [{ topic: 'jobs', partition: 0, waiting: 3, inFlight: 1 }],
       deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'delayed' }],

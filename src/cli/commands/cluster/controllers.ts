@@ -5,10 +5,11 @@ import {
   removeController,
   type VoterChange,
 } from '../../../admin/nodes/controllers.ts';
-import { changeFeatures, listFeatures } from '../../../admin/nodes/features.ts';
+import { changeFeatures } from '../../../admin/nodes/features.ts';
 import { METADATA_VERSION } from '../../../broker/metadata/features.ts';
 import { levelsOfRelease, metadataVersionLevel, metadataVersionName } from '../../../broker/metadata/releases.ts';
 import { parseAddress } from '../../../client/connection/client-config.ts';
+import { listFeatures } from '../../../client/resources/features.ts';
 import { parseAssignment, type Session, UsageError } from '../session.ts';
 
 interface DryRunFlags {

@@ -66,7 +66,14 @@ export const lockedMessage = objectOf({
   ...plainMessage.properties,
 });
 
-export const received = objectOf({ messages: { type: 'array', items: lockedMessage } });
+export const received = closedObject(['messages'], {
+  messages: { type: 'array', items: lockedMessage },
+  warnings: {
+    type: 'array',
+    items: { type: 'string' },
+    description: 'Present if the queue may not back off or keep failed messages, for example because of ACLs',
+  },
+});
 
 const receipts = { type: 'array', items: receipt, minItems: 1, maxItems: 10_000 } as const;
 export const outcome = {
@@ -128,14 +135,14 @@ export const queueSettings = requestBody([], [{ attempts: 3, deadLetterTopic: 'd
   retryDelayMs: {
     type: 'integer',
     minimum: 0,
-    description: 'The delay before the second attempt. It doubles with each further attempt',
+    description: 'The delay before the second attempt. It doubles with each further attempt. Default: 1000',
   },
   maxRetryDelayMs: { type: 'integer', minimum: 0, description: 'The maximum delay between attempts' },
   deadLetterTopic: {
     type: 'string',
     maxLength: 249,
     description:
-      'The dead-letter topic, which is created if necessary. The name must start with `dlq.`, or be empty for no dead-letter topic',
+      'The dead-letter topic, which is created if necessary. The name must start with `dlq.`, or be empty to discard failed messages. Default: `dlq.` and the name of the queue',
   },
   isolation: { type: 'string', enum: ['read_uncommitted', 'read_committed'] },
 });

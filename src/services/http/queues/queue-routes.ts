@@ -3,6 +3,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
+import { applyFailureDefaults } from '../../../client/share/failure-defaults.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
 import type { HttpContext } from '../context.ts';
@@ -68,9 +69,13 @@ function configureQueueRoute(app: FastifyInstance, context: HttpContext): void {
       response: { 204: { description: 'The settings are in effect', type: 'null' } },
     }),
     async (request, reply) => {
-      await prepareQueue(context.clientOf(request).cluster, request.params.queue, request.body, (refusal) => {
+      const { cluster } = context.clientOf(request);
+      const { queue } = request.params;
+      await prepareQueue(cluster, queue, request.body, (refusal) => {
         throw refusal;
       });
+      // A default that cannot be applied does not fail the request. Workers report it when they start.
+      await applyFailureDefaults(cluster, queue, request.body, [queue]);
       reply.status(204);
     },
   );

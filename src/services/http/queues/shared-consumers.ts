@@ -46,6 +46,12 @@ export interface Caller {
   newMemory(): MessageMemory;
 }
 
+interface Received {
+  readonly deliveries: readonly Delivery[];
+  /** See `ShareConsumer.warnings`. */
+  readonly warnings: readonly string[];
+}
+
 interface Kept {
   readonly consumer: ShareConsumer;
   readonly client: LocalClient;
@@ -81,7 +87,7 @@ export class SharedConsumers {
    * memory is exhausted or there are too many consumers, and with CORRUPT_MESSAGE if there are no messages while a
    * corrupt batch stops a partition.
    */
-  async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<readonly Delivery[]> {
+  async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<Received> {
     const key = textKey(JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]));
     const kept = this.#kept.get(key) ?? this.#open(key, caller, subscription);
 
@@ -118,7 +124,7 @@ export class SharedConsumers {
       // Each lock counts as a use, so that the consumer is not closed as idle while its records are locked.
       kept.uses += held.length;
       for (const { lock } of held) lock.onEnd(release);
-      return held;
+      return { deliveries: held, warnings: kept.consumer.warnings };
     } finally {
       // If the consumer has stopped, discard it so that the next request creates a new one. The user's permissions may
       // have changed by then.

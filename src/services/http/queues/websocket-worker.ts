@@ -90,7 +90,8 @@ export class WebSocketWorker {
     try {
       if (signal.aborted) return;
       await Promise.race([consumer.started(), ended]);
-      await this.#send({ type: 'ready' });
+      const { warnings } = consumer;
+      await this.#send({ type: 'ready', ...(warnings.length > 0 && { warnings }) });
       while (!signal.aborted && socket.readyState === socket.OPEN) {
         if (this.#permits === 0) {
           await new Promise<void>((resolve) => {

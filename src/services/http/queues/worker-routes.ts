@@ -87,7 +87,7 @@ function receiveRoute(
       // its slot.
       if (waitMs > 0 && reply.raw.socket !== null) context.admitted(request).last();
       const caller = callerOf(request, context);
-      const deliveries = await consumers.receive(caller, subscription, { max, waitMs, signal });
+      const { deliveries, warnings } = await consumers.receive(caller, subscription, { max, waitMs, signal });
 
       const owner = ownerOf(request, context);
       const { random } = client.cluster.ports;
@@ -100,7 +100,7 @@ function receiveRoute(
             executor,
           ),
         timeBudget,
-        { before: '{"messages":', after: '}' },
+        { before: '{"messages":', after: warnings.length === 0 ? '}' : `,"warnings":${JSON.stringify(warnings)}}` },
       );
       return reply.type('application/json; charset=utf-8').send(body);
     },

@@ -10,8 +10,9 @@ export {
   runManualReassignments,
 } from '../../../../admin/manual-reassignments.ts';
 export { addController, listControllers, removeController } from '../../../../admin/nodes/controllers.ts';
-export { changeFeatures, listFeatures } from '../../../../admin/nodes/features.ts';
+export { changeFeatures } from '../../../../admin/nodes/features.ts';
 export { planNodeRemoval, removeNode } from '../../../../admin/nodes/removal.ts';
 export { planReplacement, replaceNode } from '../../../../admin/nodes/replacement.ts';
 export { listThrottles, removeThrottles, setThrottle } from '../../../../admin/replication-throttles.ts';
 export { changeTopics, planTopicChanges, refuseSystemTopicChanges } from '../../../../admin/topic-changes.ts';
+export { listFeatures } from '../../../../client/resources/features.ts';
