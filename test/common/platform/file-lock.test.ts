@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -95,6 +95,28 @@ describe.skipIf(process.platform === 'win32')('a file lock is an fcntl lock, as 
     expect((await otherProcess(path)).says).toMatch(/^refused (11|13|35)$/);
     await lock.release();
     expect((await otherProcess(path)).says).toBe('locked');
+  });
+
+  test('still excludes a process without koffi after the file is deleted', async () => {
+    const path = await lockPath();
+    const lock = await lockFile(path);
+    onTestFinished(() => lock.release());
+    await rm(path);
+    expect((await otherProcess(path, await withoutKoffi())).says).toBe('LOCK_HELD');
+  });
+
+  test('respects a lock on the directory, which is all that a broker in another container shows once the file is deleted', async () => {
+    const path = await lockPath();
+    const script = `
+      const flock = require('koffi').load(null).func('int flock(int, int)');
+      console.log(flock(require('node:fs').openSync(process.argv[1], 'r'), 6) === 0 ? 'locked' : 'refused');
+      setInterval(() => {}, 1000);`;
+    const lock = await lockFile(path);
+    expect((await otherProcess(dirname(path), script)).says).toBe('refused');
+    await lock.release();
+    await rm(path);
+    expect((await otherProcess(dirname(path), script)).says).toBe('locked');
+    await expect(lockFile(path)).rejects.toMatchObject({ code: 'LOCK_HELD' });
   });
 
   test('reports the owner’s PID while another process holds it, and is released when that process is killed with SIGKILL', async () => {

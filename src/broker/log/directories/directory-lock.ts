@@ -80,7 +80,7 @@ async function lockDirectory(directory: string, fs: FileSystem): Promise<FileLoc
     const { holderPid } = error;
     const holder = holderPid === undefined ? 'another broker' : `another broker (process ${holderPid})`;
     throw new DirectoryInUseError(
-      `${directory} is in use by ${holder}, which has locked ${path}; stop it, or change log.dirs`,
+      `${directory} is in use by ${holder}, which has locked ${path}; stop it, or change log.dirs. Deleting that file does not release the lock`,
     );
   }
 }

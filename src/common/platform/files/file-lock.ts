@@ -6,6 +6,8 @@
  * A POSIX lock belongs to the whole process, so brokers in the same process are kept apart by an in-memory registry
  * instead. The lock is also released as soon as the process closes any descriptor for the file, so no other code may
  * open the file.
+ *
+ * Operators delete lock files to get past the error, so the directory that contains the file is locked too.
  */
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
@@ -44,6 +46,9 @@ export class LockHeldError extends Error {
 
 /** A binding for the `fcntl` system call. It returns 0 on success, or the errno value on failure. */
 type Fcntl = (descriptor: number, command: number, flock: Buffer) => number;
+
+/** `LOCK_EX | LOCK_NB`, on Linux and macOS. */
+const EXCLUSIVE_NOW = 2 | 4;
 
 /** The layout of `struct flock` and its commands on 64-bit systems. */
 interface FlockLayout {
@@ -85,7 +90,10 @@ const closeDescriptor = promisify(fs.close);
 /** Real paths of the files that this process has locked. */
 const lockedHere = new Set<string>();
 
-/** Locks `path`, creating the file if necessary. Rejects with a `LockHeldError` or a file system error. */
+/**
+ * Locks `path` and its directory, creating the file if necessary. Rejects with a `LockHeldError` or a file system
+ * error.
+ */
 export async function lockFile(path: string): Promise<FileLock> {
   const realPath = join(await promises.realpath(dirname(path)), basename(path));
   // Check the in-memory registry before opening the file, because closing a second descriptor would release the lock
@@ -93,18 +101,25 @@ export async function lockFile(path: string): Promise<FileLock> {
   if (lockedHere.has(realPath)) throw new LockHeldError(path, process.pid);
   lockedHere.add(realPath);
   let descriptor: number | undefined;
+  let directory: number | undefined;
   let socket: Server | undefined;
   const release = async (): Promise<void> => {
     if (socket !== undefined) await new Promise((closed) => socket!.close(closed));
+    if (directory !== undefined) await closeDescriptor(directory);
     if (descriptor !== undefined) await closeDescriptor(descriptor);
     lockedHere.delete(realPath);
   };
   try {
     const fcntl = loadFcntl();
     const exclusive = fcntl instanceof Error ? EXCLUSIVE_OPEN[process.platform] : undefined;
-    descriptor = await openLockFile(path, realPath, exclusive);
+    descriptor = await openLocked(path, realPath, fs.constants.O_RDWR | fs.constants.O_CREAT, exclusive);
     const weakness = exclusive === undefined ? lockDescriptor(path, descriptor, fcntl) : undefined;
-    if (process.platform === 'linux') socket = await bindNameOf(path, descriptor);
+    // Windows does not let anyone delete the open lock file.
+    if (process.platform !== 'win32') {
+      directory = await openLocked(path, dirname(realPath), fs.constants.O_RDONLY, exclusive);
+      if (!(fcntl instanceof Error)) lockDirectory(path, directory);
+      if (process.platform === 'linux') socket = await bindNameOf(path, directory);
+    }
     if (fs.fstatSync(descriptor).nlink > 0) return { weakness, release };
   } catch (error) {
     await release();
@@ -116,11 +131,11 @@ export async function lockFile(path: string): Promise<FileLock> {
   return lockFile(path);
 }
 
-async function openLockFile(path: string, realPath: string, exclusive: ExclusiveOpen | undefined): Promise<number> {
-  const flags = fs.constants.O_RDWR | fs.constants.O_CREAT | (exclusive?.flags ?? 0);
+async function openLocked(path: string, target: string, mode: number, exclusive?: ExclusiveOpen): Promise<number> {
+  const flags = mode | (exclusive?.flags ?? 0);
   for (let retries = exclusive?.retries ?? 0; ; retries--) {
     try {
-      return await openDescriptor(realPath, flags, FILE_MODE);
+      return await openDescriptor(target, flags, FILE_MODE);
     } catch (error) {
       if (exclusive === undefined || codeOf(error) !== exclusive.heldCode) throw error;
       if (retries === 0) throw new LockHeldError(path, undefined);
@@ -130,7 +145,18 @@ async function openLockFile(path: string, realPath: string, exclusive: Exclusive
 }
 
 /**
- * Binds an abstract socket that is named after the file, which Linux releases when the process exits. This excludes
+ * Takes a BSD lock, because an fcntl write lock needs a descriptor that is open for writing. If the file system does
+ * not support it, the lock on the file still applies.
+ */
+function lockDirectory(path: string, descriptor: number): void {
+  const koffi = loadKoffi();
+  const flock = koffi.load(null).func('int flock(int, int)');
+  const isHeld = flock(descriptor, EXCLUSIVE_NOW) !== 0 && koffi.errno() === constants.errno.EAGAIN;
+  if (isHeld) throw new LockHeldError(path, undefined);
+}
+
+/**
+ * Binds an abstract socket that is named after the directory, which Linux releases when the process exits. This excludes
  * other Samsa brokers in the same network namespace, even if one of them has no koffi. Returns undefined if the runtime
  * or a sandbox does not allow it.
  */
