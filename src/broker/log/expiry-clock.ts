@@ -29,7 +29,7 @@ export interface ClockJump {
  * The name of the file that stores this clock's time and how much of the grace period has elapsed, both in
  * milliseconds.
  */
-const CLOCK_CHECKPOINT = '.samsa-clock';
+export const CLOCK_CHECKPOINT = '.samsa-clock';
 
 const MINUTE_MS = 60_000;
 /**

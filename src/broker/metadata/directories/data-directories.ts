@@ -12,6 +12,7 @@ import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { wasUsed } from '../../log/directories/found-logs.ts';
 import type { Voters } from '../../raft/logged-batch.ts';
 import type { VoterEndpoint } from '../../raft/messages.ts';
+import { removeLeftovers } from './leftovers.ts';
 import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
 import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
@@ -95,6 +96,8 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
 
   const clusterId = isNew ? (await firstStart()).clusterId : known!;
   const directoryIds = assignDirectoryIds(options, paths, found, keptId());
+
+  for (const path of paths) if (!found.has(path)) await removeLeftovers(fs, path);
 
   // Write the initial metadata before meta.properties, which marks the directory as formatted.
   if (isNew) {

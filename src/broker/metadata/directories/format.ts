@@ -13,6 +13,7 @@ import { KRAFT_VERSION, METADATA_VERSION } from '../features.ts';
 import { emptyImage, makeImage } from '../image/image.ts';
 import { FeatureLevelError, metadataVersionName, newClusterFeatures } from '../releases.ts';
 import { agreedClusterId } from './data-directories.ts';
+import { removeLeftovers } from './leftovers.ts';
 import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
 import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
@@ -85,6 +86,7 @@ export async function formatDirectories(options: FormatOptions): Promise<string[
   const bootstrap = [...bootstrapRecords(levels), ...scramRecords(options.scram, levels)];
 
   await Promise.all(missing.map((path) => fs.makeDirectory(path)));
+  for (const path of missing) await removeLeftovers(fs, path);
   const metadataDirectoryId = directoryIds.get(metadataLogDir);
   if (metadataDirectoryId !== undefined) {
     const self = { id: nodeId, directoryId: metadataDirectoryId };
