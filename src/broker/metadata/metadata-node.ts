@@ -5,11 +5,12 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { CatchUp } from '../raft/catch-up.ts';
 import { FIRST_CHECKPOINT, readCheckpoint } from '../raft/checkpoint.ts';
+import { removeCorruptSnapshots } from '../raft/corrupt-snapshots.ts';
 import { KRaftNode } from '../raft/kraft-node.ts';
 import type { Voters } from '../raft/logged-batch.ts';
 import type { Peer, RaftNetwork, VoterEndpoint } from '../raft/messages.ts';
 import { openRaftLog, type RaftLogOptions } from '../raft/open-raft-log.ts';
-import { quorumStateFile, rememberedVoters } from '../raft/quorum-state.ts';
+import { CorruptQuorumStateError, quorumStateFile, rememberedVoters } from '../raft/quorum-state.ts';
 import { defaultRaftConfig, type RaftConfig } from '../raft/raft-config.ts';
 import { METADATA_DIRECTORY, type RaftLog } from '../raft/raft-log.ts';
 import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
@@ -174,6 +175,10 @@ export class MetadataNode {
     const committedBeforeStart = committedOffset(fs, options.logDirs);
     const log = await openMetadataLog(options, directory, committedBeforeStart);
     const storage = { directory, log, snapshots, catchUp, committedBeforeStart };
+    await readingFrom(directory, removeCorruptSnapshots(storage, fs, options.logger)).catch(async (failure) => {
+      await log.close().catch(() => {});
+      throw failure;
+    });
 
     // Raft needs the listener, and the controller and the snapshot generator need Raft, so they are connected last.
     const local = { id: nodeId, directoryId: directoryIds.get(metadataLogDir)! };
@@ -459,7 +464,7 @@ async function readingFrom<T>(directory: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (cause) {
-    if (!(cause instanceof Error) || isFileSystemError(cause)) throw cause;
+    if (!(cause instanceof Error) || isFileSystemError(cause) || cause instanceof CorruptQuorumStateError) throw cause;
     const message =
       `the metadata in ${directory} cannot be read: ${cause.message}. Restore the directory from a backup. If other controllers are running, ` +
       'you can instead move the log directories of this node aside and start it with empty ones: it then replicates from the other brokers';

@@ -198,12 +198,15 @@ export class SnapshotGenerator {
   }
 }
 
-/** The timestamp of the snapshot's last record. */
+/** The timestamp of the snapshot's last record. A snapshot without a header is useless, and counts as expired. */
 async function timestampOf(snapshots: SnapshotStore, id: OffsetAndEpoch): Promise<number> {
-  for (const view of batches(await snapshots.read(id, 0, HEADER_BYTES))) {
-    const [header] = readBatch(view).controls;
+  const bytes = await snapshots.read(id, 0, HEADER_BYTES);
+  try {
+    const [view] = batches(bytes);
+    const [header] = view === undefined ? [] : readBatch(view).controls;
     if (header?.type === 'snapshotHeader') return header.lastContainedLogTimestamp;
-    break;
+  } catch {
+    // The header is corrupt.
   }
-  throw new Error(`the snapshot at offset ${id.endOffset} of epoch ${id.epoch} has no header`);
+  return Number.NEGATIVE_INFINITY;
 }

@@ -5,7 +5,12 @@ import type { CatchUp } from './catch-up.ts';
 import { durableState, type EpochState } from './epoch-state.ts';
 import { LeaderProgress } from './leader-progress.ts';
 import type { Peer } from './messages.ts';
-import type { QuorumState, QuorumStateForm, QuorumStateStore } from './quorum-state.ts';
+import {
+  CorruptQuorumStateError,
+  type QuorumState,
+  type QuorumStateForm,
+  type QuorumStateStore,
+} from './quorum-state.ts';
 import type { RaftConfig } from './raft-config.ts';
 import type { ReplicaKey } from './replica-key.ts';
 import type { VoterHistory } from './voter-history.ts';
@@ -58,8 +63,22 @@ export class QuorumMember {
     this.#history = history;
     this.#lastEpoch = lastEpoch;
     this.#onLeft = onLeft;
-    this.#written = options.store.read();
+    this.#written = this.#readStored();
     this.state = this.#initialState(this.#written, lastEpoch());
+  }
+
+  /** A sole voter or an observer cannot have voted for another node, so it can take its epoch from the log instead. */
+  #readStored(): QuorumState | undefined {
+    const { store, logger } = this.#options;
+    try {
+      return store.read();
+    } catch (failure) {
+      const { voters } = this.#history;
+      const mayHaveVoted = voters.length > 1 && isVoter(voters, this.#local);
+      if (mayHaveVoted || !(failure instanceof CorruptQuorumStateError)) throw failure;
+      logger.warn({ path: failure.path }, 'the quorum state is corrupt; rebuilding it from the metadata log');
+      return undefined;
+    }
   }
 
   get #local(): ReplicaKey {

@@ -32,9 +32,25 @@ export type QuorumStateForm =
   | { readonly kraftVersion: 0; readonly voters: readonly number[] }
   | { readonly kraftVersion: 1 };
 
+/** The message is for one of several voters. Other nodes need no stored vote, and start without the file. */
+export class CorruptQuorumStateError extends Error {
+  override readonly name = 'CorruptQuorumStateError';
+  readonly code = 'CORRUPT_QUORUM_STATE';
+  readonly path: string;
+
+  constructor(path: string, cause: unknown) {
+    super(
+      `${path} is corrupt, so this controller could vote twice in one election. It holds no metadata. Wait until the ` +
+        `other controllers have a leader, or stop them all; then remove ${path} and start again`,
+      { cause },
+    );
+    this.path = path;
+  }
+}
+
 /** Storage for the quorum state. Production code uses a file, and tests use an in-memory implementation. */
 export interface QuorumStateStore {
-  /** Returns the stored state, or undefined if none has been written yet. */
+  /** Returns the stored state, or undefined if none has been written yet. May throw `CorruptQuorumStateError`. */
   read(): QuorumState | undefined;
   write(state: QuorumState, form: QuorumStateForm): Promise<void>;
 }
@@ -45,11 +61,10 @@ export function quorumStateFile(fs: FileSystem, directory: string): QuorumStateS
     read() {
       const data = fs.startup.readFile(path);
       if (data === null) return undefined;
-      const text = data.toString('utf8');
       try {
-        return parseQuorumState(text);
+        return parseQuorumState(data.toString('utf8'));
       } catch (failure) {
-        throw new Error(`${path} is not a valid quorum state: ${text}`, { cause: failure });
+        throw new CorruptQuorumStateError(path, failure);
       }
     },
     write: (state, form) => fs.replaceFile(path, formatQuorumState(state, form)),

@@ -56,3 +56,33 @@ test('the error for a corrupt metadata log names the log and explains how to rec
     /damaged at offset 0 .*Restore the directory from a backup\. If other controllers are running, .* start it with empty ones/,
   );
 });
+
+async function zero(fs: MemoryFileSystem, pattern: RegExp): Promise<string[]> {
+  const paths = (await fs.list(DIRECTORY))
+    .map(({ name }) => `${DIRECTORY}/${name}`)
+    .filter((path) => pattern.test(path));
+  expect(paths).not.toEqual([]);
+  for (const path of paths) await fs.writeFile(path, Buffer.alloc((await fs.stat(path)).size));
+  return paths.sort();
+}
+
+test.each([/quorum-state$/, /\.checkpoint$/])(
+  'a single node starts with all its metadata if %s is zeroed',
+  async (file) => {
+    const { fs, options } = await usedDisk();
+    await zero(fs, file);
+    const node = await startNode(options);
+    expect([...node.image().brokers.keys()]).toEqual([1]);
+    expect(node.quorum.epoch).toBe(2);
+    await node.close();
+  },
+);
+
+test('a zeroed snapshot is kept and named if the log lacks its records', async () => {
+  const { fs, options } = await usedDisk();
+  await fs.remove(`${DIRECTORY}/00000000000000000000.log`);
+  const paths = await zero(fs, /\.checkpoint$/);
+  await expect(startNode(options)).rejects.toThrow(/\d\.checkpoint is corrupt, and no other file .* from a backup/);
+  for (const path of paths) expect(await fs.exists(path)).toBe(true);
+  expect(fs.openPaths).toEqual([]);
+});

@@ -168,7 +168,19 @@ describe('metadata snapshots', () => {
     await test.node.close();
   });
 
-  it('are deleted if a crash left them incomplete, and rejected if they are corrupt', async () => {
+  it('are deleted if they are zeroed, once a later one is intact', async () => {
+    await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
+    await eventually(() => expect(written().length).toBeGreaterThan(0));
+    await test.stopBroker();
+    const oldest = checkpoints().sort()[0]!;
+    writeFileSync(join(test.logDir, '__cluster_metadata-0', oldest), Buffer.alloc(200));
+    await test.start({ openLog: openRaftLog });
+    await test.clock.advance(60_000);
+    await eventually(() => expect(checkpoints()).not.toContain(oldest));
+    await test.node.close();
+  });
+
+  it('are deleted if a crash left them incomplete, or if they are corrupt and the log has their records', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
     await test.stopBroker();
@@ -179,7 +191,9 @@ describe('metadata snapshots', () => {
     await test.node.close();
     const path = join(directory, written().at(-1)!);
     writeFileSync(path, readFileSync(path).subarray(0, -1));
-    await expect(test.start({ openLog: openRaftLog })).rejects.toThrow('is not a complete checkpoint');
+    await test.start({ openLog: openRaftLog });
+    expect([...test.node.image().topicsByName.keys()]).toEqual(['a']);
+    await test.node.close();
   });
 });
 
