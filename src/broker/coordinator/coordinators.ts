@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
 
@@ -61,7 +62,8 @@ export interface RegisteredCoordinator {
 export class Coordinators {
   readonly all: readonly RegisteredCoordinator[];
   readonly #logger: Logger;
-  #loading: Promise<void> = Promise.resolve();
+  /** The latest load of each partition, by partition name. */
+  readonly #loads = new Map<string, Promise<void>>();
 
   constructor(all: readonly RegisteredCoordinator[], logger: Logger) {
     this.all = all;
@@ -76,9 +78,10 @@ export class Coordinators {
     return this.all.find(({ topic }) => topic.name === name);
   }
 
-  /** Resolves when all partitions that this broker leads are loaded or have failed to load. */
-  loaded(): Promise<void> {
-    return this.#loading;
+  /** Resolves when this broker is not loading the key's partition of the topic. */
+  async loaded(topic: string, key: string): Promise<void> {
+    const partition = this.ofTopic(topic)?.coordinator.partitionFor(key);
+    if (partition !== undefined) await this.#loads.get(partitionName({ topic, partition }));
   }
 
   /** Loads a coordinator's partition in the background after this broker becomes its leader. */
@@ -89,7 +92,6 @@ export class Coordinators {
       if (err instanceof KafkaError && err.error === 'NOT_COORDINATOR') return;
       this.#logger.error({ err, topic: topic.name, partition }, 'a coordinator failed to load its partition');
     });
-    const earlier = this.#loading;
-    this.#loading = election.then(() => earlier);
+    this.#loads.set(partitionName({ topic: topic.name, partition }), election);
   }
 }

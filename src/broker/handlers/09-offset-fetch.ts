@@ -130,7 +130,7 @@ async function fetchOffsets(
       // In a single-broker cluster, the metadata cannot be lagging. The offsets topic must have been deleted along with
       // all its groups, so the member has to rejoin.
       if (brokers.size === 1 && !topicsByName.has(GROUP_METADATA_TOPIC)) throw failure;
-      await broker.topics.ensureInternal(GROUP_METADATA_TOPIC);
+      await broker.topics.ensureInternal(GROUP_METADATA_TOPIC, group.groupId);
       return fetch();
     });
   } catch (failure) {

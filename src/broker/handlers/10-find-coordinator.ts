@@ -58,7 +58,7 @@ async function find(keyType: number, key: string, context: RequestContext, broke
     if (found === undefined) throw new KafkaError('INVALID_REQUEST', `unsupported coordinator type ${keyType}`);
     const canonical = keyType === CoordinatorType.SHARE ? shareKey(key, context) : key;
     const { topic, coordinator } = found;
-    await broker.topics.ensureInternal(topic.name);
+    await broker.topics.ensureInternal(topic.name, canonical);
     const partition = broker.image().topicsByName.get(topic.name)?.partitions.get(coordinator.partitionFor(canonical));
     const node = liveBrokers(broker.image(), clientListener).find(({ nodeId }) => nodeId === partition?.leader);
     if (node === undefined) {

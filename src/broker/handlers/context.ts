@@ -96,8 +96,8 @@ export interface TopicCreation {
    * the defaults.
    */
   createMissing(names: readonly string[]): Promise<readonly AutoCreation[]>;
-  /** Resolves when the internal topic exists and its coordinators are loaded. */
-  ensureInternal(name: string): Promise<void>;
+  /** Resolves when the internal topic exists. If this broker is loading the key's partition, waits briefly for it. */
+  ensureInternal(name: string, key?: string): Promise<void>;
 }
 
 /** A share group's position in a partition. Offset and lag are −1 while unknown. */

@@ -27,6 +27,11 @@ export interface TopicCreationOptions {
 
 const KNOWN_WITHIN_MS = 5_000;
 /**
+ * How long a client's request waits for its coordinator partition to load. A small partition takes less time than the
+ * client's backoff after COORDINATOR_LOAD_IN_PROGRESS, but a large one can take longer than its request timeout.
+ */
+const LOADED_WITHIN_MS = 500;
+/**
  * The maximum number of topics that are created concurrently. It is limited because each creation uses event loop time.
  */
 const MAX_CONCURRENT_CREATIONS = 16;
@@ -78,8 +83,9 @@ export class TopicCreation implements TopicCreationPort {
     return created;
   }
 
-  async ensureInternal(name: string): Promise<void> {
-    if (!this.#options.image().topicsByName.has(name)) {
+  async ensureInternal(name: string, key?: string): Promise<void> {
+    const isNew = !this.#options.image().topicsByName.has(name);
+    if (isNew) {
       const { error } = await this.#create(name);
       if (error !== null) {
         throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${name}: ${error.message}`, { cause: error });
@@ -89,7 +95,9 @@ export class TopicCreation implements TopicCreationPort {
     // broker has opened the logs and started the coordinators for it.
     const { offset, topicsByName } = this.#options.image();
     await this.#applied((image) => image.offset >= offset || image.topicsByName.get(name) === topicsByName.get(name));
-    await this.#options.coordinators.loaded();
+    if (key === undefined) return;
+    const { clock, coordinators } = this.#options;
+    await waitAtMost(clock, isNew ? KNOWN_WITHIN_MS : LOADED_WITHIN_MS, coordinators.loaded(name, key));
   }
 
   /** Creates a topic with these configs, unless it exists. Rejects with the controller's `KafkaError`. */
