@@ -31,6 +31,11 @@ export const simulations = {
     short: '--seeds 4 STRIDE=50',
   },
   'disk-errors': { does: 'the same, but every file operation fails once', seeds: 8, short: '--seeds 4 STRIDE=50' },
+  refusals: {
+    does: 'crash-points, but renames and removals fail for a while, or with EXDEV',
+    seeds: 6,
+    short: '--seeds 4 STRIDE=50',
+  },
   'damaged-files': {
     does: 'the same, but every segment is lost, shortened or corrupted',
     seeds: 24,

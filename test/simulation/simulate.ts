@@ -26,6 +26,7 @@ import {
   runDamagedFiles,
   runDiskErrors,
   runHandOvers,
+  runRefusals,
 } from './storage/crash-points.ts';
 import { runOutage } from './storage/run-outage.ts';
 import { runReplica } from './storage/run-replica.ts';
@@ -46,6 +47,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   'power-cuts': runPowerCuts,
   'crash-points': runCrashPoints,
   'disk-errors': runDiskErrors,
+  refusals: runRefusals,
   'damaged-files': runDamagedFiles,
   'hand-overs': runHandOvers,
   replica: runReplica,

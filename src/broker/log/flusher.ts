@@ -160,9 +160,9 @@ export class Flusher {
   }
 
   /** Renames the log's directory between two flushes, because a flush uses its path. */
-  moveTo(directory: string): Promise<void> {
+  moveTo(directory: string, timeoutMs?: number): Promise<void> {
     assert(this.#journaled === undefined, 'a log is renamed while the journal has entries for it');
-    return this.#lock.run(() => renameDirectory(this.#log.storage, directory));
+    return this.#lock.run(() => renameDirectory(this.#log.storage, directory, timeoutMs));
   }
 
   // Flushing

@@ -628,14 +628,14 @@ export class Log {
    * Prepares the log for deletion: rejects new work and renames the directory. Readers may continue until `abandon`.
    * This also works for a log that has failed, unless its disk has.
    */
-  moveAway(directory: string): Promise<void> {
+  moveAway(directory: string, timeoutMs?: number): Promise<void> {
     const state = this.#state;
     const move = async (): Promise<void> => {
       state.markDeleted();
       this.#appender.waiting.wake();
       await state.flusher.leaveJournal();
       await state.settle();
-      await state.flusher.moveTo(directory);
+      await state.flusher.moveTo(directory, timeoutMs);
     };
     return this.#alone('delete', move, () => state.life === 'open' || state.hasFailedAlone);
   }

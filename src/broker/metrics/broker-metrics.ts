@@ -37,13 +37,15 @@ export async function nodeMetrics(parts: ObservedNode): Promise<MetricFamily[]> 
   ];
 }
 
-/** A failed disk has no samples. `kafka_log_logmanager_logdirectoryoffline` reports it. */
+/** A disk of unknown size has no samples, nor has a failed one: `kafka_log_logmanager_logdirectoryoffline` reports it. */
 async function diskMetrics({ config, fs, diskStalls }: ObservedNode): Promise<MetricFamily[]> {
   const directories = [...new Set([...config.logDirs, config.metadataLogDir])];
   const spaces = await Promise.allSettled(directories.map((directory) => fs.space(directory)));
   const samples = (field: 'totalBytes' | 'usableBytes') =>
     spaces.flatMap((space, at) =>
-      space.status === 'fulfilled' ? [{ labels: { logdirectory: directories[at]! }, value: space.value[field] }] : [],
+      space.status === 'fulfilled' && space.value[field] >= 0
+        ? [{ labels: { logdirectory: directories[at]! }, value: space.value[field] }]
+        : [],
     );
   return [
     gauge('samsa_disk_total_bytes', 'Size of the disk of a log directory', samples('totalBytes')),

@@ -512,3 +512,78 @@ describe('LogManager', () => {
     expect(await names(fs, '/data')).toEqual(before);
   });
 });
+
+describe('a directory that cannot be renamed', () => {
+  async function seeded(code = 'EXDEV') {
+    const { fs, clock, open } = bench();
+    const logs = await open();
+    await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['old']));
+    fs.inject({ operation: 'rename', path: /orders-0$/, code });
+    return { fs, clock, open, logs };
+  }
+
+  it.each(['EXDEV', 'EACCES', 'EBUSY'])('is deleted in place after %s, and its name is free again', async (code) => {
+    const { fs, logs } = await seeded(code);
+    await logs.delete([ORDERS]);
+    expect((await names(fs, '/data')).filter((name) => name.startsWith('orders'))).toEqual([]);
+    expect((await logs.getOrCreate(ORDERS, OTHER_ID)).logEndOffset).toBe(0);
+    expect(logs.directories()).toMatchObject([{ isOffline: false }]);
+  });
+
+  it("leaves an operator's files, in a directory of another name", async () => {
+    const { fs, logs } = await seeded();
+    await fs.writeFile('/data/orders-0/notes.txt', 'mine');
+    await logs.delete([ORDERS]);
+    const [kept] = (await names(fs, '/data')).filter((name) => name.startsWith('orders'));
+    expect(kept).toMatch(/-delete$/);
+    expect(await names(fs, `/data/${kept}`)).toEqual(['notes.txt']);
+  });
+
+  it.each(['later', 'at startup'])(
+    'is never served again if its files are busy too, and is removed %s',
+    async (when) => {
+      const { fs, clock, open, logs } = await seeded();
+      const release = fs.inject({ operation: 'remove', path: /\.log$/, code: 'EBUSY' });
+      await logs.delete([ORDERS]);
+      await expect(logs.getOrCreate(ORDERS, TOPIC_ID)).rejects.toThrow(
+        'holds a deleted log that cannot be removed yet',
+      );
+      expect(logs.directories()).toMatchObject([{ isOffline: false }]);
+
+      release();
+      if (when === 'later') await clock.advance(10_000);
+      else {
+        await logs.close();
+        expect((await open()).get(ORDERS)).toBeUndefined();
+      }
+      await expect.poll(() => fs.exists('/data/orders-0')).toBe(false);
+    },
+  );
+
+  it('is set aside with its records, and restored', async () => {
+    const { fs, open, logs } = await seeded();
+    await logs.close();
+    fs.inject({ operation: 'rename', path: /-stray$/, code: 'EXDEV' });
+    const directoryIds = new Map([['/data', 'one']]);
+    await (await open({ directoryIds, topicName: () => undefined })).close();
+    expect((await names(fs, '/data')).filter((name) => name.startsWith('orders'))).toEqual([
+      expect.stringMatching(/-stray$/),
+    ]);
+
+    const again = await open({ directoryIds, topicName: () => 'orders', assignedDirectory: () => 'one' });
+    expect(await readAll(again.get(ORDERS)!)).toEqual([[0, 'old']]);
+    expect((await names(fs, '/data')).filter((name) => name.startsWith('orders'))).toEqual(['orders-0']);
+  });
+
+  it('is replaced by a copy if it holds the future log of a move that only lacked its rename', async () => {
+    const { fs, open } = bench({ directoryIds: new Map([['/data', 'one']]) });
+    const logs = await open();
+    await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['old']));
+    await logs.close();
+    await fs.rename('/data/orders-0', '/data/orders-0.image-future');
+    fs.inject({ operation: 'rename', path: /image-future$/, code: 'EXDEV' });
+    const again = await open({ assignedDirectory: () => 'one' });
+    expect(await readAll(again.get(ORDERS)!)).toEqual([[0, 'old']]);
+    expect((await names(fs, '/data')).filter((name) => name.startsWith('orders'))).toEqual(['orders-0']);
+  });
+});

@@ -19,11 +19,13 @@ import {
   MemoryFileSystem,
   MUTATIONS,
 } from '../../../src/common/platform/files/memory-file-system.ts';
+import { PortableFileSystem } from '../../../src/common/platform/files/portable-file-system.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
+import { waitsOn } from '../../support/disk-profiles/profiles.ts';
 import { SimulatedStore } from '../../support/simulated-store.ts';
 import { brokerConfig } from '../one-broker.ts';
 import { World } from '../world.ts';
@@ -44,6 +46,7 @@ import {
 } from './damage.ts';
 import { ownFiles, returnFromKafka } from './hand-over.ts';
 import { copyLedger, existingPartitions, type Ledger, markFlushed, newLedger } from './ledger.ts';
+import { RefusingDisk } from './refusing-disk.ts';
 import { type Features, featuresOf, settingsFor, Workload } from './workload.ts';
 
 /** The number of distinct faults that a run has checked, by kind. */
@@ -90,9 +93,9 @@ class Bench extends World {
   #client: Cluster | undefined;
 
   /** @param state continues from a copy of this state; by default, the machine is empty */
-  constructor(seed: number, state?: State) {
+  constructor(seed: number, state?: State, features = state?.features ?? featuresOf(seed)) {
     super(seed);
-    this.features = state?.features ?? featuresOf(seed);
+    this.features = features;
     this.ledger = state === undefined ? newLedger() : copyLedger(state.ledger);
     this.workload = new Workload(this, this.ledger, () => this.client, 1);
     for (const [key, bytes] of state?.objects ?? []) this.store.objects.set(key, bytes);
@@ -102,7 +105,10 @@ class Bench extends World {
     };
     this.machine = this.add('node1', async (ports) => {
       if (!this.#isWanted) return;
-      const options = { ...ports, config, logger: loggerOf(this), executor: new InlineExecutor(ports), onFatal };
+      const { refusals } = features;
+      const refusing = refusals && new RefusingDisk(ports.fs, refusals, ports.random);
+      const fs = refusing === undefined ? ports.fs : new PortableFileSystem(refusing, waitsOn(ports.clock));
+      const options = { ...ports, fs, config, logger: loggerOf(this), executor: new InlineExecutor(ports), onFatal };
       const makeTier: TierFactory = (tier) => Tier.open({ ...tier, store: this.store.connect(ports.clock) });
       this.#broker = await Broker.start({ ...options, makeTier }).catch((failure) => void onFatal(failure));
     });
@@ -237,8 +243,8 @@ class Findings {
  * Kills the broker, and separately cuts its power, before each operation that changes a disk.
  * @param stride checks only one in this many crash points
  */
-export async function runCrashPoints(seed: number, stride = STRIDE): Promise<FaultCounts> {
-  const { isDurable } = featuresOf(seed);
+export async function runCrashPoints(seed: number, stride = STRIDE, features = featuresOf(seed)): Promise<FaultCounts> {
+  const { isDurable } = features;
   const findings = new Findings();
   const states = new Set<number>();
   let recoveries = 0;
@@ -280,17 +286,31 @@ export async function runCrashPoints(seed: number, stride = STRIDE): Promise<Fau
     }
   };
 
-  const bench = new Bench(seed);
+  const bench = new Bench(seed, undefined, features);
   const points = watch(bench, '');
   const drain = async (): Promise<boolean> => {
     for (const point of points.splice(0)) await crashAt(point);
     return false;
   };
   await bench.work(drain);
+  if (features.refusals !== undefined) {
+    // Few workloads delete a topic by chance.
+    for (const name of [...bench.ledger.topics.keys()]) {
+      await bench.perform('the topic is re-created', bench.workload.recreate(name));
+    }
+    await drain();
+    bench.machine.disk.onOperation = undefined;
+    await bench.check();
+  }
   await bench.stop();
   await drain();
   findings.throwIfAny();
   return { faults: { 'crash states': states.size }, states };
+}
+
+/** Like `runCrashPoints`, on disks whose renames and removals fail for a while, or with EXDEV. */
+export function runRefusals(seed: number, stride = STRIDE): Promise<FaultCounts> {
+  return runCrashPoints(seed, stride, { ...featuresOf(seed), refusals: seed % 3 === 0 ? 'busy' : 'image' });
 }
 
 /** A start of the broker during a workload. Every bench that continues from it performs the same operations. */

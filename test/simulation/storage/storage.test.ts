@@ -9,7 +9,7 @@ import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { commitOffsets, committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
-import { runCrashPoints, runDamagedFiles, runDiskErrors, runHandOvers } from './crash-points.ts';
+import { runCrashPoints, runDamagedFiles, runDiskErrors, runHandOvers, runRefusals } from './crash-points.ts';
 import { runOutage } from './run-outage.ts';
 import { runReplica } from './run-replica.ts';
 import { runStorageCluster } from './run-storage-cluster.ts';
@@ -23,6 +23,10 @@ describe('a broker with two disks', () => {
 
   it('keeps its promises after an error in any file operation', { tags: 'long' }, async () => {
     expect((await runDiskErrors(1, 300)).faults['injected errors']).toBeGreaterThan(0);
+  });
+
+  it('keeps its promises if renames and removals are refused', async () => {
+    expect((await runRefusals(2, 300)).faults['crash states']).toBeGreaterThan(0);
   });
 
   it('never lets a consumer skip records that were lost with a damaged file', { tags: 'long' }, async () => {

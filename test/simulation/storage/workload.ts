@@ -23,6 +23,7 @@ import * as api from '../../support/apis.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
 import type { World } from '../world.ts';
 import { existingPartitions, type Ledger, type PartitionLedger, type SentBatch, type SentRecord } from './ledger.ts';
+import type { Refusals } from './refusing-disk.ts';
 
 export const LOG_DIRS = ['/a', '/b'];
 export const GROUP = 'readers';
@@ -58,6 +59,8 @@ export interface Features {
   readonly isDurable: boolean;
   /** Whether the workload has a tiered topic and a mirror topic. */
   readonly hasCopies: boolean;
+  /** By default, the disks refuse nothing. */
+  readonly refusals?: Refusals;
 }
 
 export function featuresOf(seed: number): Features {

@@ -176,8 +176,8 @@ export class DiskSpace {
   async #check(): Promise<void> {
     const { fs, clock } = this.#options;
     const { totalBytes, usableBytes } = await fs.space(this.directory);
-    // In-memory storage has no size limit, but it may have been marked as full because a write failed at startup.
-    if (totalBytes === Number.MAX_SAFE_INTEGER) {
+    // In-memory storage and some mounts have no size, but may have been marked as full because a write failed at startup.
+    if (totalBytes === Number.MAX_SAFE_INTEGER || totalBytes < 0) {
       if (this.#isFull && (await this.#canWrite())) this.#becomeWritable();
       return;
     }

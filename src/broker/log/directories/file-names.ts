@@ -87,6 +87,12 @@ export function parseDirectoryName(name: string): DirectoryName {
 
 export const METADATA_PARTITION: TopicPartition = { topic: METADATA_TOPIC, partition: 0 };
 
+/**
+ * Replaces the topic ID of a deleted log whose directory cannot be renamed. No topic has this ID, so no broker serves
+ * what a crash leaves of the log.
+ */
+export const DELETED_TOPIC_ID = 'deleted-log-AAAAAAAAAA';
+
 export function formatPartitionMetadata(topicId: string): string {
   return `version: 0\ntopic_id: ${topicId}`;
 }

@@ -5,6 +5,7 @@ import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
+import { RenameRefusedError } from '../segments/segment-files.ts';
 import { DiskFullError } from './disk-space.ts';
 import { futureDirectoryName, MAX_NAME } from './file-names.ts';
 import type { LogDirectories } from './log-directories.ts';
@@ -103,6 +104,7 @@ export class FutureLogs {
     if (known?.home === home) return known.log;
     await this.end(topicPartition);
     if (current.home === home) return undefined;
+    await this.#options.remover.vacate(topicPartition, home);
     await opener.checkVacant(topicPartition, current.log.topicId, home);
     const directory = `${home.path}/${futureDirectoryName(topicPartition, uniqueId())}`;
     const location = { topicPartition, topicId: current.log.topicId, home, directory };
@@ -132,6 +134,22 @@ export class FutureLogs {
    * is whether the metadata assigns the replica to the future log's directory.
    */
   async adopt(location: LogLocation & { readonly directory: string }, isAssigned: boolean): Promise<void> {
+    try {
+      await this.#adopt(location, isAssigned);
+    } catch (error) {
+      if (!(error instanceof RenameRefusedError)) throw error;
+      // The future log may have the only copy of some records. Move them to a directory that can be renamed.
+      const { topicPartition, home } = location;
+      await this.get(topicPartition)!.log.close();
+      this.#held.delete(partitionName(topicPartition));
+      home.logCount--;
+      const directory = `${home.path}/${futureDirectoryName(topicPartition, this.#options.uniqueId())}`;
+      await this.#options.remover.move(location.directory, directory, location);
+      await this.#adopt({ ...location, directory }, isAssigned);
+    }
+  }
+
+  async #adopt(location: LogLocation & { readonly directory: string }, isAssigned: boolean): Promise<void> {
     const { current: find, opener, logger } = this.#options;
     const { topicPartition, topicId, home, directory } = location;
     const current = find(topicPartition);
@@ -217,6 +235,8 @@ export class FutureLogs {
         await this.#putInPlace(current, held);
       } catch (error) {
         await this.#assignBack(current, assign);
+        // A repeated request then starts with a new directory.
+        if (error instanceof RenameRefusedError) await this.end(tp);
         throw error;
       }
       return log;

@@ -210,6 +210,13 @@ export class LogDirectory {
    */
   async forget(partitions: readonly TopicPartition[]): Promise<void> {
     if (this.isOffline) return;
+    const offsetsForgotten = this.forgetOffsets(partitions);
+    const wasListed = partitions.map((tp) => this.inventory.delete(partitionName(tp))).includes(true);
+    await Promise.all([offsetsForgotten, wasListed ? this.inventory.save() : undefined]);
+  }
+
+  /** Like `forget`, but leaves the inventory alone. */
+  async forgetOffsets(partitions: readonly TopicPartition[]): Promise<void> {
     const names = partitions.map(partitionName);
     const edits = CHECKPOINTS.map((checkpoint) => {
       const written = this.#checkpoints.get(checkpoint);
@@ -224,8 +231,7 @@ export class LogDirectory {
             known.map((name) => [name, undefined]),
           );
     });
-    const wasListed = names.map((name) => this.inventory.delete(name)).includes(true);
-    await Promise.all([...edits, wasListed ? this.inventory.save() : undefined]);
+    await Promise.all(edits);
   }
 
   /**

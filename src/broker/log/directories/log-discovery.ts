@@ -10,7 +10,13 @@ import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
 import { recordSession } from './disk-session.ts';
 import { isOutOfSpace } from './disk-space.ts';
-import { formatPartitionMetadata, METADATA_PARTITION, PARTITION_METADATA, parseDirectoryName } from './file-names.ts';
+import {
+  DELETED_TOPIC_ID,
+  formatPartitionMetadata,
+  METADATA_PARTITION,
+  PARTITION_METADATA,
+  parseDirectoryName,
+} from './file-names.ts';
 import { topicIdIn } from './found-logs.ts';
 import type { FutureLogs } from './future-logs.ts';
 import type { LogDirectories } from './log-directories.ts';
@@ -113,6 +119,7 @@ export class LogDiscovery {
     const directory = pathOf(topicPartition, home);
 
     const topicId = await this.#topicIdIn(directory, topicPartition);
+    if (topicId === DELETED_TOPIC_ID) return this.#options.remover.removeInPlace(directory, { topicPartition, home });
     const known = this.#options.topicId?.(topicPartition.topic);
     if (topicId === ZERO_UUID && !(await fs.exists(directory))) {
       const reason = 'it is a symbolic link whose target is missing';
@@ -188,8 +195,12 @@ export class LogDiscovery {
    * aside based on stale metadata. A copy in another directory does not prevent that, because it may be an old one.
    */
   async #loadStray(home: LogDirectory, { partition, directory }: StrayDirectory): Promise<void> {
-    const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
+    const { logs, remover, tasks, fs, logger, topicName, assignedDirectory } = this.#options;
     const topicId = await this.#topicIdIn(directory);
+    if (topicId === DELETED_TOPIC_ID) {
+      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.orphanedFiles, logger));
+      return;
+    }
     const topicPartition = { topic: topicName?.(topicId) ?? '', partition };
     const log = partitionName(topicPartition);
     const path = pathOf(topicPartition, home);
@@ -197,7 +208,7 @@ export class LogDiscovery {
     const isSameTopic = (logs.get(log)?.log.topicId ?? topicId) === topicId;
     if (isAssigned && isSameTopic && !(await fs.exists(path))) {
       await home.resetOffsets(topicPartition, topicId);
-      await fs.rename(directory, path);
+      await remover.move(directory, path, { topicPartition, home });
       await fs.syncDirectory(home.path);
       logger.info({ log, directory }, 'restored a log that was set aside');
       await this.#loadOne(topicPartition, home, true);

@@ -5,7 +5,7 @@
  */
 import { dirname } from 'node:path';
 import { codeOf } from '../../../common/platform/failure.ts';
-import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
+import { type DirectoryEntry, type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import {
   isSalvage,
@@ -57,6 +57,14 @@ export function contentOf(fs: FileSystem, directory: string): 'log' | 'empty' | 
   return entries.some(({ name, isDirectory }) => !isDirectory && isLogFile(name)) ? 'log' : 'foreign';
 }
 
+/** Finds the broker's files, those with lost records, and those that are deleted with their log. */
+export function classify(entries: readonly DirectoryEntry[]) {
+  const own = entries.filter(({ name, isDirectory }) => !isDirectory && isLogFile(name));
+  const lost = own.some(({ name }) => name === LOSS_MARKER) ? own.filter(({ name }) => isSalvage(name)) : [];
+  const removable = lost.length === 0 ? own : own.filter(({ name }) => !isSalvage(name) && name !== LOSS_MARKER);
+  return { own, lost, removable };
+}
+
 /**
  * Deletes a log's files, and also its directory unless it contains other files. Salvage files stay if they may be
  * the only copy of acknowledged records. Their paths are added to `orphanedFiles`.
@@ -73,9 +81,7 @@ export async function removeLogFiles(
   });
   // The rename must be durable first. Otherwise a power failure could bring back a half-deleted log under its old name.
   if (entries.length > 0) await fs.syncDirectory(dirname(directory));
-  const own = entries.filter(({ name, isDirectory }) => !isDirectory && isLogFile(name));
-  const lost = own.some(({ name }) => name === LOSS_MARKER) ? own.filter(({ name }) => isSalvage(name)) : [];
-  const removable = lost.length === 0 ? own : own.filter(({ name }) => !isSalvage(name) && name !== LOSS_MARKER);
+  const { own, lost, removable } = classify(entries);
   // The target of a symbolic link is the operator's directory, so it stays.
   const isLink = await fs.isLink(directory);
   if (removable.length === entries.length && !isLink) return fs.remove(directory);

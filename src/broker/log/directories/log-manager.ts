@@ -45,6 +45,7 @@ const MAX_CONCURRENT_DELETIONS = 8;
 const FIRST_CHECK_DELAY_MS = 30_000;
 /** How often the broker checks whether the oldest segments were deleted by hand. Their space is not free until then. */
 const HEAD_CHECK_INTERVAL_MS = 5000;
+const REMOVAL_RETRY_INTERVAL_MS = 10_000;
 const TRIM_INTERVAL_MS = 10_000;
 /**
  * How often the broker checks the files in which truncated records were saved. The health report can list a salvage
@@ -110,7 +111,7 @@ export class LogManager {
 
     this.#tasks = new BackgroundTasks(clock, logger);
     const uniqueId = (): string => random.bytes(16).toString('hex');
-    this.#remover = new LogRemover({ fs, clock, logger, tasks: this.#tasks, uniqueId });
+    this.#remover = new LogRemover({ directories: this.#directories, fs, clock, logger, tasks: this.#tasks, uniqueId });
 
     this.#opener = new LogOpener({
       ...options,
@@ -308,10 +309,13 @@ export class LogManager {
     }
     home.logCount++;
     const location = { topicPartition: tp, topicId, home };
-    await this.#opener.checkVacant(tp, topicId, home).catch((refusal: unknown) => {
+    try {
+      await this.#remover.vacate(tp, home);
+      await this.#opener.checkVacant(tp, topicId, home);
+    } catch (refusal) {
       home.logCount--;
       throw refusal;
-    });
+    }
     try {
       await this.#opener.make(location);
     } catch (cause) {
@@ -502,6 +506,7 @@ export class LogManager {
     tasks.every(HEAD_CHECK_INTERVAL_MS, 'the check for deleted segments', () =>
       this.#forEachOpen((log) => log.dropDeletedSegments()),
     );
+    tasks.every(REMOVAL_RETRY_INTERVAL_MS, 'removing a deleted log', () => this.#remover.retry());
     tasks.every(TRIM_INTERVAL_MS, 'buffer pool trim', async () => this.#options.buffers?.trim());
   }
 

@@ -1,16 +1,25 @@
+import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isRefusal } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, pathOf } from '../log-opener.ts';
+import { RenameRefusedError } from '../segments/segment-files.ts';
+import { isOutOfSpace } from './disk-space.ts';
 import { removedDirectoryName } from './file-names.ts';
+import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { removeLogFiles } from './log-files.ts';
+import { NameQueue } from './name-queue.ts';
+import { copyLogFiles, removeInPlace } from './without-rename.ts';
 
 export interface LogRemoverOptions {
+  readonly directories: LogDirectories;
   readonly fs: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -19,16 +28,31 @@ export interface LogRemoverOptions {
   readonly uniqueId: () => string;
 }
 
+/** A partition's place in a log directory. */
+type Place = Pick<LogLocation, 'topicPartition' | 'home'>;
+
+/**
+ * How long a refused rename of an open log is retried. Waiting may not help, because a shared folder also counts the
+ * broker's own memory-mapped indexes as open files.
+ */
+const RENAME_TIMEOUT_MS = 500;
+
 /**
  * Deletes logs. A log's directory is renamed immediately, so that a crash leaves nothing that looks like a log. Readers
- * can still use its files until they are removed after `file.delete.delay.ms`.
+ * can still use its files until they are removed after `file.delete.delay.ms`. If the file system refuses the rename,
+ * the log is removed in place instead.
  */
 export class LogRemover {
   readonly #options: LogRemoverOptions;
   readonly #renamed = new Map<Log, Timer>();
+  /** The directories whose removal in place has not finished, by path. */
+  readonly #unfinished = new Map<string, Place & { readonly keptIn: string }>();
+  readonly #removals = new NameQueue();
+  readonly #warnings: RepeatedWarnings;
 
   constructor(options: LogRemoverOptions) {
     this.#options = options;
+    this.#warnings = new RepeatedWarnings(options.clock);
   }
 
   /**
@@ -40,10 +64,12 @@ export class LogRemover {
     if (home.isOffline) return log.abandon();
     const directory = this.#nameFor(log.topicPartition, home, '-delete');
     try {
-      await log.moveAway(directory);
-    } catch {
-      // The error has already been logged, so just close the log.
+      await log.moveAway(directory, RENAME_TIMEOUT_MS);
+    } catch (error) {
+      // Any other error has already been logged, so just close the log.
       await log.abandon();
+      if (error instanceof RenameRefusedError)
+        await this.removeInPlace(log.directory, { topicPartition: log.topicPartition, home });
       return;
     }
     for (const path of log.discarded.lostFiles) home.orphanedFiles.add(path);
@@ -57,6 +83,73 @@ export class LogRemover {
     this.#renamed.set(log, timer);
   }
 
+  /** Removes a closed log without renaming its directory. If that is refused too, `retry` and `vacate` finish it. */
+  async removeInPlace(directory: string, place: Place): Promise<void> {
+    this.#unfinished.set(directory, { ...place, keptIn: this.#nameFor(place.topicPartition, place.home, '-delete') });
+    await this.#finish(directory);
+  }
+
+  async retry(): Promise<void> {
+    for (const directory of [...this.#unfinished.keys()]) await this.#finish(directory);
+  }
+
+  /** Finishes the removal of the partition's previous log, if there is one. Rejects with KAFKA_STORAGE_ERROR. */
+  async vacate(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
+    const directory = pathOf(topicPartition, home);
+    if (this.#unfinished.has(directory)) await this.#finish(directory);
+    if (!this.#unfinished.has(directory)) return;
+    throw new KafkaError(
+      'KAFKA_STORAGE_ERROR',
+      `${directory} holds a deleted log that cannot be removed yet: close the program that has its files open, or delete that directory`,
+    );
+  }
+
+  #finish(directory: string): Promise<void> {
+    const { directories, fs, logger } = this.#options;
+    return this.#removals.run(directory, async () => {
+      const place = this.#unfinished.get(directory);
+      if (place === undefined || place.home.isOffline) return;
+      const { topicPartition, home, keptIn } = place;
+      await directories.orOffline(home, async () => {
+        try {
+          // A crash can leave the directory empty, and the next topic with this name would then inherit the offsets.
+          if (directory === pathOf(topicPartition, home)) await home.forgetOffsets([topicPartition]);
+          await removeInPlace(fs, directory, keptIn);
+          this.#unfinished.delete(directory);
+          await removeLogFiles(fs, keptIn, home.orphanedFiles, logger);
+        } catch (err) {
+          if (!isRefusal(err) && !isOutOfSpace(err)) throw err;
+          this.#warnings.warn(directory, () =>
+            logger.warn({ err, directory }, 'the files of a deleted log cannot be removed yet; will retry'),
+          );
+        }
+      });
+    });
+  }
+
+  /**
+   * Renames the directory of a closed log, or copies it if that is refused. The copy gets its name only once it is
+   * complete, and startup removes an incomplete one.
+   */
+  async move(from: string, to: string, place: Place): Promise<void> {
+    const { fs } = this.#options;
+    try {
+      return await fs.rename(from, to);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+    }
+    const copy = this.#nameFor(place.topicPartition, place.home, '-delete');
+    try {
+      await copyLogFiles(fs, from, copy);
+      await fs.rename(copy, to);
+    } catch (error) {
+      await fs.remove(copy).catch(() => {});
+      throw error;
+    }
+    await fs.syncDirectory(place.home.path);
+    await this.removeInPlace(from, place);
+  }
+
   /**
    * Sets aside a log that does not belong to this broker, and returns its new path. It is never removed automatically.
    */
@@ -64,15 +157,29 @@ export class LogRemover {
     const directory = this.#nameFor(log.topicPartition, home, '-stray');
     // If the log is restored later, a clean shutdown in between must also hold for it.
     if (!log.isClosed) await log.flush();
-    await log.moveAway(directory);
+    await log.moveAway(directory, RENAME_TIMEOUT_MS).catch((error: unknown) => {
+      if (!(error instanceof RenameRefusedError)) throw error;
+    });
     await log.abandon();
-    return directory;
+    if (log.directory === directory) return directory;
+    try {
+      await this.move(log.directory, directory, { topicPartition: log.topicPartition, home });
+      return directory;
+    } catch (err) {
+      // Only its topic ID keeps the next topic with this name from taking over the log.
+      if ((!isRefusal(err) && !isOutOfSpace(err)) || log.topicId === ZERO_UUID) throw err;
+      this.#options.logger.warn(
+        { err, directory: log.directory },
+        'an unused log keeps its name until the next startup',
+      );
+      return log.directory;
+    }
   }
 
   /** Like `setAside`, for a log that could not be loaded. */
   async setUnreadAside({ topicPartition, home }: LogLocation): Promise<void> {
     const directory = this.#nameFor(topicPartition, home, '-stray');
-    await this.#options.fs.rename(pathOf(topicPartition, home), directory);
+    await this.move(pathOf(topicPartition, home), directory, { topicPartition, home });
     this.#options.logger.warn({ directory }, 'set aside an unreadable log');
   }
 

@@ -48,8 +48,8 @@ export class WatchedFileSystem extends FileSystemLayer {
     return this.#write(path, this.below.makeDirectory(path));
   }
 
-  rename(from: string, to: string): Promise<void> {
-    return this.#write(to, this.below.rename(from, to));
+  rename(from: string, to: string, timeoutMs?: number): Promise<void> {
+    return this.#write(to, this.below.rename(from, to, timeoutMs));
   }
 
   override syncDirectory(path: string): Promise<void> {

@@ -1,7 +1,8 @@
+import { KafkaError } from '../../../../protocol/errors.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isRefusal } from '../../../common/platform/files/file-system.ts';
 import { type SegmentSuffix, segmentFileName, type TransientSuffix } from '../directories/file-names.ts';
 import type { IndexCache } from './index-cache.ts';
 import type { OpenFiles } from './open-files.ts';
@@ -23,14 +24,23 @@ export interface LogStorage {
   deleted?: Map<IntegerKey, SegmentFiles>;
 }
 
+/** Thrown if a working disk refuses to rename a log's directory. The log is unchanged, and has not failed. */
+export class RenameRefusedError extends KafkaError {
+  constructor(directory: string, cause: unknown) {
+    super('KAFKA_STORAGE_ERROR', `the directory ${directory} cannot be renamed (${codeOf(cause)})`, { cause });
+  }
+}
+
 /** Renames the directory of an open log. Attempts to open its files wait until the rename completes. */
-export async function renameDirectory(storage: LogStorage, directory: string): Promise<void> {
-  const renamed = storage.fs.rename(storage.directory, directory).then(() => {
+export async function renameDirectory(storage: LogStorage, directory: string, timeoutMs?: number): Promise<void> {
+  const renamed = storage.fs.rename(storage.directory, directory, timeoutMs).then(() => {
     storage.directory = directory;
   });
   // Ignore the error here, because the `await` below passes it on to the caller.
   storage.moving = renamed.catch(() => {});
-  await renamed;
+  await renamed.catch((error: unknown) => {
+    throw isRefusal(error) ? new RenameRefusedError(storage.directory, error) : error;
+  });
 }
 
 const SUFFIXES = ['.log', '.index', '.timeindex', '.txnindex'] as const;

@@ -30,7 +30,7 @@ export abstract class FileSystemLayer implements FileSystem {
   protected abstract access<T>(path: string, operation: (path: string) => Promise<T>): Promise<T>;
   protected abstract accessSync<T>(path: string, operation: (path: string) => T): T;
 
-  abstract rename(from: string, to: string): Promise<void>;
+  abstract rename(from: string, to: string, timeoutMs?: number): Promise<void>;
 
   get maxDescriptors(): number {
     return this.below.maxDescriptors;

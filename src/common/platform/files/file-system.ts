@@ -52,8 +52,11 @@ export interface FileSystem {
   list(path: string): Promise<DirectoryEntry[]>;
   /** Creates a directory and its parents if necessary. */
   makeDirectory(path: string): Promise<void>;
-  /** Renames a file or directory. Open files stay usable, except one that is replaced, which may fail with ENOENT. */
-  rename(from: string, to: string): Promise<void>;
+  /**
+   * Renames a file or directory. Open files stay usable, except one that is replaced, which may fail with ENOENT.
+   * @param timeoutMs how long to retry while another program is in the way; a minute by default
+   */
+  rename(from: string, to: string, timeoutMs?: number): Promise<void>;
   /**
    * Removes a file, or a directory with its content. Does nothing if it does not exist. Operations on a removed file
    * that is still open may fail with ENOENT.
@@ -118,6 +121,7 @@ export interface DirectoryEntry {
   readonly linkTo?: 'directory' | 'file' | 'nothing';
 }
 
+/** Both values are −1 if the file system does not report its size. */
 export interface DiskSpace {
   readonly totalBytes: number;
   /** The free disk space that is available to this process, in bytes. */
@@ -151,6 +155,25 @@ export function replacedBy(name: string): string | undefined {
 /** Whether the error comes from a system call (ENOSPC, EIO …) rather than a bug. */
 export function isFileSystemError(error: unknown): error is Error & { readonly code: string } {
   return /^E[A-Z0-9]+$/.test(codeOf(error) ?? '');
+}
+
+/**
+ * The error codes of a sharing violation or a pending delete. Missing permissions have the same codes, so retries must
+ * end.
+ */
+const SHARING_CODES: ReadonlySet<string | undefined> = new Set(['EBUSY', 'EPERM', 'EACCES', 'ENOTEMPTY']);
+
+/** Whether an operation may have failed because another program, such as a virus scanner, has a file open. */
+export function isSharingViolation(error: unknown): boolean {
+  return SHARING_CODES.has(codeOf(error));
+}
+
+/**
+ * Whether a working disk has refused a rename or removal. EXDEV means that it will never rename this directory, which
+ * is the case for the directories of a container image on overlayfs.
+ */
+export function isRefusal(error: unknown): boolean {
+  return isSharingViolation(error) || codeOf(error) === 'EXDEV';
 }
 
 /** The chunk size for sending a file to a client. */

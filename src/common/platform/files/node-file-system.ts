@@ -2,8 +2,10 @@ import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { sleep } from '../../async/sleep.ts';
+import { getOrInsert } from '../../collections/get-or-insert.ts';
 import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
+import { blockBytesOf } from './block-size.ts';
 import { DescriptorWait, descriptorLimit } from './descriptors.ts';
 import { loadSyncFileSystem } from './disk-flush.ts';
 import { type FileLock, lockFile } from './file-lock.ts';
@@ -39,7 +41,25 @@ const NO_DIRECTORY_FLUSH: ReadonlySet<string | undefined> = new Set(['EPERM', 'E
 const SYSTEM_WAITS: SharingWaits = {
   sleep: (ms) => sleep(new SystemClock(), ms),
   block: (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+  isPermanent: (error) => process.platform !== 'win32' && isPermissionDenied(error),
 };
+
+const RENAMES_AND_REMOVALS: ReadonlySet<string | undefined> = new Set(['rename', 'unlink', 'rmdir', 'rm']);
+
+/**
+ * Outside Windows, the error codes of a sharing violation usually mean that permission is denied. The exception is a
+ * rename or removal in a writable directory, which a shared folder refuses while its host has the file open.
+ */
+function isPermissionDenied(error: unknown): boolean {
+  const { syscall, path } = error as NodeJS.ErrnoException;
+  if (!RENAMES_AND_REMOVALS.has(syscall) || path === undefined) return true;
+  try {
+    fs.accessSync(dirname(path), fs.constants.W_OK);
+    return false;
+  } catch {
+    return true;
+  }
+}
 
 /**
  * The real file system. Uses plain file descriptors, because streams and `FileHandle` produce a measurable amount of
@@ -48,8 +68,7 @@ const SYSTEM_WAITS: SharingWaits = {
 export class NodeFileSystem extends PortableFileSystem {
   /** @param usesMaps whether to memory-map sealed files on platforms that support it */
   constructor({ usesMaps = true } = {}) {
-    // On other platforms, the error codes of a sharing violation mean that permission is denied.
-    super(new SystemCalls(usesMaps), process.platform === 'win32' ? SYSTEM_WAITS : undefined);
+    super(new SystemCalls(usesMaps), SYSTEM_WAITS);
   }
 }
 
@@ -62,6 +81,7 @@ class SystemCalls implements FileSystem {
   readonly #pageCache = new PageCache();
   readonly #usesMaps: boolean;
   readonly #descriptors = new DescriptorWait();
+  readonly #blockBytes = new Map<string, number>();
 
   constructor(usesMaps: boolean) {
     this.#usesMaps = usesMaps;
@@ -174,7 +194,10 @@ class SystemCalls implements FileSystem {
 
   async space(path: string): Promise<DiskSpace> {
     const { bsize, blocks, bavail } = await promises.statfs(path);
-    return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
+    // Some FUSE and network mounts report no size at all.
+    if (blocks === 0) return { totalBytes: -1, usableBytes: -1 };
+    const blockBytes = getOrInsert(this.#blockBytes, path, () => blockBytesOf(path) ?? bsize);
+    return { totalBytes: blocks * blockBytes, usableBytes: bavail * blockBytes };
   }
 
   async setModifiedMs(path: string, modifiedMs: number): Promise<void> {

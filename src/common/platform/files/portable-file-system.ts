@@ -1,20 +1,17 @@
 import { dirname, resolve } from 'node:path';
 import { codeOf } from '../failure.ts';
-import type { File, FileSystem, OpenOptions } from './file-system.ts';
+import { type File, type FileSystem, isSharingViolation, type OpenOptions } from './file-system.ts';
 import { FileSystemLayer } from './file-system-layer.ts';
 
-/** How to wait for other programs, on a platform where their open files get in the way. */
+/** How to wait for other programs whose open files get in the way. */
 export interface SharingWaits {
   sleep(ms: number): Promise<void>;
   /** Like `sleep`, but blocks the event loop. Used only for `StartupReads`. */
   block(ms: number): void;
+  /** Rules out errors that only look like a sharing violation. By default, all of them are retried. */
+  isPermanent?(error: unknown): boolean;
 }
 
-/**
- * The error codes of a sharing violation or a pending delete. Windows reports missing permissions as EPERM too, so the
- * retries must end.
- */
-const SHARING_CODES: ReadonlySet<string | undefined> = new Set(['EBUSY', 'EPERM', 'EACCES', 'ENOTEMPTY']);
 const SHARING_TIMEOUT_MS = 60_000;
 const MAX_BACKOFF_MS = 100;
 
@@ -52,8 +49,8 @@ export class PortableFileSystem extends FileSystemLayer {
     return file;
   }
 
-  rename(from: string, to: string): Promise<void> {
-    return this.#files.change(from, to, () => this.access(from, () => this.below.rename(from, to)));
+  rename(from: string, to: string, timeoutMs?: number): Promise<void> {
+    return this.#files.change(from, to, () => this.access(from, () => this.below.rename(from, to), timeoutMs));
   }
 
   override replaceFile(path: string, data: Buffer | string): Promise<void> {
@@ -68,8 +65,12 @@ export class PortableFileSystem extends FileSystemLayer {
     });
   }
 
-  protected access<T>(path: string, operation: (path: string) => Promise<T>): Promise<T> {
-    return this.#waits === undefined ? operation(path) : retrying(this.#waits, () => operation(path));
+  protected access<T>(
+    path: string,
+    operation: (path: string) => Promise<T>,
+    timeoutMs = SHARING_TIMEOUT_MS,
+  ): Promise<T> {
+    return this.#waits === undefined ? operation(path) : retrying(this.#waits, timeoutMs, () => operation(path));
   }
 
   protected accessSync<T>(path: string, operation: (path: string) => T): T {
@@ -77,26 +78,27 @@ export class PortableFileSystem extends FileSystemLayer {
       try {
         return operation(path);
       } catch (error) {
-        if (this.#waits === undefined || !isRetriable(error, waitedMs)) throw error;
+        if (this.#waits === undefined || waitedMs >= SHARING_TIMEOUT_MS || !isRetriable(this.#waits, error))
+          throw error;
         this.#waits.block(backoffMs(waitedMs));
       }
     }
   }
 }
 
-async function retrying<T>(waits: SharingWaits, operation: () => Promise<T>): Promise<T> {
+async function retrying<T>(waits: SharingWaits, timeoutMs: number, operation: () => Promise<T>): Promise<T> {
   for (let waitedMs = 0; ; waitedMs += backoffMs(waitedMs)) {
     try {
       return await operation();
     } catch (error) {
-      if (!isRetriable(error, waitedMs)) throw error;
+      if (waitedMs >= timeoutMs || !isRetriable(waits, error)) throw error;
     }
     await waits.sleep(backoffMs(waitedMs));
   }
 }
 
-function isRetriable(error: unknown, waitedMs: number): boolean {
-  return SHARING_CODES.has(codeOf(error)) && waitedMs < SHARING_TIMEOUT_MS;
+function isRetriable(waits: SharingWaits, error: unknown): boolean {
+  return isSharingViolation(error) && waits.isPermanent?.(error) !== true;
 }
 
 function backoffMs(waitedMs: number): number {
