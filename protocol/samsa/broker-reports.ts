@@ -8,7 +8,7 @@ export interface BrokerReports {
   readonly certificates: readonly Finding[];
   /** Stored configs and quotas that the broker cannot use. */
   readonly configs: readonly Finding[];
-  /** Limits that are nearly reached. */
+  /** Limits that are nearly reached, and disks that are too full for new records. */
   readonly limits: readonly Finding[];
   /** Findings about clock jumps, and about log truncations that may have removed acknowledged records. */
   readonly dataSafety: readonly Finding[];

@@ -137,7 +137,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ...unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered }, control), reported!),
     ...(await reassignmentFindings(partitionsOf(topics, minIsrs), sources)),
     ...(isComplete ? machineFindings(machines, topics, minIsrs) : []),
-    ...logDirFindings(logDirSpaces(logDirs)),
+    ...logDirFindings(logDirSpaces(logDirs), reported),
     ...(await tierFindings(cluster, logDirs.keys())),
     ...(await mirrorFindings(cluster, logDirs.keys(), timeoutMs)),
     ...[balancing!, reported!, backups!].flat(),

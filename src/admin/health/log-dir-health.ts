@@ -19,25 +19,28 @@ interface LogDirSpace {
   readonly totalBytes: number;
 }
 
-export function logDirFindings(dirs: readonly LogDirSpace[]): Finding[] {
+/** @param reported the brokers' own findings, which include the full disks that already reject writes */
+export function logDirFindings(dirs: readonly LogDirSpace[], reported: readonly Finding[] = []): Finding[] {
   return dirs.flatMap(({ broker, path, isOffline, ...space }): Finding[] => {
     if (isOffline) {
       const advice = 'Check the broker log for the cause. Repair the disk and restart the broker.';
       const text = `log directory ${path} on broker ${broker} is offline`;
       return [{ status: 'problem', text, advice, cause: CAUSES.logDirOffline(broker) }];
     }
-    if (!isNearlyFull(space)) return [];
-    return [
-      {
-        status: 'problem',
-        text: `the disk of ${path} on broker ${broker} is nearly full: writes are being rejected, or soon will be`,
-        advice:
-          'Delete topics or records, shorten retention.ms, or enlarge the disk. Writes then resume ' +
-          'automatically. For tiered topics, shorten local.retention.ms instead, and check that their uploads work.',
-        commands: [suggest('Delete a topic', 'samsa topic delete TOPIC')],
-      },
-    ];
+    const full = fullDiskFinding(broker, path);
+    return isNearlyFull(space) && !reported.some(({ text }) => text === full.text) ? [full] : [];
   });
+}
+
+export function fullDiskFinding(broker: number, path: string): Finding {
+  return {
+    status: 'problem',
+    text: `the disk of ${path} on broker ${broker} is nearly full: writes are being rejected, or soon will be`,
+    advice:
+      'Delete topics or records, shorten retention.ms, or enlarge the disk. Writes then resume ' +
+      'automatically. For tiered topics, shorten local.retention.ms instead, and check that their uploads work.',
+    commands: [suggest('Delete a topic', 'samsa topic delete TOPIC')],
+  };
 }
 
 /**

@@ -3,6 +3,7 @@
  * except that of a stalled directory: tools that look at the disk itself would hang.
  */
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
+import { fullDiskFinding } from '../../admin/health/log-dir-health.ts';
 import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { DiskStalls } from '../log/directories/disk-stalls.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
@@ -24,6 +25,11 @@ export function controllerDiskProblems(diskSpaces: DiskSpaces): string[] {
   return isFull(diskSpaces)
     ? ['the disk is nearly full, so metadata changes will fail: free disk space, or enlarge the disk']
     : [];
+}
+
+/** The free space alone does not show that writes are rejected: it ignores quotas, inodes and a larger reserve. */
+export function fullDiskFindings(nodeId: number, diskSpaces: DiskSpaces): Finding[] {
+  return [...diskSpaces].flatMap(([path, { isFull }]) => (isFull ? [fullDiskFinding(nodeId, path)] : []));
 }
 
 export function stallProblems({ directories }: Pick<DiskStalls, 'directories'>): string[] {

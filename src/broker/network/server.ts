@@ -85,6 +85,8 @@ export interface ListenerConnections {
 export class SocketServer {
   /** Notified when a client and a listener disagree on whether to use TLS. */
   onTlsMismatch: ConnectionPorts['onTlsMismatch'] = () => {};
+  /** Decides whether to reset a new connection, on all listeners but the controller's. */
+  turnsAway: () => boolean = () => false;
   readonly #options: SocketServerOptions;
   readonly #ports: ConnectionPorts;
   /** The ports that are open for each listener, keyed by listener name. */
@@ -326,6 +328,14 @@ export class SocketServer {
 
     const ip = javaAddress(socket.remoteAddress);
     const counts = this.#byListener.get(listener.name)!;
+
+    if (!listener.isPrivileged && this.turnsAway()) {
+      counts.refused++;
+      // After an orderly close, KafkaJS tries the same bootstrap server again.
+      socket.resetAndDestroy?.();
+      socket.destroy();
+      return;
+    }
 
     const refuse = (reason: string): void => {
       counts.refused++;

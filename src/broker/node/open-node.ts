@@ -39,7 +39,7 @@ import {
   whereHttpIs,
 } from '../effective-config/component-options.ts';
 import { ConfigView } from '../effective-config/config-view.ts';
-import { stallFindings } from '../health/disk-problems.ts';
+import { fullDiskFindings, stallFindings } from '../health/disk-problems.ts';
 import { StatusReports } from '../health/status-reports.ts';
 import { type LockedDirectories, lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskSpace } from '../log/directories/disk-space.ts';
@@ -68,6 +68,7 @@ import type { NodeParts } from './handler-context.ts';
 import { listenersTls } from './listeners.ts';
 import { controllerApis, type NodeApis, newControllerApis } from './node-apis.ts';
 import { openChannel, openMetadata } from './open-metadata.ts';
+import { turnClientsAwayIfSlow } from './slow-start.ts';
 
 export interface NodeOptions {
   readonly config: BrokerConfig;
@@ -186,7 +187,12 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
 
+  let joined: MetadataNode | undefined;
+  const progress = { isAlone: () => isAlone(config, joined), waitsFor: () => startupWait(joined, isLoaded) };
+  if (config.roles.broker) turnClientsAwayIfSlow(ports, { ...server, ...progress }, running);
+
   const metadata = await joinQuorum(services, server, directories, boundListeners, signal);
+  joined = metadata;
   running.add('metadata log', () => metadata.close());
   // Any stalled directory may block the metadata log, because all of them share the thread pool.
   ports.diskStalls.onStall(() => metadata.quorum.stepDown());
@@ -261,7 +267,8 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   running.add('certificate checks', () => certificates.close());
 
   const limits = createLimits();
-  const reports = createStatusReports(config, certificates, limits);
+  const diskSpaces = new Map<string, DiskSpace>();
+  const reports = createStatusReports(config, certificates, limits, diskSpaces);
   reports.provide('stalls', () => stallFindings(config.nodeId, diskStalls));
 
   const nodeConnections = new NodeConnections({
@@ -281,7 +288,6 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   const stopping = new AbortController();
   running.add('refresh of OAuth keys', () => stopping.abort());
 
-  const diskSpaces = new Map<string, DiskSpace>();
   const expiryClock = new ExpiryClock({
     clock,
     fs,
@@ -344,15 +350,21 @@ function createLimits(): Limits {
   return limits;
 }
 
-function createStatusReports(config: BrokerConfig, certificates: CertificateExpiry, limits: Limits): StatusReports {
+function createStatusReports(
+  config: BrokerConfig,
+  certificates: CertificateExpiry,
+  limits: Limits,
+  diskSpaces: ReadonlyMap<string, DiskSpace>,
+): StatusReports {
   const reports = new StatusReports();
   reports.provide('certificates', () => certificates.findings());
   reports.provide('version', () => packageJson.version);
-  reports.provide('limits', () =>
-    limits
+  reports.provide('limits', () => [
+    ...fullDiskFindings(config.nodeId, diskSpaces),
+    ...limits
       .warnings()
-      .map(({ text, advice }) => ({ status: 'warning', text: `node ${config.nodeId} has ${text}`, advice })),
-  );
+      .map(({ text, advice }) => ({ status: 'warning' as const, text: `node ${config.nodeId} has ${text}`, advice })),
+  ]);
   return reports;
 }
 
@@ -564,6 +576,20 @@ async function startAutoVoters(
 function startDiskSpaceChecks({ diskSpaces }: BrokerPorts, running: RunningParts): void {
   for (const diskSpace of diskSpaces.values()) diskSpace.start();
   running.add('disk space checks', () => Promise.all(Array.from(diskSpaces.values(), (diskSpace) => diskSpace.stop())));
+}
+
+/** Whether the cluster has no other node. Until the metadata log is open, only the configuration can tell. */
+function isAlone(config: BrokerConfig, metadata: MetadataNode | undefined): boolean {
+  if (!config.roles.controller) return false;
+  if (metadata === undefined) return config.quorumVoters.length <= 1 && config.quorumBootstrapServers.length <= 1;
+  return metadata.quorum.isOnlyVoter && nodeIdsOf(metadata).every((id) => id === config.nodeId);
+}
+
+/** Describes what a starting broker is waiting for. */
+function startupWait(metadata: MetadataNode | undefined, isLoaded: boolean): string {
+  if (metadata === undefined) return 'its metadata log to open, or for the controllers of the cluster that it joins';
+  if (!metadata.quorum.hasLeaderContact) return 'an active controller; check that the controllers are running';
+  return isLoaded ? 'its logs to load, and for the controller to accept its registration' : 'the latest metadata';
 }
 
 /** The IDs of all voters and registered nodes, including any that are down. */

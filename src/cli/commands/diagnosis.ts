@@ -187,7 +187,7 @@ async function* examineCluster(
     const all = byRootCause([...findings, ...temporary, ...reported]);
     const isComplete = reachable.size === brokers.length && !isAnyUnknown(all, live);
     yield* isComplete ? all : all.filter(({ status }) => status !== 'ok');
-    yield* logDirFindings(logDirSpaces(logDirs));
+    yield* logDirFindings(logDirSpaces(logDirs), reported);
     yield* await tierFindings(cluster, logDirs.keys());
 
     // A Metadata response lists only live brokers, so a broker that is not listed may still belong to the cluster but

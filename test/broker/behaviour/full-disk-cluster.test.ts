@@ -62,6 +62,7 @@ it('a broker whose disk fills up gives up leadership of its replicated partition
     return responses[0]!.partitionResponses[0]!.errorCode;
   };
   await world.until('both are in sync', () => partitionOf('shared')?.isr.length === 2, SOON_MS);
+  await world.until('broker 2 has the log', () => brokers.get(2)!.replicas.find('shared', 0) !== undefined, SOON_MS);
   expect(await world.time.finish(produce(2, 'shared'), SOON_MS)).toBe(0);
 
   const { disk } = world.machines[1]!;

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -213,4 +213,24 @@ describe('when the disk is full', () => {
     expect(topics[0]!.partitions[0]!.errorCode).toBe(0);
     await expect.poll(() => produce(client, 'large', 10)).toBe(0);
   });
+});
+
+it('a disk that reports no size takes records', async () => {
+  const fs = new MemoryFileSystem();
+  vi.spyOn(fs, 'space').mockResolvedValue({ totalBytes: -1, usableBytes: -1 });
+  const { client, broker } = await start(fs);
+  expect(await create(client, 'orders')).toBe(0);
+  expect(await produce(client, 'orders', 100)).toBe(0);
+  expect(broker.problems()).toEqual([]);
+});
+
+it('samsa cluster fails while writes are rejected, even if the disk reports free space', async () => {
+  const fs = new MemoryFileSystem();
+  fs.inject({ operation: 'write', path: /\.samsa-probe$/, code: 'EDQUOT' });
+  const { client, port } = await start(fs);
+  await create(client, 'orders');
+  expect(await produce(client, 'orders', 100)).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+  const { code, stdout } = await cli(port, ['cluster']);
+  expect(stdout).toContain('the disk of /data on broker 1 is nearly full');
+  expect(code).toBe(1);
 });

@@ -10,6 +10,8 @@ export interface Socket extends Duplex {
   readonly remotePort?: number | undefined;
   readonly localAddress?: string | undefined;
   readonly localPort?: number | undefined;
+  /** Closes the connection with a TCP reset. Simulated sockets lack it. */
+  resetAndDestroy?(): unknown;
 }
 
 /** Supplies the buffers that a socket reads into. */
