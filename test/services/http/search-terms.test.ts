@@ -1,4 +1,5 @@
 /** Tests the search query language that is described in docs/guides/developing/http.md. */
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { batchFilterOf, filterOf } from '../../../src/services/http/search/filter.ts';
 import { contentOf } from '../../../src/services/http/search/searched-message.ts';
@@ -89,6 +90,57 @@ test.each<[search: string, json: string, isMatch: boolean]>([
 ])('the search %s for the value %s returns %s', (search, json, isMatch) => {
   expect(filterOf(search)([null, `{"n":${json}}`])).toBe(isMatch);
   expect(filterOf(`key.${search}`)([`{"n":${json}}`, null])).toBe(isMatch);
+});
+
+test.each<[search: string, text: string, isMatch: boolean]>([
+  ['n:paid', 'not_paid', false],
+  ['n:paid', 'paid_late', false],
+  ['n:paid', 'partially-paid', false],
+  ['n:paid', 'invoice.paid', false],
+  ['n:paid', 'It was paid. Thanks', true],
+  ['n:paid', 'not_paid, then (paid) - at last', true],
+  ['n:partially-paid', 'partially-paid', true],
+  ['n:user:7', 'user:7:cart', false],
+  ['n:/orders/7', '/orders/7/items', false],
+  ['n:ann@example.com', 'mary.ann@example.com', false],
+  ['n:ann@example.com', 'ann@example.com.au', false],
+  ['n:ann@example.com', 'Ann <ann@example.com>', true],
+  ['n:@example.com', 'ann@example.com', true],
+  ['ann@example.com', 'mary+ann@example.com', false],
+  ['ann@example.com', 'Write to mailto:ann@example.com.', true],
+  ['example.com', 'ann@example.com.au', true],
+  ['https://example.com', 'https://example.com/a', true],
+])('the search %s for the text %s returns %s', (search, text, isMatch) => {
+  const content = [null, JSON.stringify({ n: text })] as const;
+  expect(filterOf(search)(content)).toBe(isMatch);
+  expect(filterOf(`-${search}`)(content)).toBe(!isMatch);
+});
+
+test.each<[search: string, stored: string, isMatch: boolean]>([
+  [String.raw`"said \"hello\""`, String.raw`{"n":"she said \"hello\""}`, true],
+  [String.raw`value:"said \"hello\""`, String.raw`{"n":"she said \"hello\""}`, true],
+  [String.raw`"C:\temp"`, String.raw`{"n":"C:\\temp\\a"}`, true],
+  [String.raw`C:\temp`, String.raw`{"n":"C:\\temp\\a"}`, true],
+  ['example.com/a', String.raw`{"n":"https:\/\/example.com\/a"}`, true],
+  ['value:second', String.raw`{"n":"first\nsecond"}`, true],
+  ['name', String.raw`{"n":"first\name"}`, false],
+  ['u00e9', String.raw`{"n":"caf\u00e9"}`, false],
+  ['é', String.raw`{"n":"\\u00e9"}`, false],
+  [String.raw`"C:\temp"`, String.raw`[INFO] opened C:\temp`, true],
+  ['café', String.raw`INFO {"n":"caf\u00e9"}`, true],
+])('the search %s for the stored value %s returns %s', (search, stored, isMatch) => {
+  expect(filterOf(search)([null, stored]) && batchFilterOf(search)(Buffer.from(stored))).toBe(isMatch);
+});
+
+test('a phrase is found in a JSON string exactly if the parsed string contains it', () => {
+  const text = fc.string({ unit: fc.constantFrom(...'nu09eé"\\/\n\t'), maxLength: 8 });
+  const phrase = fc.string({ unit: fc.constantFrom(...'nu09eé\\/'), minLength: 1, maxLength: 3 });
+  const property = fc.property(text, phrase, fc.boolean(), (value, wanted, escapesAll) => {
+    const json = JSON.stringify([value]);
+    const stored = escapesAll ? json.replaceAll('é', String.raw`\u00e9`).replaceAll('/', String.raw`\/`) : json;
+    expect(filterOf(JSON.stringify(wanted))([null, stored])).toBe(value.includes(wanted));
+  });
+  fc.assert(property, { numRuns: 1000 });
 });
 
 test('an invalid search query is rejected with an error that explains the problem', () => {

@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { compileRe2, Re2Error } from '../../../common/patterns/re2.ts';
+import { hasShortEscape } from './escapes.ts';
 import { compareNumbers, isJsonNumber } from './numbers.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
 import { type Criterion, parseTerms, type Term } from './terms.ts';
@@ -14,7 +15,12 @@ const MAX_CLUE_LENGTH = 16;
 const CHUNK_BYTES = 32 * 1024;
 /** The dotted capital I and the Kelvin sign become `i` and `k` in lowercase. This finds them as text, bytes or escapes. */
 const ASCII_IN_LOWERCASE = /\u0130|\u212a|\xc4\xb0|\xe2\x84\xaa|\\u0130|\\u212a/;
-const WORD_CHARACTER = /[\p{L}\p{N}]/u;
+const WORD_CHARACTER = /[\p{L}\p{M}\p{N}]/u;
+/** Between two word characters, these join the parts of a name or an address: `partially-paid`, `ann@example.com`. */
+const NAME_JOINERS = '-.@+';
+/** In a field, paths and composite IDs are not split either: `orders/7`, `user:7`. */
+const FIELD_JOINERS = `${NAME_JOINERS}/:`;
+const EMAIL_ADDRESS = /^[^\s@]+@[^\s@.]+\.[^\s@]+$/;
 
 type Test = (message: SearchedMessage) => boolean;
 
@@ -107,13 +113,23 @@ function testOf({ field, wanted, written }: Term): Test {
   }
   if (field === undefined) {
     const text = (wanted.kind === 'text' ? wanted.text : written).toLowerCase();
-    return (message) => message.lowerTexts.some((each) => each.includes(text));
+    return EMAIL_ADDRESS.test(text) ? wordsTest(text) : textTest(text);
   }
   const isInField = fieldTest(field, scalarTest(wanted));
   // Also match the whole term as plain text, because terms such as `urn:order:7` and `https://…` only look like field
   // filters, and messages are not always JSON.
-  const literal = written.toLowerCase();
-  return (message) => isInField(message) || message.lowerTexts.some((each) => hasWords(each, literal));
+  const isInText = wordsTest(written.toLowerCase());
+  return (message) => isInField(message) || isInText(message);
+}
+
+function textTest(text: string): Test {
+  const isInDecoded: Test = (message) => message.lowerTexts.some((each) => each.includes(text));
+  return hasShortEscape(text) ? isInDecoded : (message) => message.containsAsStored(text) ?? isInDecoded(message);
+}
+
+function wordsTest(words: string): Test {
+  const contains = textTest(words);
+  return (message) => contains(message) && message.lowerTexts.some((text) => hasWords(text, words, NAME_JOINERS));
 }
 
 function fieldTest(field: string, { isWanted, needsDigits }: ScalarTest): Test {
@@ -161,7 +177,7 @@ function scalarTest(wanted: Exclude<Criterion, { kind: 'pattern' }>): ScalarTest
     if (typeof found === 'number' || (typeof found === 'string' && isJsonNumber(found))) {
       return wantsNumber && Number(found) === number && compareNumbers(found, text) === 0;
     }
-    return hasWords(String(found).toLowerCase(), text);
+    return hasWords(String(found).toLowerCase(), text, FIELD_JOINERS);
   };
   return { isWanted, needsDigits };
 }
@@ -170,12 +186,14 @@ function isNumeric(text: string): boolean {
   return text.trim() !== '' && Number.isFinite(Number(text));
 }
 
-/** Whether the text contains `words` at word boundaries: `paid` does not match `unpaid`. */
-function hasWords(text: string, words: string): boolean {
+/** Whether the text contains `words` at word boundaries: `paid` matches `it was paid.`, but not `unpaid` or `not_paid`. */
+function hasWords(text: string, words: string, joiners: string): boolean {
   if (words === '') return text === '';
-  const isInWord = (at: number): boolean => isOfWord(text, at - 1) && isOfWord(text, at);
+  const continues = (edge: number, step: 1 | -1): boolean =>
+    isOfWord(text, edge) &&
+    (isOfWord(text, edge + step) || (isOfWord(text, edge + 2 * step) && joiners.includes(text.charAt(edge + step))));
   for (let at = text.indexOf(words); at >= 0; at = text.indexOf(words, at + words.length)) {
-    if (!isInWord(at) && !isInWord(at + words.length)) return true;
+    if (!continues(at, -1) && !continues(at + words.length - 1, 1)) return true;
   }
   return false;
 }
@@ -187,5 +205,5 @@ function hasWords(text: string, words: string): boolean {
 function isOfWord(text: string, at: number): boolean {
   const character = text.charAt(at);
   if (character > '~') return WORD_CHARACTER.test(character);
-  return (character >= 'a' && character <= 'z') || (character >= '0' && character <= '9');
+  return (character >= 'a' && character <= 'z') || (character >= '0' && character <= '9') || character === '_';
 }

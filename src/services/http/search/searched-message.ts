@@ -1,5 +1,6 @@
 import { countValues, MAX_RECORD_VALUES, parseUntrustedJson } from '../../../common/json/untrusted-json.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
+import { decodedText, isJsonWithStrings, unescaped } from './escapes.ts';
 import { quoteLongNumbers } from './numbers.ts';
 
 /**
@@ -23,7 +24,6 @@ export type Scalar = string | number | boolean | null;
 const MAX_JSON_LENGTH = 2 * 1024 * 1024;
 /** The index of the first header name in `Content`. */
 const FIRST_HEADER = 4;
-const ESCAPE = /\\u([0-9a-fA-F]{4})/g;
 
 export function contentOf({ key, value, keyAsDeclared, valueAsDeclared, headers }: SearchedParts): Content {
   const content: [...Content] = [
@@ -41,6 +41,7 @@ export class SearchedMessage {
   readonly #content: Content;
   #texts: string[] | undefined;
   #lowerTexts: string[] | undefined;
+  #lowerStoredTexts: string[] | undefined;
   #json: unknown;
   #isParsed = false;
   #isTooLarge = false;
@@ -67,17 +68,43 @@ export class SearchedMessage {
     return this.#exact;
   }
 
-  /** The strings to search: the message's value, its key, and the names and values of its headers. */
+  /** The strings to search: the message's value, its key, and the names and values of its headers, without escapes. */
   get texts(): readonly string[] {
     if (this.#texts !== undefined) return this.#texts;
     this.#texts = [];
-    for (const [at, text] of this.#content.entries()) {
-      // A null header value counts as empty text, but a null key or value has none.
-      if (typeof text === 'string' || at >= FIRST_HEADER) this.#texts.push(text ?? '');
+    for (const stored of this.#storedTexts()) {
+      const decoded = unescaped(stored);
+      this.#texts.push(decoded);
+      // Outside JSON, a backslash may be part of a Windows path, or of JSON that is embedded in a log line.
+      if (decoded !== stored && !isJsonWithStrings(stored)) this.#texts.push(stored);
     }
-    // Also search the unescaped text, because many JSON serializers escape all non-ASCII characters.
-    for (const text of this.#texts.filter(hasEscapes)) this.#texts.push(text.replace(ESCAPE, letterOf));
     return this.#texts;
+  }
+
+  /**
+   * Whether the stored strings contain the text, which is faster to find out than to decode them. Undefined if that
+   * could depend on their escapes.
+   * @param text in lowercase, and without characters that JSON has a short escape for
+   */
+  containsAsStored(text: string): boolean | undefined {
+    this.#lowerStoredTexts ??= this.#storedTexts().map((stored) => stored.toLowerCase());
+    for (const stored of this.#lowerStoredTexts) {
+      const at = stored.indexOf(text);
+      // A match can start in the middle of an escape, which has at most five characters after its backslash.
+      if (at >= 0) return stored.slice(Math.max(0, at - 5), at).includes('\\') ? undefined : true;
+      if (stored.includes('\\u')) return undefined;
+    }
+    return false;
+  }
+
+  #storedTexts(): string[] {
+    const texts: string[] = [];
+    for (let at = 0; at < this.#content.length; at++) {
+      const text = this.#content[at];
+      // A null header value counts as empty text, but a null key or value has none.
+      if (typeof text === 'string' || at >= FIRST_HEADER) texts.push(text ?? '');
+    }
+    return texts;
   }
 
   get lowerTexts(): readonly string[] {
@@ -96,12 +123,12 @@ export class SearchedMessage {
       this.#isParsed = true;
     }
     yield* scalarsAt(this.#json, path);
-    if (path === 'key') yield key;
-    else if (path === 'value') yield value;
+    if (path === 'key') yield decodedText(key);
+    else if (path === 'value') yield decodedText(value);
     else if (path.startsWith('key.')) yield* scalarsAt(this.#parse(key, keyAsDeclared), path.slice('key.'.length));
     else if (path.startsWith('value.')) yield* scalarsAt(this.#json, path.slice('value.'.length));
     for (let at = 0; at < headers.length; at += 2) {
-      if (path === headers[at] || path === `header.${headers[at]}`) yield headers[at + 1] ?? null;
+      if (path === headers[at] || path === `header.${headers[at]}`) yield decodedText(headers[at + 1] ?? null);
     }
   }
 
@@ -121,14 +148,6 @@ export class SearchedMessage {
       return undefined;
     }
   }
-}
-
-function hasEscapes(text: string): boolean {
-  return text.length <= MAX_JSON_LENGTH && text.includes('\\u');
-}
-
-function letterOf(_escape: string, code: string): string {
-  return String.fromCharCode(Number.parseInt(code, 16));
 }
 
 function isJsonContainer(text: string | null): text is string {
