@@ -57,6 +57,7 @@ export const ROUTES = {
     'GET /topics': 'Metadata',
     'GET /groups': 'ListGroups',
     'GET /findings': '',
+    'GET /whoami': '',
     'GET /openapi.json': '',
     'GET /docs': '',
     'GET /topics (REST Proxy v2)': 'Metadata',

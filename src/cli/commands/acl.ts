@@ -10,6 +10,7 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../protocol/acls.ts';
+import { aclMistake } from '../../admin/acl-mistakes.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
 import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
@@ -72,6 +73,9 @@ export async function addAcls({ cluster, output }: Session, flags: AclFlags): Pr
     operation: codeOf(AclOperation, operation, 'operation'),
     permissionType,
   }));
+  const mistake = aclMistake({ ...creations[0]!, patternType: creations[0]!.resourcePatternType });
+  if (mistake !== undefined) throw new UsageError(`no ACL was added: ${mistake}`);
+
   await createAcls(cluster, creations);
   output.json({ added: creations.length });
   output.line(`${creations.length} added`);

@@ -44,8 +44,16 @@ export async function addUser(session: Session, name: string, flags: AddUserFlag
 export async function removeUser(session: Session, name: string, flags: { mechanism?: string }): Promise<void> {
   const existing = flags.mechanism === undefined ? await mechanismsOfUser(session, name) : [];
   const mechanisms = existing.length > 0 ? existing : [mechanismOf(flags.mechanism ?? DEFAULT_MECHANISM)];
-  for (const mechanism of mechanisms) await removePassword(session.cluster, name, mechanism);
   const names = mechanisms.map((each) => each.name);
+  const { sasl } = session.cluster.config;
+  const isOwn = sasl !== undefined && 'username' in sasl && sasl.username === name;
+  if (isOwn && names.some((each) => each === sasl.mechanism)) {
+    throw new UsageError(
+      `this command authenticates as ${name}, so you would lock yourself out; run it as another administrator`,
+    );
+  }
+
+  for (const mechanism of mechanisms) await removePassword(session.cluster, name, mechanism);
   session.output.json({ user: name, mechanism: names.join(','), removed: true });
   session.output.line(`${name} can no longer authenticate with ${names.join(' or ')}`);
 }

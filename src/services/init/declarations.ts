@@ -14,6 +14,7 @@ import {
 } from '../../../protocol/acls.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { type ScramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
+import { aclMistake } from '../../admin/acl-mistakes.ts';
 import type { createAcls } from '../../admin/acls.ts';
 import type { Message } from '../../client/messages.ts';
 import type { NewTopic } from '../../client/resources/topics.ts';
@@ -238,6 +239,9 @@ function declaredAcl(acl: InitAcl, place: InitDeclaration['place']): Declaration
     operation: codeOf(AclOperation, operation),
     permissionType: AclPermission[permission],
   }));
+  const rule = { principal, host, resourceName, resourceType: codeOf(ResourceType, resourceType) };
+  const mistake = aclMistake({ ...rule, patternType: PatternType[patternType] });
+  if (mistake !== undefined) throw new InitError(`${place()}: ${mistake}`);
   return { place, creations };
 }
 

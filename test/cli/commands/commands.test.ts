@@ -331,6 +331,9 @@ describe('samsa acl, user and cluster', () => {
       '0 removed\n',
     );
     expect((await cli(port, ['acl', 'remove', ...rules, '--deny'])).stdout).toBe('1 removed\n');
+    expect((await cli(port, ['acl', 'add', ...rules, '-o', 'read', '--host', 'localhost'])).stderr).toContain(
+      'IP address',
+    );
     expect((await cli(port, ['acl', 'remove'])).stderr).toContain('confirm with --yes');
     expect((await cli(port, ['acl', 'remove', '--yes'])).stdout).toBe('1 removed\n');
     expect((await cli(port, ['acl', 'add', '--topic', 't', '--principal', 'a', '-o', 'fly'])).stderr).toContain(

@@ -13,3 +13,17 @@ test('if --mechanism is omitted, no old password remains valid after samsa user 
   await user('remove', 'ada');
   expect(await user('list')).toEqual([]);
 });
+
+test('samsa user remove refuses to remove the credential that it authenticates with', async () => {
+  const configs = { 'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT' };
+  await using broker = await startBroker({
+    configs: { ...configs, 'sasl.enabled.mechanisms': 'SCRAM-SHA-512' },
+    init: { users: [{ name: 'ada', password: 'secret' }] },
+  });
+  const properties = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=SCRAM-SHA-512', 'sasl.username=ada'];
+  const login = [...properties, 'sasl.password=secret'].flatMap((property) => ['-X', property]);
+
+  expect((await cli(broker.port, ['user', 'remove', 'ada', ...login])).stderr).toContain('lock yourself out');
+  const other = ['user', 'remove', 'ada', '--mechanism', 'SCRAM-SHA-256'];
+  expect(await cli(broker.port, [...other, ...login])).toMatchObject({ code: 0 });
+});

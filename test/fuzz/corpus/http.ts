@@ -40,6 +40,7 @@ const own: Call[] = [
   ['DELETE /acls?principal=User:NAME&permission=allow&operation=read&resource=topic&name=NAME'],
   ['PUT /users/NAME', { password: 'secret' }],
   ['DELETE /users/NAME'],
+  ['GET /whoami'],
   ['DELETE /topics/NAME/messages?partition=0&before=1'],
   ['DELETE /groups/NAME'],
 ];

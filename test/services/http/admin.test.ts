@@ -187,6 +187,30 @@ describe('with authentication and ACLs', () => {
     expect(await read()).toBe(401);
   });
 
+  test('a new user does not replace a password, and nobody can delete themselves', async () => {
+    const http = await startSasl();
+    const admin = as(BOB, http);
+    const carol = as(basic('carol', 'secret'), http);
+    expect((await admin('PUT', '/users/carol', { password: 'secret', isNew: true })).status).toBe(204);
+    expect((await admin('PUT', '/users/carol', { password: 'other', isNew: true })).status).toBe(409);
+
+    expect((await carol('DELETE', '/users/carol')).body.detail).toContain('lock yourself out');
+    expect((await carol('GET', '/whoami')).body).toEqual({ principal: 'User:carol' });
+  });
+
+  test('an ACL that would never match is refused, and one that a Kafka client has added is reported', async () => {
+    const http = await startSasl(WITH_ACLS);
+    const admin = as(BOB, http);
+    const acl = { principal: 'User:carol', permission: 'deny', operation: 'read', resource: 'topic', name: 't' };
+    expect((await admin('POST', '/acls', { acls: [acl, { ...acl, host: 'localhost' }] })).status).toBe(400);
+
+    await allowAlice(http, [[ResourceType.TOPIC, 'pay.*', AclOperation.READ]]);
+    expect((await admin('GET', '/acls')).body).toMatchObject({
+      acls: [{ name: 'pay.*' }],
+      warnings: [expect.stringContaining('"pay.*"')],
+    });
+  });
+
   test('a user with the DESCRIBE permission on the cluster can preview operations but not start them', async () => {
     const http = await startSasl(WITH_ACLS);
     await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);

@@ -11,6 +11,11 @@ export const userList = objectOf({
 
 export const newPassword = requestBody(['password'], [{ password: 'a long secret' }], {
   password: { type: 'string', minLength: 1, maxLength: 4096 },
+  isNew: { type: 'boolean', description: 'Fail with status 409 instead of changing the password of an existing user' },
+});
+
+export const identity = objectOf({
+  principal: { type: 'string', description: '`User:ANONYMOUS` if the listener requires no authentication' },
 });
 
 const ACL_RESOURCES = ['topic', 'group', 'cluster', 'transactional_id', 'delegation_token', 'user'] as const;
@@ -46,8 +51,13 @@ export const acl = closedObject(['principal', 'operation', 'resource', 'name'], 
   host: { ...name, default: '*', description: 'The address of the client' },
 });
 
-export const aclList = objectOf({
+export const aclList = closedObject(['acls', 'isEnforced'], {
   acls: { type: 'array', items: acl },
+  warnings: {
+    type: 'array',
+    items: { type: 'string' },
+    description: 'Why some of the ACLs would never match. Omitted if there are none',
+  },
   isEnforced: {
     type: 'boolean',
     description: 'False if `authorizer.class.name` is not set, in which case there are no ACLs',

@@ -5,6 +5,7 @@
 import type { FastifyInstance } from 'fastify';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { aclMistake } from '../../../../admin/acl-mistakes.ts';
 import { createAcls, deleteAcls, describeAcls, filterFor } from '../../../../admin/acls.ts';
 import type { HttpContext } from '../../context.ts';
 import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';
@@ -25,7 +26,9 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
       try {
         const acls = (await describeAcls(context.clientOf(request).cluster)).flatMap(named);
         const keyOf = (acl: NamedAcl): string => [acl.principal, acl.resource, acl.name, acl.operation].join('\0');
-        return { acls: acls.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)), isEnforced: true };
+        acls.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+        const warnings = [...new Set(acls.flatMap((acl) => aclMistake(coded(acl)) ?? []))];
+        return { acls, isEnforced: true, ...(warnings.length > 0 && { warnings }) };
       } catch (failure) {
         if (!(failure instanceof KafkaError && failure.error === 'SECURITY_DISABLED')) throw failure;
         return { acls: [], isEnforced: false };
@@ -38,13 +41,16 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
     documented({
       operationId: 'createAcls',
       summary: 'Add ACLs',
+      description: 'Refuses ACLs that would never match, such as one with a host name, or a `*` in a prefix.',
       body: newAcls,
       response: { 204: { description: 'The ACLs were created or already existed', type: 'null' } },
     }),
     async (request, reply) => {
-      const creations = request.body.acls
-        .map(coded)
-        .map(({ patternType: resourcePatternType, ...acl }) => ({ ...acl, resourcePatternType }));
+      const acls = request.body.acls.map(coded);
+      const mistake = acls.map(aclMistake).find(Boolean);
+      if (mistake !== undefined) throw new KafkaError('INVALID_REQUEST', `no ACL was added: ${mistake}`);
+
+      const creations = acls.map(({ patternType: resourcePatternType, ...acl }) => ({ ...acl, resourcePatternType }));
       await createAcls(context.clientOf(request).cluster, creations);
       reply.status(204);
     },

@@ -4,14 +4,35 @@ import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';
 import { alterQuotas, describeQuotas } from '../../../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../../../admin/users.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
+import { principalName } from '../../../../common/security/principal.ts';
 import type { HttpContext } from '../../context.ts';
-import { DEFAULT_OWNER, newPassword, quotaChanges, quotaList, userList, userParams } from '../../open-api/access.ts';
+import {
+  DEFAULT_OWNER,
+  identity,
+  newPassword,
+  quotaChanges,
+  quotaList,
+  userList,
+  userParams,
+} from '../../open-api/access.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 
 type UserRoute = { Params: FromSchema<typeof userParams> };
 
 export function userRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get(
+    '/whoami',
+    documented({
+      operationId: 'whoAmI',
+      summary: 'The principal of this request',
+      response: { 200: { description: 'The principal, as ACLs name it', ...identity } },
+    }),
+    async (request): Promise<FromSchema<typeof identity>> => ({
+      principal: principalName(context.loginOf(request).principal),
+    }),
+  );
+
   app.get(
     '/users',
     documented({
@@ -40,6 +61,9 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
       // Use `outliving`, because a user who changes their own password may be disconnected before the work has
       // finished.
       await context.outliving(request, async ({ cluster }) => {
+        if (request.body.isNew === true && (await describeUsers(cluster)).some((each) => each.name === name)) {
+          throw new KafkaError('DUPLICATE_RESOURCE', `${name} already exists`);
+        }
         // Send a separate request for each mechanism, because Kafka allows only one change per user in a request.
         for (const mechanism of scramMechanisms) await setPassword(cluster, name, request.body.password, mechanism);
       });
@@ -52,6 +76,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     documented({
       operationId: 'deleteUser',
       summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
+      description: 'Users cannot delete themselves, so that the last administrator remains.',
       params: userParams,
       response: { 204: { description: 'The credentials were deleted', type: 'null' } },
     }),
@@ -60,6 +85,10 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
       await context.outliving(request, async ({ cluster }) => {
         const user = (await describeUsers(cluster)).find((each) => each.name === name);
         if (user === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `there is no user ${name}`);
+        if (context.loginOf(request).principal.name === name) {
+          const message = `you are signed in as ${name}, and would lock yourself out. Sign in as another administrator to delete this user`;
+          throw new KafkaError('INVALID_REQUEST', message);
+        }
         const used = scramMechanisms.filter((each) =>
           user.credentials.some(({ mechanism }) => mechanism === each.name),
         );
