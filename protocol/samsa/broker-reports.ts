@@ -34,9 +34,11 @@ export interface BrokerReports {
   readonly tier: TierReport | null;
   /** The mirrors for which this broker copies data or syncs metadata. */
   readonly mirrors: readonly MirrorReport[];
-  /** Only brokers that serve HTTP provide `history` and `throttled`. */
+  /** Only brokers that serve HTTP provide `history`, `throttled` and `operations`. */
   readonly history: ActivityHistory;
   readonly throttled: readonly ThrottledClient[];
+  /** A finding about a long operation that was interrupted when the broker stopped. */
+  readonly operations: readonly Finding[];
   /** The version of Samsa. */
   readonly version: string;
 }

@@ -107,6 +107,7 @@ export const DESCRIBE_BROKER_STATUS = samsaApi({
     history: struct('0+', history, NULLABLE),
     throttled: array('0+', throttledClient, NULLABLE),
     deadLetters: array('0+', finding, { ...NULLABLE, tagged: '0+', tag: 0 }),
+    operations: array('0+', finding, { ...NULLABLE, tagged: '0+', tag: 1 }),
   },
 });
 
@@ -149,6 +150,7 @@ export function statusFromWire(response: Decoded<Response>): BrokerStatus {
       fetchMs: history.fetchMs.map(nanToNull),
     },
     throttled,
+    operations: response.operations?.map(findingFromWire) ?? null,
   };
 }
 

@@ -15,6 +15,7 @@ const REPORTS = [
   'certificates',
   'limits',
   'configs',
+  'operations',
 ] as const;
 /** Other health checks read these and skip a broker that fails, so they are requested here to notice that failure. */
 const OTHER_REPORTS = ['autoBalance', 'tier', 'mirrors'] as const;

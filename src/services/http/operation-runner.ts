@@ -4,14 +4,17 @@
  */
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { RunEvent, RunOptions } from '../../admin/balance.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Login } from '../../common/security/sasl-mechanism.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { operation } from './open-api/operations.ts';
 import { problemOf } from './problem.ts';
+import { interruptionFinding, storeUnfinished, unfinishedIn } from './unfinished-operation.ts';
 
 export type Operation = FromSchema<typeof operation>;
 export type Work = (cluster: Cluster, options: Omit<RunOptions, 'bytesPerSecond'>) => Promise<unknown>;
@@ -27,18 +30,38 @@ interface Context {
 
 const LOGIN_CHECK_MS = 1_000;
 const MAX_STEPS = 20;
+const NO_PROGRESS = { moves: 0, done: 0, bytes: 0, copiedBytes: 0, steps: [] };
 
 /**
  * Runs one operation at a time. Concurrent operations would make conflicting plans and overwrite each other's
  * throttles.
  */
 export class OperationRunner {
+  readonly #nodeId: number;
+  readonly #settings: () => Settings;
   #last: Operation | null = null;
   #running: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
 
-  /** The current or most recent operation; null if none has run since the broker started. */
+  constructor(nodeId: number, settings: () => Settings) {
+    this.#nodeId = nodeId;
+    this.#settings = settings;
+  }
+
+  /** The current or most recent operation. If none has run since the broker started, the one that was interrupted. */
   get last(): Operation | null {
-    return this.#last;
+    if (this.#last !== null) return this.#last;
+    const unfinished = unfinishedIn(this.#settings());
+    return unfinished && { ...unfinished, ...NO_PROGRESS, state: 'interrupted', error: 'the broker stopped' };
+  }
+
+  findings(): Finding[] {
+    const { last } = this;
+    return last?.state === 'interrupted' ? [interruptionFinding(this.#nodeId, last)] : [];
+  }
+
+  /** Forgets the interrupted operation, if there is one. */
+  async dismiss(cluster: Cluster): Promise<void> {
+    if (this.last?.state === 'interrupted') await storeUnfinished(cluster, this.#nodeId, null);
   }
 
   /**
@@ -53,8 +76,8 @@ export class OperationRunner {
       throw new KafkaError('REASSIGNMENT_IN_PROGRESS', message);
     }
 
-    const progress = { moves: 0, done: 0, bytes: 0, copiedBytes: 0 };
-    this.#last = { title, state: 'running', startedMs: clock.now(), ...progress, steps: [], error: null };
+    const unfinished = { title, startedMs: clock.now(), request: repeatable(request) };
+    this.#last = { ...unfinished, ...NO_PROGRESS, state: 'running', error: null, request: null };
 
     const stop = new AbortController();
     const onStopping = (): void => void this.stop('the broker is stopping');
@@ -77,9 +100,21 @@ export class OperationRunner {
 
     logger.info({ requestId: request.id }, `${title}: started`);
     const ended = context
-      .outliving(request, ({ cluster }) =>
-        work(cluster, { signal: stop.signal, onEvent: (event) => this.#note(event) }),
-      )
+      .outliving(request, async ({ cluster }) => {
+        const store = (record: typeof unfinished | null): Promise<void> =>
+          storeUnfinished(cluster, this.#nodeId, record).catch((err: unknown) =>
+            logger.warn({ requestId: request.id, err }, `${title}: cannot record whether it has finished`),
+          );
+
+        await store(unfinished);
+        try {
+          await work(cluster, { signal: stop.signal, onEvent: (event) => this.#note(event) });
+        } catch (failure) {
+          if (!stopping.aborted) await store(null);
+          throw failure;
+        }
+        await store(null);
+      })
       .then(
         () => end('done', null),
         (failure) => end(failure === stop.signal.reason ? 'stopped' : 'failed', problemOf(failure).detail),
@@ -112,4 +147,9 @@ export class OperationRunner {
   #update(changes: Partial<Operation>): void {
     this.#last = { ...this.#last!, ...changes };
   }
+}
+
+function repeatable({ method, routeOptions, params, body }: FastifyRequest): Operation['request'] {
+  const path = (routeOptions.url ?? '').replace(':id', () => String(Object(params).id));
+  return { method, path, body: Object(body) };
 }

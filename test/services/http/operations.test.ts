@@ -3,8 +3,10 @@
  * `test/cli/commands/admin.test.ts`.
  */
 import { expect, onTestFinished, test } from 'vitest';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startCluster } from '../../../src/embedded/start-cluster.ts';
+import { cli } from '../../cli/commands/support.ts';
 
 const NO_THROTTLES = { brokers: [], topics: [] };
 
@@ -117,4 +119,54 @@ test('no reassignments or throttles are left behind when an operation is stopped
   await shows('/cluster', { nodes: [1, 2, 1, 0].map((replicas) => ({ replicas })) });
   expect(await call('POST', '/cluster/nodes/4/removal', {})).toMatchObject({ status: 202 });
   await shows('/cluster', { nodes: [{ id: 1 }, { id: 2 }, { id: 3 }] });
+});
+
+test('an operation that a restart interrupts is reported until it is finished or dismissed', async () => {
+  const { cluster, through, call, shows, ends } = await started(2);
+  const [{ leader }] = (await call('GET', '/topics/orders')).partitions;
+  const target = 3 - leader;
+  for (let at = 0; at < 20; at++) await cluster.produce('orders', { value: systemRandom.bytes(2000) });
+  const findings = async (): Promise<Finding[]> => (await through(2)('GET', '/cluster')).findings ?? [];
+  const interruptions = async () => (await findings()).filter(({ text }) => text.includes('interrupted'));
+
+  const interrupt = async (to: number): Promise<void> => {
+    const body = { partitions: [{ topic: 'orders', partition: 0, replicas: [to] }], throttle: '1' };
+    await expect.poll(() => call('POST', '/cluster/moves', body)).toMatchObject({ status: 202 });
+    await shows('/cluster/moves', { moves: [{ to: [to] }] });
+    expect(await interruptions()).toEqual([]);
+
+    await cluster.restart(1);
+    const request = { method: 'POST', path: '/cluster/moves', body };
+    await shows('/cluster/operation', {
+      operation: { title: 'Partition reassignment', state: 'interrupted', request },
+    });
+    await expect.poll(interruptions).toMatchObject([{ status: 'warning' }]);
+  };
+
+  await interrupt(target);
+  const { method, path, body } = (await call('GET', '/cluster/operation')).operation.request;
+  await expect.poll(() => call(method, path, { ...body, preview: true })).toMatchObject({ moves: [{ to: [target] }] });
+  await call(method, path, { ...body, throttle: '1GB' });
+  await ends('done');
+  await shows('/topics/orders', { partitions: [{ replicas: [target] }] });
+  await cluster.restart(1);
+  expect(await call('GET', '/cluster/operation')).toEqual({ status: 200, operation: null });
+
+  await interrupt(leader);
+  const [command] = (await interruptions())[0]!.commands!;
+  expect(command!.command).toContain('config unset broker 1 samsa.unfinished.operation');
+  await call('DELETE', '/cluster/operation');
+  await shows('/cluster/operation', { operation: null });
+  expect(await interruptions()).toEqual([]);
+});
+
+test('a stored operation can name only the routes of operations, and the command in its finding removes it', async () => {
+  const { cluster, shows } = await started(1);
+  const samsa = (...args: string[]) => cli(Number(cluster.brokers[0]!.address.split(':')[1]), ['config', ...args]);
+  const stored = { title: 'Balance', startedMs: 1, request: { method: 'POST', path: '/acls', body: {} } };
+
+  await samsa('set', 'broker', '1', `samsa.unfinished.operation=${JSON.stringify(stored)}`);
+  await shows('/cluster/operation', { operation: { state: 'interrupted', request: null } });
+  await samsa('unset', 'broker', '1', 'samsa.unfinished.operation');
+  await shows('/cluster/operation', { operation: null });
 });

@@ -201,6 +201,14 @@ export const samsaKeys = {
     valid: '[0,...]',
     description: 'How long a voter can be unreachable before it is replaced automatically.',
   },
+  'samsa.unfinished.operation': {
+    type: 'STRING',
+    default: null,
+    importance: 'LOW',
+    update: 'per-broker',
+    description:
+      'The long operation that was started over HTTP and has not ended. The broker updates this value itself.',
+  },
   'samsa.backup.last.timestamp': {
     type: 'LONG',
     default: '-1',

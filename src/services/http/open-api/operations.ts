@@ -139,7 +139,7 @@ export const plan = {
 
 export const operation = objectOf({
   title: text,
-  state: { type: 'string', enum: ['running', 'stopping', 'done', 'stopped', 'failed'] },
+  state: { type: 'string', enum: ['running', 'stopping', 'done', 'stopped', 'failed', 'interrupted'] },
   startedMs: count,
   moves: { ...count, description: 'The number of reassignments in the current plan' },
   done: { ...count, description: 'The number of completed reassignments in the current plan' },
@@ -147,6 +147,12 @@ export const operation = objectOf({
   copiedBytes: count,
   steps: { type: 'array', items: text, description: 'The most recent steps, completed or pending' },
   error: { ...textOrNull, description: 'Why the operation failed or was stopped' },
+  request: {
+    ...objectOf({ method: text, path: text, body: { type: 'object' } }),
+    type: ['object', 'null'],
+    description:
+      'The request that finishes an operation that a restart has `interrupted`. With `preview`, it returns what remains. Null in other states, or if it was too large to keep',
+  },
 });
 
 export const lastOperation = objectOf({ operation: { anyOf: [operation, { type: 'null' }] } });

@@ -157,6 +157,7 @@ export class HttpServer {
 
     const listeners: HttpEndpoint[] = [];
     const brokerOptions = isBroker(broker) ? startBrokerReports(broker, clock, listeners) : undefined;
+    if (isBroker(broker)) broker.report('operations', () => context.operations.findings());
     const history = brokerOptions?.history;
     const unfollow = [reconfigureConnectionLimits(broker, slots)];
 
@@ -309,7 +310,7 @@ function createContext(parts: ContextParts): HttpContext {
     onStop: (finish) => stopping.signal.addEventListener('abort', () => void unfinished.add(finish())),
     nextRotation: () => rotation++,
     idempotence,
-    operations: new OperationRunner(),
+    operations: new OperationRunner(config.nodeId, () => broker.settings()),
   };
 }
 

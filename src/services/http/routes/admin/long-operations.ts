@@ -215,7 +215,10 @@ function changeTopicsRoute(app: FastifyInstance, context: HttpContext): void {
 function currentOperationRoutes(app: FastifyInstance, context: HttpContext): void {
   const access = adminAccess(context);
   const operationResponses = {
-    200: { description: 'Null if no operation has run on this broker', ...lastOperation },
+    200: {
+      description: 'Null if no operation has run since this broker started, and none was interrupted',
+      ...lastOperation,
+    },
   };
 
   app.get(
@@ -235,13 +238,14 @@ function currentOperationRoutes(app: FastifyInstance, context: HttpContext): voi
     '/cluster/operation',
     documented({
       operationId: 'stopOperation',
-      summary: 'Stop the operation running on this broker',
+      summary: 'Stop the operation running on this broker, or dismiss an interrupted one',
       description:
         'The state is `stopping` until its reassignments are cancelled and its throttles removed. Completed reassignments are kept.',
       response: operationResponses,
     }),
     async (request): Promise<FromSchema<typeof lastOperation>> => {
-      await access(request, false);
+      const { cluster } = await access(request, false);
+      await context.operations.dismiss(cluster);
       void context.operations.stop('stopped by a user');
       return { operation: context.operations.last };
     },
