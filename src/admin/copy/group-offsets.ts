@@ -8,7 +8,7 @@ import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { commitOffsets, committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { listGroups } from '../../client/groups/groups.ts';
-import { deliveriesOf } from '../../client/share/queue-state.ts';
+import { deliveriesOf } from '../../client/share/deliveries.ts';
 import { alterShareOffsets, type RecordStates, shareOffsets } from '../../client/share/share-offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 

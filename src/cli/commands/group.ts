@@ -100,13 +100,15 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
  * waiting.
  */
 function printQueue(output: Output, queue: QueueState): void {
-  const { partitions, deliveredOften, deadLetterTopic, deadLetters, deadLetterProblem } = queue;
+  const { partitions, deliveredOften, delayed, retrying, deadLetterTopic, deadLetters, deadLetterProblem } = queue;
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);
   for (const { topic, partition, offset, deliveryCount } of deliveredOften.slice(0, MAX_FAILING)) {
     const where = partitionName({ topic, partition });
     output.line(`offset ${offset} of ${where} is still unacknowledged after ${count(deliveryCount, 'attempt')}`);
   }
+  if (delayed) output.line(`${count(delayed, 'message')} not due yet`);
+  if (retrying) output.line(`${count(retrying, 'message')} being retried`);
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
   if (deadLetterProblem !== null) output.line(`dead letters cannot be written: ${deadLetterProblem}`);
 }

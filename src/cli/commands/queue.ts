@@ -3,7 +3,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { listGroupsForDisplay } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
-import { jobCounts, topicsOfQueue } from '../../client/share/job-counts.ts';
+import { countAllJobs, topicsOfQueue } from '../../client/share/job-counts.ts';
 import { abridged, count } from '../../common/text/wording.ts';
 import { fromBytes } from '../../services/http/json/json-values.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -21,15 +21,15 @@ export async function listQueues({ cluster, output, stderr }: Session): Promise<
   for (const { groupId: queue, type } of await listGroupsForDisplay(cluster)) {
     if (type !== 'share') continue;
     try {
-      rows.push({ queue, ...(await jobCounts(cluster, queue, await topicsOfQueue(cluster, queue))) });
+      rows.push({ queue, ...(await countAllJobs(cluster, queue, await topicsOfQueue(cluster, queue))) });
     } catch (failure) {
       if (!(failure instanceof KafkaError)) throw failure;
       stderr.write(`samsa: cannot count the messages of queue ${queue}: ${failure.message}\n`);
-      rows.push({ queue, waiting: null, active: null, delayed: null, dead: null });
+      rows.push({ queue, waiting: null, active: null, delayed: null, dead: null, retrying: null });
       exitCode = ExitCode.FAILED;
     }
   }
-  output.table(rows.sort(byText('queue')), ['queue', 'waiting', 'active', 'delayed', 'dead']);
+  output.table(rows.sort(byText('queue')), ['queue', 'waiting', 'active', 'delayed', 'dead', 'retrying']);
   return exitCode;
 }
 

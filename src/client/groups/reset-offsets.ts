@@ -5,6 +5,7 @@ import { byTopic, partitionName, type TopicPartition } from '../../../protocol/t
 import type { Cluster } from '../cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../consume/offset-spec.ts';
 import { errorOf, throwIfFailed } from '../errors.ts';
+import { retryTopicOf } from '../share/retry-topic.ts';
 import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { commitOffsets, committedOffsets } from './committed-offsets.ts';
 
@@ -34,7 +35,7 @@ const OCCUPIED: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GEN
 /**
  * Computes the offset changes needed to reset a group to `spec`, ordered by topic and partition. Rejects with
  * GROUP_ID_NOT_FOUND if there are no topics to reset.
- * @param selections default: all topics for which the group has offsets
+ * @param selections default: all topics for which the group has offsets, except the retry topic of a queue
  */
 export async function planReset(
   cluster: Cluster,
@@ -42,10 +43,10 @@ export async function planReset(
   spec: OffsetSpec,
   selections: readonly TopicSelection[] = [],
 ): Promise<OffsetMove[]> {
-  const committed = (await isShareGroup(cluster, groupId))
-    ? new Map((await shareOffsets(cluster, groupId)).map((each) => [partitionName(each), each]))
-    : await committedOffsets(cluster, groupId, null);
-  const topics = selections.length > 0 ? selections : byTopic(committed.values()).map(([topic]) => ({ topic }));
+  const committed = await currentOffsets(cluster, groupId);
+  // The retry topic has a copy of a job for each failed attempt, so rewinding it would run the job that many times more.
+  const consumed = byTopic(committed.values()).filter(([topic]) => topic !== retryTopicOf(groupId));
+  const topics = selections.length > 0 ? selections : consumed.map(([topic]) => ({ topic }));
   if (topics.length === 0) {
     throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} has no offsets; specify its topics`);
   }
@@ -55,6 +56,29 @@ export async function planReset(
     const name = partitionName(each);
     return { ...each, from: committed.get(name)?.offset ?? null, to: offsets.get(name)! };
   });
+}
+
+/** Like `planReset`, but for given offsets. Rejects with OFFSET_OUT_OF_RANGE if one is beyond the end of its partition. */
+export async function planExactReset(
+  cluster: Cluster,
+  groupId: string,
+  targets: readonly Omit<OffsetMove, 'from'>[],
+): Promise<OffsetMove[]> {
+  const wanted = new Map(targets.map((each) => [partitionName(each), each.to]));
+  const selections = byTopic(targets).map(([topic, partitions]) => ({ topic, partitions }));
+  return (await planReset(cluster, groupId, { kind: 'latest' }, selections)).map((move) => {
+    const to = wanted.get(partitionName(move))!;
+    if (to <= move.to) return { ...move, to };
+    throw new KafkaError('OFFSET_OUT_OF_RANGE', `${partitionName(move)} ends at offset ${move.to}, before ${to}`);
+  });
+}
+
+async function currentOffsets(
+  cluster: Cluster,
+  groupId: string,
+): Promise<ReadonlyMap<string, TopicPartition & { readonly offset: number | null }>> {
+  if (!(await isShareGroup(cluster, groupId))) return committedOffsets(cluster, groupId, null);
+  return new Map((await shareOffsets(cluster, groupId)).map((each) => [partitionName(each), each]));
 }
 
 /** Lists the selected partitions in order. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist. */

@@ -1,18 +1,21 @@
-/** Counts the messages of a queue by state. */
+/** Counts the messages of a queue by state, for the queue API, the CLI, the HTTP API and the console. */
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
+import type { Member } from '../groups/descriptions.ts';
 import { findGroup } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
+import { totalOf } from '../resources/log-dirs.ts';
 import { scheduledCount } from '../samsa/scheduling.ts';
 import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
+import { type Deliveries, deliveriesOf } from './deliveries.ts';
+import type { Range } from './offset-ranges.ts';
 import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';
-import { deliveriesOf } from './queue-state.ts';
 import { retryBacklog } from './retry-backlog.ts';
 import { retryTopicOf } from './retry-topic.ts';
-import { consumedTopics, isShareGroup, shareOffsets } from './share-offsets.ts';
+import { isShareGroup, type ShareOffset, shareOffsets } from './share-offsets.ts';
 
 /**
  * The messages of a queue by state. The figures are read one after another, so they are not an atomic snapshot.
@@ -30,49 +33,120 @@ export interface JobCounts {
 }
 
 /**
- * Counts the messages of a queue by state.
- * @param startAt where the queue will start reading; used only if its group does not exist yet
+ * Each unfinished message is either waiting, in flight or delayed. A count is null if a broker does not report it; for
+ * example, Apache Kafka has no API for counting in-flight messages, and then counts them as waiting.
  */
-export function jobCounts(
+export interface QueueCounts {
+  /** Messages that are ready for a worker. */
+  readonly waiting: number | null;
+  readonly inFlight: number | null;
+  /** Messages that are scheduled for later, or whose next attempt is not due yet. */
+  readonly delayed: number | null;
+  /** How many of the unfinished messages have had a failed attempt. */
+  readonly retrying: number | null;
+}
+
+interface CountOptions {
+  /** The queue's offsets, if the caller has just read them. */
+  readonly offsets?: readonly ShareOffset[];
+  /** Where the queue will start reading. Used only if its group does not exist yet. */
+  readonly startAt?: QueueSettings['startAt'] | undefined;
+  /** Handles the failure of a request that only some counts need. By default, the failure is thrown. */
+  readonly onUnavailable?: (failure: unknown) => null;
+}
+
+interface CountedJobs {
+  readonly totals: QueueCounts;
+  /** The messages that are in a partition, which excludes the scheduled ones. */
+  readonly partitions: readonly (TopicPartition & QueueCounts & Pick<ShareOffset, 'offset'>)[];
+  readonly deliveries: ReadonlyMap<string, Deliveries>;
+}
+
+/** Counts the unfinished messages of a queue in its topics and its retry topic. */
+export async function countJobs(
+  cluster: Cluster,
+  queue: string,
+  topics: readonly string[],
+  options: CountOptions,
+): Promise<CountedJobs> {
+  const { startAt, onUnavailable } = options;
+  const retryTopic = retryTopicOf(queue);
+  const places = await partitionsOf(cluster, queue, topics);
+  const exists = options.offsets !== undefined || (await isShareGroup(cluster, queue));
+  const listed = options.offsets ?? (exists ? await shareOffsets(cluster, queue) : []);
+  const offsets = new Map(listed.map((each) => [partitionName(each), each]));
+  const deliveries = exists ? await deliveriesOf(cluster, queue, places) : new Map<string, Deliveries>();
+  const bounds = await boundsOf(cluster, places).catch(onUnavailable);
+
+  const backlogOf = async (place: TopicPartition, range: Range | undefined): Promise<number | null> => {
+    const stored = offsets.get(partitionName(place));
+    if (range === undefined) return stored?.lag ?? null;
+    if (place.topic === retryTopic) {
+      return retryBacklog(cluster, place, range, stored, deliveries.get(partitionName(place))?.startOffset);
+    }
+
+    const offset = stored?.offset ?? null;
+    const lag = stored?.lag ?? Math.max(0, range[1] - Math.max(range[0], offset ?? 0));
+    if (lag === 0 || offset !== null) return lag;
+    return (await skipsBacklog(cluster, queue, exists, startAt).catch(onUnavailable)) ? 0 : lag;
+  };
+
+  const partitions: CountedJobs['partitions'][number][] = [];
+  for (const [at, place] of places.entries()) {
+    const offset = offsets.get(partitionName(place))?.offset ?? null;
+    const backlog = await backlogOf(place, bounds?.[at]);
+    const isRetries = place.topic === retryTopic;
+    if (isRetries && offset === null && backlog === 0) continue;
+
+    const counts = splitBacklog(backlog, deliveries.get(partitionName(place)));
+    partitions.push({ ...place, offset, ...counts, ...(isRetries && { retrying: backlog }) });
+  }
+
+  const sources = topics.filter((topic) => topic !== retryTopic);
+  const [scheduled, scheduledRetries] = await Promise.all([
+    scheduledCount(cluster, sources).catch(onUnavailable),
+    scheduledCount(cluster, [retryTopic]).catch(onUnavailable),
+  ]);
+  const totals = {
+    waiting: totalOf(partitions.map(({ waiting }) => waiting)),
+    inFlight: totalOf(partitions.map(({ inFlight }) => inFlight)),
+    delayed: totalOf([...partitions.map(({ delayed }) => delayed ?? 0), scheduled, scheduledRetries]),
+    retrying: totalOf([...partitions.map(({ retrying }) => retrying), scheduledRetries]),
+  };
+  return { totals, partitions, deliveries };
+}
+
+/** Splits the unfinished messages of a partition by the state that its leader reports. */
+function splitBacklog(backlog: number | null, deliveries: Deliveries | undefined): QueueCounts {
+  if (deliveries === undefined) return { waiting: backlog, inFlight: null, delayed: null, retrying: null };
+  const { holders, delayed, retrying } = deliveries;
+  const inFlight = holders.reduce((sum, { count }) => sum + count, 0);
+  return { waiting: backlog === null ? null : Math.max(0, backlog - inFlight - delayed), inFlight, delayed, retrying };
+}
+
+/** Like `countJobs`, but retries failures, and adds the dead letters. */
+export function countAllJobs(
   cluster: Cluster,
   queue: string,
   topics: readonly string[],
   startAt?: QueueSettings['startAt'],
-): Promise<JobCounts> {
+): Promise<JobCounts & Pick<QueueCounts, 'retrying'>> {
   return cluster.retrying(async () => {
-    const retryTopic = retryTopicOf(queue);
-    const partitions = await partitionsOf(cluster, queue, topics);
-    const exists = await isShareGroup(cluster, queue);
-    const offsets = new Map(
-      (exists ? await shareOffsets(cluster, queue) : []).map((each) => [partitionName(each), each]),
-    );
-    const known = exists ? await deliveriesOf(cluster, queue, partitions) : undefined;
-    const bounds = await boundsOf(cluster, partitions);
-
-    let waiting = 0;
-    let active = 0;
-    let delayed = 0;
-    for (const [at, each] of partitions.entries()) {
-      const [start, end] = bounds[at]!;
-      const stored = offsets.get(partitionName(each));
-      const deliveries = known?.get(partitionName(each));
-
-      let lag = stored?.lag ?? end - start;
-      if (each.topic === retryTopic) {
-        lag = await retryBacklog(cluster, each, [start, end], stored, deliveries?.startOffset);
-      } else if (lag > 0 && (stored?.offset ?? null) === null) {
-        if (await skipsBacklog(cluster, queue, exists, startAt)) lag = 0;
-      }
-
-      const held = deliveries?.holders.reduce((sum, { count }) => sum + count, 0) ?? 0;
-      active += held;
-      delayed += deliveries?.delayed ?? 0;
-      waiting += Math.max(0, lag - held - (deliveries?.delayed ?? 0));
-    }
-
-    delayed += await scheduledCount(cluster, [...new Set([...topics, retryTopic])]);
-    return { waiting, active, delayed, dead: await countDeadLetters(cluster, queue) };
+    const { totals, partitions } = await countJobs(cluster, queue, topics, { startAt });
+    return {
+      waiting: totals.waiting ?? 0,
+      active: partitions.reduce((sum, { inFlight }) => sum + (inFlight ?? 0), 0),
+      delayed: totals.delayed ?? 0,
+      dead: await countDeadLetters(cluster, queue),
+      retrying: totals.retrying,
+    };
   });
+}
+
+/** The counts that the queue API returns. */
+export async function jobCounts(...args: Parameters<typeof countAllJobs>): Promise<JobCounts> {
+  const { retrying: _, ...counts } = await countAllJobs(...args);
+  return counts;
 }
 
 /**
@@ -80,8 +154,13 @@ export function jobCounts(
  * read in the past.
  */
 export async function topicsOfQueue(cluster: Cluster, queue: string): Promise<string[]> {
-  const subscribed = (await findGroup(cluster, queue)).members.flatMap(({ topics }) => topics);
-  const topics = subscribed.length > 0 ? subscribed : await consumedTopics(cluster, queue);
+  const { members } = await findGroup(cluster, queue);
+  return topicsInUse(queue, members, await shareOffsets(cluster, queue));
+}
+
+export function topicsInUse(queue: string, members: readonly Member[], offsets: readonly ShareOffset[]): string[] {
+  const subscribed = members.flatMap(({ topics }) => topics);
+  const topics = subscribed.length > 0 ? subscribed : offsets.map(({ topic }) => topic);
   return [...new Set(topics)].filter((topic) => topic !== retryTopicOf(queue));
 }
 

@@ -213,3 +213,18 @@ test('groups and topics that the user may not access are omitted from lists, and
     { ...group, group: 'his', members: null },
   ]);
 });
+
+test('a reset to the offsets of a preview is not affected by later messages', async () => {
+  const http = await withMessages(await startHttp());
+  await commit(http, 'g', 0, 0);
+  const reset = (body: object) => http.call('POST', '/groups/g/offsets', body);
+  const { offsets } = (await reset({ to: 'latest', preview: true })).body;
+  await http.call('POST', '/produce', { topic: 't', partition: 0, value: 'later' });
+
+  expect((await reset({ offsets })).body).toEqual({ offsets, changed: true });
+  expect((await http.call('GET', '/groups/g')).body.offsets).toMatchObject([{ offset: 3, lag: 1 }, { offset: 1 }]);
+
+  expect((await reset({ offsets: [{ topic: 't', partition: 1, to: 2 }] })).status).toBe(416);
+  expect((await reset({ offsets: [{ topic: 't', partition: 2, to: 0 }] })).status).toBe(404);
+  for (const body of [{}, { offsets, to: 'earliest' }]) expect((await reset(body)).status).toBe(400);
+});

@@ -173,19 +173,20 @@ describe('queue state', () => {
     broker.faults.inject({ api: 'CreateTopics', error: 'TOPIC_AUTHORIZATION_FAILED', optional: true });
     await Promise.all([settle(done), settle(failing, 'release')]);
     expect((await get('/queues/jobs')).body).toMatchObject({
-      waiting: 3,
+      waiting: 2,
       inFlight: 1,
+      delayed: 1,
       retrying: 1,
       attempts: 4,
       lockMs: 30_000,
       deadLetterTopic: 'dlq.jobs',
       workers: [{ clientId: 'http', inFlight: 1 }],
-      partitions: [{ topic: 'jobs', partition: 0, waiting: 3, inFlight: 1 }],
+      partitions: [{ topic: 'jobs', partition: 0, waiting: 2, inFlight: 1 }],
       deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'delayed' }],
     });
     expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout.split('\n').slice(1, 4)).toEqual([
       'TOPIC  PARTITION  OFFSET  WAITING  IN-FLIGHT  RETRYING',
-      expect.stringMatching(/^jobs +0 +[01] +3 +1 +1$/),
+      expect.stringMatching(/^jobs +0 +[01] +2 +1 +1$/),
       'offset 1 of jobs-0 is still unacknowledged after 1 attempt',
     ]);
     await settle(running);
@@ -204,14 +205,37 @@ describe('queue state', () => {
     await post('settings', { retryDelayMs: 60_000 });
     await add('failing');
     await settle((await awaitMessages())[0], 'release');
-    expect((await get('/queues/jobs')).body).toMatchObject({ inFlight: 0, delayed: 1 });
+    const counts = { waiting: 0, inFlight: 0, delayed: 1, retrying: 1 };
+    expect((await get('/queues/jobs')).body).toMatchObject(counts);
+    await expect.poll(async () => (await get('/groups')).body.groups).toMatchObject([{ group: 'jobs', queue: counts }]);
+    expect(JSON.parse((await cli(broker.port, ['queue', 'list', '--json'])).stdout)).toEqual([
+      { queue: 'jobs', waiting: 0, active: 0, delayed: 1, dead: 0, retrying: 1 },
+    ]);
+    expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout).toContain('1 message being retried');
+  });
+
+  test('a reset leaves out the retry topic, unless it is named', async () => {
+    await post('settings', { retryDelayMs: 60_000 });
+    await add('failing');
+    await settle((await awaitMessages())[0], 'release');
+    await broker.clock.advance(70_000);
+    await settle((await awaitMessages())[0]);
+
+    const topicsOf = async (scope: object): Promise<string[]> => {
+      const reset = { to: 'earliest', preview: true, ...scope };
+      const { body } = await callOn(broker.httpUrl, 'POST', '/groups/jobs/offsets', reset);
+      return body.offsets.map(({ topic }: { topic: string }) => topic);
+    };
+    expect((await get('/groups/jobs')).body.offsets).toMatchObject([{ topic: 'jobs' }, { topic: 'samsa.retry.jobs' }]);
+    expect(await topicsOf({})).toEqual(['jobs']);
+    expect(await topicsOf({ topic: 'samsa.retry.jobs' })).toEqual(['samsa.retry.jobs']);
   });
 
   test('reports scheduled messages as delayed', async () => {
     await add('now');
     await awaitMessages();
     await broker.produce('jobs', { value: 'later', delayMs: 600_000 });
-    expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, delayed: 1 });
+    expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, delayed: 1, retrying: 0 });
   });
 
   test('a retry that cannot restore the headers succeeds with a warning', async () => {
@@ -255,12 +279,12 @@ describe('queue state', () => {
     const samsa = async (...args: string[]) => (await cli(broker.port, ['queue', ...args])).stdout;
     expect(await samsa('dead-letters', 'jobs')).toMatch(/\n0:1 .* busy\n$/);
     expect(await samsa('discard', 'jobs', '--all')).toBe('1 dead letter discarded\n');
-    expect(await samsa('list')).toMatch(/\njobs +0 +1 +0 +0\n$/);
+    expect(await samsa('list')).toMatch(/\njobs +0 +1 +0 +0 +1\n$/);
     const denied = new KafkaError('GROUP_AUTHORIZATION_FAILED', 'denied');
-    const counts = vi.spyOn(jobCounts, 'jobCounts').mockRejectedValueOnce(denied);
+    const counts = vi.spyOn(jobCounts, 'countAllJobs').mockRejectedValueOnce(denied);
     onTestFinished(() => counts.mockRestore());
     expect(await cli(broker.port, ['queue', 'list'])).toMatchObject({
-      stdout: expect.stringMatching(/\njobs +- +- +- +-\n$/),
+      stdout: expect.stringMatching(/\njobs +- +- +- +- +-\n$/),
       stderr: 'samsa: cannot count the messages of queue jobs: denied\n',
     });
   });

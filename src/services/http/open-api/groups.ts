@@ -1,4 +1,5 @@
-import { listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
+import { queueSummary } from './queues.ts';
+import { closedObject, listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
 /** The schema of a group ID. It has no pattern or length limit, because Kafka does not restrict group IDs. */
 const group = { type: 'string', description: 'A consumer group' } as const;
@@ -48,16 +49,18 @@ export const groupListQuery = {
   },
 } as const;
 
-export const groupList = objectOf({
-  groups: listOf({
-    ...summary,
-    members: { ...knownCount, description: 'The number of members, null if unknown' },
-    lag: {
-      ...knownCount,
-      description: 'The number of unconsumed messages, null if unknown for any partition',
-    },
-  }),
+const listedGroup = closedObject(['group', 'type', 'state', 'members', 'lag'], {
+  ...summary,
+  members: { ...knownCount, description: 'The number of members, null if unknown' },
+  lag: { ...knownCount, description: 'The number of unconsumed offsets, null if unknown for any partition' },
+  queue: {
+    ...queueSummary,
+    description:
+      'The messages of a share group by state, as in `/queues/{queue}`. Omitted if `topic` is set, or if they cannot be counted within three seconds',
+  },
 });
+
+export const groupList = objectOf({ groups: { type: 'array', items: listedGroup } });
 
 const position = {
   type: 'object',
@@ -113,7 +116,7 @@ export const groupDetails = objectOf({
   offsets: { type: 'array', items: position },
 });
 
-export const offsetReset = requestBody(['to'], [{ to: 'earliest', preview: true }], {
+export const offsetReset = requestBody([], [{ to: 'earliest', preview: true }], {
   to: {
     type: ['string', 'integer'],
     description:
@@ -121,9 +124,17 @@ export const offsetReset = requestBody(['to'], [{ to: 'earliest', preview: true 
   },
   topic: {
     ...topicName,
-    description: 'Limits the change to this topic. Default: all topics for which the group has offsets',
+    description:
+      'Limits the change to this topic. Default: all topics for which the group has offsets, except the retry topic of a queue',
   },
   partition: { ...partition, description: 'Limits the change to this partition of `topic`' },
+  offsets: {
+    type: 'array',
+    items: closedObject(['topic', 'partition', 'to'], { ...place, from: knownOffset, to: offset }),
+    minItems: 1,
+    description:
+      'The exact new offsets, such as those that a preview returned. Use it instead of `to`, `topic` and `partition`. `from` is ignored',
+  },
   preview: { type: 'boolean', description: 'Dry run: change nothing' },
 });
 

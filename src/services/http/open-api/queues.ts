@@ -148,30 +148,33 @@ export const queueSettings = requestBody([], [{ attempts: 3, deadLetterTopic: 'd
 });
 
 const counts = {
-  waiting: {
-    ...knownCount,
-    description: 'The number of unfinished messages that are not locked by any worker. Null if unknown',
-  },
+  waiting: { ...knownCount, description: 'Messages that are ready for a worker. Null if unknown' },
   inFlight: { ...knownCount, description: 'Messages currently held by workers' },
-  retrying: { ...knownCount, description: 'Waiting or in-flight messages with a failed delivery attempt' },
+  delayed: {
+    ...knownCount,
+    description: 'Messages that are scheduled for later, or whose next attempt is not due yet',
+  },
+  retrying: {
+    ...knownCount,
+    description: 'How many of the waiting, in-flight and delayed messages have had a failed attempt',
+  },
 } as const;
+
+export const queueSummary = objectOf({
+  ...counts,
+  deadLetterTopic: { type: ['string', 'null'] },
+  deadLetters: { ...knownCount, description: 'The number of dead letters that have not been retried or discarded' },
+});
 
 export const queueDetails = objectOf({
   queue: { type: 'string' },
   state: { type: 'string', examples: ['Stable', 'Empty'] },
-  ...counts,
-  delayed: {
-    ...knownCount,
-    description:
-      'The number of messages scheduled for later delivery or for a retry. They are not included in the other counts',
-  },
+  ...queueSummary.properties,
   attempts: {
     ...knownCount,
     description: 'The maximum number of delivery attempts. Null if the user may not read the configs of the group',
   },
   lockMs: knownCount,
-  deadLetterTopic: { type: ['string', 'null'] },
-  deadLetters: { ...knownCount, description: 'The number of dead letters that have not been retried or discarded' },
   deadLetterProblem: {
     type: ['string', 'null'],
     description: 'Why failed messages cannot be written to the dead-letter topic. They count as waiting until they are',

@@ -1,11 +1,13 @@
 /** Routes for consumer groups, including their members, offsets and lag. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/consume/offset-spec.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, lagsOf } from '../../../client/groups/groups.ts';
-import { moveOffsets, planReset } from '../../../client/groups/reset-offsets.ts';
+import { moveOffsets, type OffsetMove, planExactReset, planReset } from '../../../client/groups/reset-offsets.ts';
 import { timeLags } from '../../../client/groups/time-lag.ts';
+import { summarizeQueues } from '../../../client/share/queue-state.ts';
 import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
@@ -21,6 +23,8 @@ import {
 import { documented } from '../open-api/schemas.ts';
 
 const TIME_LAG_TIMEOUT_MS = 2000;
+/** A queue whose partition has no leader must not delay the whole list. */
+const QUEUE_COUNTS_TIMEOUT_MS = 3000;
 
 interface GroupRoute {
   Params: FromSchema<typeof groupParams>;
@@ -44,13 +48,21 @@ function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
       response: { 200: { description: 'The groups, sorted by name', ...groupList } },
     }),
     async (request): Promise<FromSchema<typeof groupList>> => {
-      const groups = await summarizeGroups(context.clientOf(request).cluster, request.query.topic);
+      const { cluster } = context.clientOf(request);
+      const { topic } = request.query;
+      const groups = await summarizeGroups(cluster, topic);
+      const queueIds = groups
+        .filter(({ type, members }) => type === 'share' && members !== null)
+        .map(({ groupId }) => groupId);
+      const queues = await summarizeQueues(cluster, topic === undefined ? queueIds : [], QUEUE_COUNTS_TIMEOUT_MS);
+
       const listed = groups.map(({ groupId: group, type, state, members, lag }) => ({
         group,
         type,
         state,
         members,
         lag,
+        queue: queues.get(group),
       }));
       return { groups: listed.sort((a, b) => (a.group < b.group ? -1 : 1)) };
     },
@@ -108,20 +120,32 @@ function resetOffsetsRoute(app: FastifyInstance, context: HttpContext): void {
       response: { 200: { description: 'The old and new offset of each partition', ...movedOffsets } },
     }),
     async (request): Promise<FromSchema<typeof movedOffsets>> => {
-      const { to, topic, partition, preview = false } = request.body;
-      if (partition !== undefined && topic === undefined) {
-        throw new KafkaError('INVALID_REQUEST', `partition ${partition} needs a topic`);
-      }
-
+      const { preview = false } = request.body;
       const { cluster } = context.clientOf(request);
       const group = nameOf(request);
-      const scope =
-        topic === undefined ? [] : [{ topic, partitions: partition === undefined ? undefined : [partition] }];
-      const offsets = await planReset(cluster, group, specOf(String(to), context.clock.now()), scope);
+      const offsets = await planOf(cluster, group, request.body, context.clock.now());
       if (!preview) await moveOffsets(cluster, group, offsets);
       return { offsets, changed: !preview };
     },
   );
+}
+
+function planOf(
+  cluster: Cluster,
+  group: string,
+  { to, topic, partition, offsets }: FromSchema<typeof offsetReset>,
+  nowMs: number,
+): Promise<OffsetMove[]> {
+  if (offsets !== undefined && (to ?? topic ?? partition) === undefined) return planExactReset(cluster, group, offsets);
+  if (offsets !== undefined || to === undefined) {
+    throw new KafkaError('INVALID_REQUEST', 'send either "to", optionally with a topic and partition, or "offsets"');
+  }
+  if (partition !== undefined && topic === undefined) {
+    throw new KafkaError('INVALID_REQUEST', `partition ${partition} needs a topic`);
+  }
+
+  const scope = topic === undefined ? [] : [{ topic, partitions: partition === undefined ? undefined : [partition] }];
+  return planReset(cluster, group, specOf(String(to), nowMs), scope);
 }
 
 function deleteGroupRoute(app: FastifyInstance, context: HttpContext): void {

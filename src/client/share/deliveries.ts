@@ -1,0 +1,73 @@
+/** Reads the delivery state of a queue from its partition leaders. */
+import { isRetriable } from '../../../protocol/errors.ts';
+import {
+  DESCRIBE_SHARE_GROUP_OFFSETS,
+  type describeShareGroupOffsetsResponse,
+} from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../cluster.ts';
+import { groupByLeader } from '../consume/offsets.ts';
+import { errorOf, requestError } from '../errors.ts';
+import type { RecordStates } from './share-offsets.ts';
+
+export type Deliveries = NonNullable<
+  Decoded<
+    typeof describeShareGroupOffsetsResponse
+  >['groups'][number]['topics'][number]['partitions'][number]['deliveries']
+> & { readonly startOffset: number; readonly states: readonly RecordStates[] };
+
+/** A leader refuses to describe many more partitions at once. */
+const PARTITIONS_PER_REQUEST = 900;
+/** Keeps responses small when record states are requested, because each partition can have 10,000. */
+const PARTITIONS_WITH_STATES = 12;
+
+/**
+ * In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it.
+ * @param asksStates for a copy of the queue. A leader that cannot respond at present then causes a retriable error.
+ */
+export async function deliveriesOf(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+  { asksStates = false } = {},
+): Promise<Map<string, Deliveries>> {
+  const found = new Map<string, Deliveries>();
+  const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
+    const topics = byTopic(led).map(([topicName, indexes]) => ({ topicName, partitions: indexes }));
+    const body = { groups: [{ groupId, topics }], asksLeader: true, asksStates };
+    const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_GROUP_OFFSETS, body);
+
+    for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
+      for (const response of responses) {
+        const { partitionIndex: partition, startOffset, deliveries, states } = response;
+        if (deliveries === null) cluster.forgetLeader(topic, partition);
+        else found.set(partitionName({ topic, partition }), { ...deliveries, startOffset, states });
+        const error = errorOf(response, `group ${groupId} in ${partitionName({ topic, partition })}`);
+        if (asksStates && error !== null && isRetriable(error.error)) throw error;
+      }
+    }
+  };
+
+  const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
+  const size = asksStates ? PARTITIONS_WITH_STATES : PARTITIONS_PER_REQUEST;
+  if (asksStates) for (const error of leaderless.values()) throw error;
+
+  await Promise.all(
+    [...byLeader].map(async ([leader, led]) => {
+      for (let at = 0; at < led.length; at += size) {
+        await ask(leader, led.slice(at, at + size)).catch(asksStates ? undefined : unknown);
+      }
+    }),
+  );
+  return found;
+}
+
+/**
+ * A `catch` handler that returns null for optional parts of the state, which may be unavailable because a broker is
+ * down or the user lacks a permission.
+ */
+export function unknown(failure: unknown): null {
+  requestError(failure);
+  return null;
+}
