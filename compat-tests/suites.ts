@@ -441,6 +441,21 @@ const features: Suites = {
     tier: 'gate',
     files: ['features/console/dead-letters.test.ts'],
   },
+  'console-mistakes': {
+    does: 'the console survives double clicks, lost responses and changes made elsewhere, and its pages agree',
+    tier: 'nightly',
+    files: ['features/console/mistakes.test.ts'],
+  },
+  'console-sign-in': {
+    does: 'signing in to the console over HTTPS with a password, an OAuth token or a client certificate',
+    tier: 'nightly',
+    files: ['features/console/sign-in.test.ts'],
+  },
+  'console-three-brokers': {
+    does: "the console's export and redrive on three brokers, and an operation that a restart interrupts",
+    tier: 'nightly',
+    files: ['features/console/three-brokers.test.ts'],
+  },
   'console-cluster': {
     does: "the console's cluster operations in Chromium, while nodes are killed",
     tier: 'nightly',

@@ -3,9 +3,10 @@ import { useState } from 'react';
 import { type Acl, deleteAcl, listAcls } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
+import { adjust, usePlace } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
-import { aclSentence, resourceText, spaced } from '../format/acls.ts';
+import { aclSentence, appliesTo, principalText, resourceText, spaced } from '../format/acls.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -18,6 +19,7 @@ export function Acls() {
   const { data, failure, reload } = useLoaded('acls', listAcls);
   const [dialog, setDialog] = useState<Acl | 'new'>();
   const matches = useFilter();
+  const user = usePlace().query.get('principal');
   const close = (): void => {
     setDialog(undefined);
     reload();
@@ -42,16 +44,33 @@ export function Acls() {
     <>
       <div className="bar">
         <Filter label="Filter ACLs" />
+        {user !== null && (
+          <>
+            <span className="muted wraps">
+              The rules that apply to <VisibleText text={user} />
+            </span>
+            <Button variant="default" size="compact-sm" onClick={() => adjust({ principal: null })}>
+              Show all
+            </Button>
+          </>
+        )}
         {canWrite && (
           <Button className="at-end" leftSection={plusIcon} onClick={() => setDialog('new')}>
             New ACL
           </Button>
         )}
       </div>
+      {data.warnings?.map((warning) => (
+        <p key={warning} className="alarm warning" role="status">
+          An ACL may have no effect: <VisibleText text={warning} />.
+        </p>
+      ))}
       <DataTable
         label="ACLs"
         columns={[...columns, ...actionsColumn(remove)]}
-        rows={data.acls.filter((acl) => matches(`${aclSentence([acl])} ${acl.permission}`))}
+        rows={data.acls.filter(
+          (acl) => (user === null || appliesTo(acl, user)) && matches(`${aclSentence([acl])} ${acl.permission}`),
+        )}
         keyOf={(acl) => JSON.stringify(acl)}
         empty={data.acls.length === 0 ? 'No ACLs yet.' : 'No matching ACLs.'}
       />
@@ -80,7 +99,7 @@ const columns: Column<Acl>[] = [
     by: ({ principal }) => principal,
     cell: ({ principal }) => (
       <strong className="wraps">
-        <VisibleText text={principal} />
+        <VisibleText text={principalText(principal)} />
       </strong>
     ),
   },

@@ -1,10 +1,11 @@
-import { Modal, NativeSelect, TextInput } from '@mantine/core';
+import { NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { type Acl, createAcls } from '../api/access.ts';
 import { notify } from '../app/notices.tsx';
 import { aclSentence, spaced } from '../format/acls.ts';
 import { counted } from '../format/numbers.ts';
 import { Checks } from '../parts/checks.tsx';
+import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
 
 const CONFIGS = ['describe_configs', 'alter_configs'] as const;
@@ -51,7 +52,7 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
     onClose();
   };
   return (
-    <Modal opened onClose={onClose} size="lg" title="New ACL">
+    <DraftModal onClose={onClose} size="lg" title="New ACL">
       <Form action="Add" isDisabled={acls.length === 0} onSubmit={save} onClose={onClose}>
         <div className="fields">
           <TextInput label="User" placeholder="alice, or * for all users" data-autofocus {...field('principal')} />
@@ -95,6 +96,6 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
           )}
         </div>
       </Form>
-    </Modal>
+    </DraftModal>
   );
 }

@@ -110,7 +110,7 @@ function ThrottledClients() {
   const keyOf = (each: ThrottledClient): string => `${each.broker} ${each.quota} ${nameOf(each)}`;
   return (
     <>
-      <h2>ThrottledClient clients</h2>
+      <h2>Throttled clients</h2>
       <DataTable label="Throttled clients" columns={columns} rows={data} keyOf={keyOf} empty="" />
     </>
   );

@@ -1,6 +1,6 @@
 import { Button, Modal, TextInput } from '@mantine/core';
 import { useState } from 'react';
-import { deleteUser, listUsers, setPassword, type User } from '../api/access.ts';
+import { deleteUser, listUsers, setPassword, signedInUser, type User } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
@@ -16,6 +16,7 @@ import { actionsColumn, RowAction } from './row-action.tsx';
 
 export function Users() {
   const { data: users, failure, reload } = useLoaded('users', listUsers);
+  const { data: self } = useLoaded('signed in', signedInUser);
   const [edited, setEdited] = useState<User | 'new'>();
   const [deleted, setDeleted] = useState<User>();
   const matches = useFilter();
@@ -32,19 +33,19 @@ export function Users() {
       by: ({ name }) => name,
       cell: ({ name }) => (
         <strong className="wraps">
-          <VisibleText text={name} />
+          <VisibleText text={name} /> {name === self && <span className="badge">you</span>}
         </strong>
       ),
     },
     { title: 'Mechanisms', isMinor: true, cell: (user) => user.credentials.map((each) => each.mechanism).join(', ') },
     {
       title: 'Permissions',
-      cell: ({ name }) => <a href={href(['access', 'acls'], { filter: `User:${name}` })}>ACLs</a>,
+      cell: ({ name }) => <a href={href(['access', 'acls'], { principal: `User:${name}` })}>ACLs</a>,
     },
     ...actionsColumn((user: User) => (
       <>
         <RowAction text="Password" of={user.name} onClick={() => setEdited(user)} />
-        <RowAction isDangerous text="Delete" of={user.name} onClick={() => setDeleted(user)} />
+        {user.name !== self && <RowAction isDangerous text="Delete" of={user.name} onClick={() => setDeleted(user)} />}
       </>
     )),
   ];
@@ -67,9 +68,9 @@ export function Users() {
       />
       <p className="muted footnote">
         These users authenticate on SCRAM listeners. Users from a JAAS configuration or with a certificate are not
-        listed.
+        listed. You cannot delete the user that you are signed in as.
       </p>
-      {edited !== undefined && <Password user={edited === 'new' ? undefined : edited} users={users} onClose={close} />}
+      {edited !== undefined && <Password user={edited === 'new' ? undefined : edited} onClose={close} />}
       {deleted !== undefined && (
         <Confirm
           title={`Delete ${deleted.name}?`}
@@ -91,17 +92,14 @@ export function Users() {
 interface PasswordProps {
   /** The user whose password is being changed, or undefined when a new user is being created. */
   readonly user: User | undefined;
-  readonly users: readonly User[];
   readonly onClose: () => void;
 }
 
-function Password({ user, users, onClose }: PasswordProps) {
+function Password({ user, onClose }: PasswordProps) {
   const [name, setName] = useState(user?.name ?? '');
   const [password, setText] = useState('');
   const save = async (): Promise<void> => {
-    // Check for an existing user first, because the API would silently overwrite that user's password.
-    if (user === undefined && users.some((each) => each.name === name)) throw new Error(`${name} already exists.`);
-    await setPassword(name, password);
+    await setPassword(name, password, user === undefined);
     notify(user === undefined ? `Created ${name}` : `Changed the password for ${name}`);
     onClose();
   };

@@ -1,4 +1,4 @@
-import type { aclList, quotaChanges, quotaList, userList } from '../../src/services/http/open-api/access.ts';
+import type { aclList, identity, quotaChanges, quotaList, userList } from '../../src/services/http/open-api/access.ts';
 import type { throttledList } from '../../src/services/http/open-api/cluster.ts';
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
 import { get, patch, post, put, remove, withQuery } from './request.ts';
@@ -11,8 +11,15 @@ export async function listUsers(signal?: AbortSignal): Promise<readonly User[]> 
   return (await get<FromSchema<typeof userList>>('users', { signal })).users;
 }
 
-export function setPassword(name: string, password: string): Promise<void> {
-  return put(`users/${encodeURIComponent(name)}`, { password });
+/** The name of the signed-in user, or undefined if the listener requires no authentication. */
+export async function signedInUser(signal?: AbortSignal): Promise<string | undefined> {
+  const { principal } = await get<FromSchema<typeof identity>>('whoami', { signal });
+  return principal === 'User:ANONYMOUS' ? undefined : principal.replace(/^User:/, '');
+}
+
+/** @param isNew whether to fail if the user exists */
+export function setPassword(name: string, password: string, isNew: boolean): Promise<void> {
+  return put(`users/${encodeURIComponent(name)}`, { password, isNew });
 }
 
 export function deleteUser(name: string): Promise<void> {

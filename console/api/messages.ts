@@ -3,7 +3,7 @@ import type { consumeQuery, page } from '../../src/services/http/open-api/consum
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
 import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
 import { fromBase64 } from '../format/hex.ts';
-import { ApiError, apiErrorOf, get, post, postWithKey } from './request.ts';
+import { ApiError, apiErrorOf, get, mayHaveRun, newKey, postWithKey } from './request.ts';
 import { describeTopic } from './topics.ts';
 
 /** Removes the `{"json": …}` variant from a type, since the console reads and writes only text and bytes. */
@@ -63,16 +63,39 @@ export type SchemaChoice = FromSchema<typeof schemaChoice>;
 type NewMessage = FromSchema<typeof record> & Partial<Record<'keySchema' | 'valueSchema', SchemaChoice | undefined>>;
 export type WrittenOffset = FromSchema<typeof writtenOffsets>['offsets'][number];
 
+interface SentMessage extends WrittenOffset {
+  /** Whether the request was repeated, and the broker had not received the first attempt or had forgotten it. */
+  readonly mayBeDuplicate: boolean;
+}
+
+/** The idempotency keys of the requests whose outcome is unknown, by their body. */
+const unconfirmedKeys = new Map<string, string>();
+
 /**
- * Produces a message, and resolves once it has been written. Checks first that the topic exists, because the broker
- * would otherwise create it automatically.
+ * Produces a message, and resolves once it has been written. After an unknown outcome, sending the same message again
+ * does not write it twice. Checks first that the topic exists, because the broker would otherwise create it.
  */
-export async function produce(topic: string, message: NewMessage, partitioner?: Partitioner): Promise<WrittenOffset> {
+export async function produce(topic: string, message: NewMessage, partitioner?: Partitioner): Promise<SentMessage> {
   await describeTopic(topic);
-  const { offsets } = await post<FromSchema<typeof writtenOffsets>>('produce', { topic, partitioner, ...message });
-  const [written] = offsets;
-  if (written?.detail !== undefined) throw new Error(written.detail);
-  return written!;
+  const body = { topic, partitioner, ...message };
+  const text = JSON.stringify(body);
+  const earlierKey = unconfirmedKeys.get(text);
+  const key = earlierKey ?? newKey();
+  const unknownOutcome = (reason: string): Error => {
+    unconfirmedKeys.set(text, key);
+    const advice = 'The message may have been written. Send it again unchanged, so that the broker can recognize it.';
+    return new Error(`${reason.replace(/[^.?]$/, '$&.')} ${advice}`);
+  };
+
+  const { offsets, isRecognized, status } = await produceWithKey(body, key).catch((failure: Error) => {
+    throw mayHaveRun(failure) ? unknownOutcome(failure.message) : failure;
+  });
+  const written = offsets[0]!;
+  if (written.outcome === 'unknown') throw unknownOutcome(written.detail ?? '');
+
+  unconfirmedKeys.delete(text);
+  if (written.outcome === 'rejected') throw new ApiError(status, written.error ?? '', written.detail ?? '');
+  return { ...written, mayBeDuplicate: earlierKey !== undefined && !isRecognized };
 }
 
 /** The default partitioners of the two most common client families, as options of a select. */
@@ -93,7 +116,8 @@ export interface CopyRequest {
   readonly idempotencyKey: string;
 }
 
-interface CopyResponse {
+interface ProduceResponse {
+  readonly status: number;
   /** The outcome of each message. */
   readonly offsets: readonly WrittenOffset[];
   /** Whether the broker remembered an earlier attempt with the same key. */
@@ -104,7 +128,7 @@ interface CopyResponse {
  * Produces copies of raw messages, with new timestamps. Each partition stops at its first failed message. Rejects only
  * if the response has no outcomes.
  */
-export async function produceCopies(request: CopyRequest): Promise<CopyResponse> {
+export async function produceCopies(request: CopyRequest): Promise<ProduceResponse> {
   const { target: topic, messages, placement, idempotencyKey } = request;
   const partitioner = PARTITIONERS.find(({ value }) => value === placement)?.value;
   const records = messages.map((message) => {
@@ -116,11 +140,15 @@ export async function produceCopies(request: CopyRequest): Promise<CopyResponse>
     return { key, value, headers, partition };
   });
 
-  const response = await postWithKey('produce', { topic, records, partitioner, ordered: true }, idempotencyKey);
+  return produceWithKey({ topic, records, partitioner, ordered: true }, idempotencyKey);
+}
+
+async function produceWithKey(request: object, idempotencyKey: string): Promise<ProduceResponse> {
+  const response = await postWithKey('produce', request, idempotencyKey);
   const body = response.clone().json();
   const { offsets } = (await body.catch(() => ({}))) as Partial<FromSchema<typeof writtenOffsets>>;
   if (offsets === undefined) throw await apiErrorOf(response);
-  return { offsets, isRecognized: response.headers.has('idempotency-recognized') };
+  return { status: response.status, offsets, isRecognized: response.headers.has('idempotency-recognized') };
 }
 
 export function messageOrigins(message: Message): Origin[] {

@@ -1,9 +1,16 @@
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
-import type { queueDetails } from '../../src/services/http/open-api/queues.ts';
+import type { queueDetails, queueSummary } from '../../src/services/http/open-api/queues.ts';
 import type { Message } from './messages.ts';
 import { get, post } from './request.ts';
 
 export type Queue = FromSchema<typeof queueDetails>;
+
+export type QueueSummary = FromSchema<typeof queueSummary>;
+
+/** The number of unfinished messages, including those that await a retry. */
+export function backlogOf({ waiting, inFlight, delayed }: QueueSummary): number | null {
+  return waiting === null ? null : waiting + (inFlight ?? 0) + (delayed ?? 0);
+}
 
 export interface DeadLetter extends Message {
   readonly id: string;

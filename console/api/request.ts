@@ -2,6 +2,7 @@
  * Requests to the broker that served this page. Paths are relative, so the console also works under a proxy's path
  * prefix.
  */
+import { hex } from '../format/hex.ts';
 
 /** A non-2xx response. The message is suitable for display to the user. */
 export class ApiError extends Error {
@@ -43,6 +44,19 @@ function withBody(method: string) {
 export function postWithKey(path: string, body: object, key: string): Promise<Response> {
   const headers = { ...JSON_BODY, 'idempotency-key': key };
   return fetchOrThrow(path, { method: 'POST', headers, body: JSON.stringify(body) });
+}
+
+/** `crypto.randomUUID` is not available on pages that are served over plain HTTP. */
+export function newKey(): string {
+  return hex(crypto.getRandomValues(new Uint8Array(16)));
+}
+
+/** Whether a request that failed without outcomes may have written records. A proxy's errors have no Kafka name. */
+export function mayHaveRun(failure: unknown): boolean {
+  if (!(failure instanceof ApiError) || failure.status === 0) {
+    return true;
+  }
+  return failure.status >= 500 && ['', 'UNKNOWN_SERVER_ERROR'].includes(failure.error);
 }
 
 export function remove(path: string): Promise<void> {

@@ -10,8 +10,8 @@ export type TopicDetails = FromSchema<typeof topicDetails>;
 export type Partition = TopicDetails['partitions'][number];
 type NewTopic = FromSchema<typeof newTopic>;
 
-/** The partition's message count, or null if unknown. */
-export function messagesIn({ earliest, latest }: Partition): number | null {
+/** Null if unknown. There are fewer messages than offsets if the partition has transaction markers or is compacted. */
+export function offsetsIn({ earliest, latest }: Partition): number | null {
   return earliest === null || latest === null ? null : latest - earliest;
 }
 
@@ -20,8 +20,11 @@ export async function listTopics(signal?: AbortSignal): Promise<readonly Topic[]
   return topics;
 }
 
+/** Omits system topics, such as the schema registry's log, which must not be offered as a destination. */
 export async function listTopicNames(signal?: AbortSignal): Promise<ReadonlySet<string>> {
-  return new Set((await get<TopicList>('topics', { signal })).topics.map(({ name }) => name));
+  return new Set(
+    (await get<TopicList>('topics', { signal })).topics.flatMap(({ name, internal }) => (internal ? [] : [name])),
+  );
 }
 
 /** Topics with offline or under-replicated partitions, by name. */

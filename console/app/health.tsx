@@ -2,6 +2,7 @@
 import { createContext, useContext, useState } from 'react';
 import { type Cluster, describeCluster } from '../api/cluster.ts';
 import { ApiError } from '../api/request.ts';
+import { alarmOf } from '../format/alarm.ts';
 import { href } from './navigation.ts';
 import { type LoadState, useLoaded } from './use-loaded.ts';
 
@@ -43,21 +44,11 @@ export function useLoadedHealth(isWatched: boolean): LoadState<Cluster> {
  */
 export function Alarm() {
   const { data: cluster, failure } = useHealth();
-  if (cluster === undefined || failure !== undefined) return null;
-  const down = cluster.nodes.filter(({ state }) => state === 'down').map(({ id }) => id);
-  // The banner already lists the nodes that are down, so instead of repeating that finding, show the most serious
-  // problem that results from it.
-  const problem = cluster.findings.find(
-    ({ status, cause, isConsequence }) => status === 'problem' && (cause !== 'brokers-down' || isConsequence),
-  );
-  const texts = [
-    ...(down.length === 0 ? [] : [down.length === 1 ? `node ${down[0]} is down` : `nodes ${down.join(', ')} are down`]),
-    ...(problem === undefined ? [] : [problem.text]),
-  ];
-  if (texts.length === 0) return null;
+  const alarm = cluster === undefined || failure !== undefined ? undefined : alarmOf(cluster);
+  if (alarm === undefined) return null;
   return (
-    <p className={`alarm sentence ${problem === undefined ? 'warning' : 'problem'}`} role="status">
-      {texts.join('; ')}. <a href={href(['cluster'])}>What to do</a>
+    <p className={`alarm sentence ${alarm.isProblem ? 'problem' : 'warning'}`} role="status">
+      {alarm.text}. <a href={href(['cluster'])}>What to do</a>
     </p>
   );
 }

@@ -1,12 +1,14 @@
 /** The layout shared by all pages: navigation, the current route's page, and notifications. */
 import { ActionIcon, useComputedColorScheme, useMantineColorScheme } from '@mantine/core';
 import { lazy, Suspense, useEffect, useRef } from 'react';
+import { signedInUser } from '../api/access.ts';
 import { ClientsPage } from '../clients/clients-page.tsx';
 import { FindingsBanner, FindingsContext, FindingsDot, useLoadedFindings } from '../findings/application-findings.tsx';
 import { FindingsPage } from '../findings/findings-page.tsx';
 import { GroupPage } from '../groups/group-page.tsx';
 import { GroupsPage } from '../groups/groups-page.tsx';
 import { Failure } from '../parts/failure.tsx';
+import { VisibleText } from '../parts/visible-text.tsx';
 import { QueuePage } from '../queues/queue-page.tsx';
 import { QueuesPage } from '../queues/queues-page.tsx';
 import { SchemasPage } from '../schemas/schemas-page.tsx';
@@ -18,6 +20,7 @@ import { darkIcon, lightIcon, logo } from './icons.tsx';
 import { onPageKey } from './keyboard.ts';
 import { href, usePlace } from './navigation.ts';
 import { Notices } from './notices.tsx';
+import { useLoaded } from './use-loaded.ts';
 
 const SECTIONS = {
   topics: 'Topics',
@@ -79,6 +82,7 @@ function Layout() {
             </a>
           ))}
         </nav>
+        <SignedIn />
         <ColorSchemeSwitch />
       </header>
       <main ref={main} tabIndex={-1}>
@@ -113,6 +117,16 @@ function Page({ section, name, tab }: PageProps) {
     );
   }
   return name === undefined ? <TopicsPage /> : <TopicPage key={name} name={name} tab={tab} />;
+}
+
+function SignedIn() {
+  const { data: name } = useLoaded('signed in', signedInUser);
+  if (name === undefined) return null;
+  return (
+    <span className="signed-in muted" title={`Signed in as ${name}`}>
+      Signed in as <VisibleText text={name} />
+    </span>
+  );
 }
 
 function ColorSchemeSwitch() {

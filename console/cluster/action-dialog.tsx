@@ -7,6 +7,7 @@ import { bytes, count } from '../format/numbers.ts';
 import { Danger, TypeYes } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Form } from '../parts/form.tsx';
+import { usePreview } from '../parts/use-preview.ts';
 import type { Action, Preview, Values } from './actions.ts';
 
 /** The maximum number of lines shown in a preview. Longer previews are truncated. */
@@ -30,15 +31,13 @@ export const moveColumns: Column<MoveRow>[] = [
 export function ActionDialog({ action, onClose }: { readonly action: Action; readonly onClose: () => void }) {
   const { title, verb, fields, danger } = action;
   const [texts, setTexts] = useState<Values>(Object.fromEntries(fields.map(({ name, initial }) => [name, initial])));
-  const [previewed, setPreviewed] = useState<{ readonly of: Values; readonly preview: Preview }>();
   const [response, setResponse] = useState('');
-  // A preview is valid only for the input that it was generated from.
-  const preview = previewed?.of === texts ? previewed.preview : undefined;
+  const values = Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, text?.trim() || undefined]));
+  const { plan: preview, run, checkUnchanged } = usePreview(values, () => action.preview(values));
   const isChange = preview !== undefined && preview.lines.length > 0;
   const asksForYes = isChange && danger !== undefined;
-  const submit = async (): Promise<void> => {
-    const values = Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, text?.trim() || undefined]));
-    if (!isChange) return setPreviewed({ of: texts, preview: await action.preview(values) });
+  const apply = async (): Promise<void> => {
+    if (action.isEstimate !== true) await checkUnchanged(({ lines, scope = lines }) => scope);
     await action.confirm(values);
     notify(`${title}: accepted`);
     onClose();
@@ -46,10 +45,11 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
   return (
     <Modal opened onClose={onClose} title={title} size="lg">
       <Form
-        action={isChange ? verb : 'Preview'}
+        firstStep={{ action: 'Preview', run }}
+        action={verb}
         isDangerous={asksForYes}
-        isDisabled={asksForYes && response !== 'yes'}
-        onSubmit={submit}
+        isDisabled={!isChange || (asksForYes && response !== 'yes')}
+        onSubmit={apply}
         onClose={onClose}
       >
         {fields.map(({ name, label, placeholder, isRequired = false, kind }, at) => {
@@ -69,6 +69,9 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
           {preview === undefined && <p className="muted">Previewing makes no changes.</p>}
           {preview !== undefined && !isChange && <p>Nothing would change.</p>}
           <Sentences lines={preview?.lines} />
+          {isChange && action.isEstimate && (
+            <p className="muted">This is an estimate: the load is measured again at the start.</p>
+          )}
           <Sentences lines={preview?.warnings} className="note" />
         </div>
         {danger !== undefined && <Danger>{danger}</Danger>}
@@ -84,7 +87,13 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
   );
 }
 
-function Sentences({ lines = [], className }: { readonly lines: Preview['warnings']; readonly className?: string }) {
+export function Sentences({
+  lines = [],
+  className,
+}: {
+  readonly lines: Preview['warnings'];
+  readonly className?: string;
+}) {
   const more = lines.length > MAX_LINES ? [`and ${count(lines.length - MAX_LINES)} more`] : [];
   return [...lines.slice(0, MAX_LINES), ...more].map((line) => (
     <p key={line} className={className}>

@@ -4,7 +4,7 @@
  */
 import { partitionName } from '../../protocol/topic-partition.ts';
 import { adviceLine } from '../../src/common/text/advice.ts';
-import type { Json } from '../api/operations.ts';
+import type { Json, Operation } from '../api/operations.ts';
 import { patch, post, put } from '../api/request.ts';
 import { parseConfigs } from '../format/configs.ts';
 import { bytes, counted } from '../format/numbers.ts';
@@ -27,6 +27,8 @@ export interface Preview {
   /** Warnings about the parts of the action that cannot be carried out or that call for caution. */
   readonly warnings?: readonly string[];
   readonly moves?: Json<'plan'>['moves'];
+  /** What must still be the same when the action is confirmed, if `lines` have sizes that keep changing. */
+  readonly scope?: unknown;
 }
 
 export interface Action {
@@ -36,6 +38,8 @@ export interface Action {
   readonly fields: readonly Field[];
   /** A warning about an irreversible effect. If set, the user must type "yes" to confirm. */
   readonly danger?: string;
+  /** Whether the plan depends on the current traffic, so that no two previews need be the same. */
+  readonly isEstimate?: boolean;
   readonly preview: (values: Values) => Promise<Preview>;
   readonly confirm: (values: Values) => Promise<unknown>;
 }
@@ -63,6 +67,9 @@ const ADDRESS: Field = {
   placeholder: 'host:9093',
 };
 const TOPICS: Field = { name: 'topics', label: 'Topics', placeholder: 'orders*' };
+
+const REMOVAL_DANGER = 'All replicas move off the node, and it leaves the cluster.';
+const REPLACEMENT_DANGER = 'The node starts with an empty disk. Messages that no other broker has are lost.';
 
 const numberOf = (text: string | undefined) => (text === undefined ? undefined : Number(text));
 const wordsOf = (text: string | undefined) => text?.split(/[\s,]+/).filter(Boolean);
@@ -93,6 +100,7 @@ function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], fi
     ],
     warnings: findings.map(({ text, advice = '', commands = [] }) => `${text}. ${adviceLine({ advice, commands })}`),
     moves,
+    scope: { topics, logDirs, moved: moves.map(partitionName).sort() },
   };
 }
 
@@ -118,7 +126,7 @@ function assignmentsOf(text = ''): object {
 
 export const dataActions: readonly Action[] = [
   action<Json<'plan'>>(
-    { title: 'Balance', verb: 'Start', fields: [THROTTLE] },
+    { title: 'Balance', verb: 'Start', fields: [THROTTLE], isEstimate: true },
     (values, preview) => post('cluster/balance', { ...values, sampleMs: 2000, preview }),
     ofPlan,
   ),
@@ -173,7 +181,7 @@ export const dataActions: readonly Action[] = [
       title: 'Remove a node',
       verb: 'Remove',
       fields: [NODE, THROTTLE],
-      danger: 'All replicas move off the node, and it leaves the cluster.',
+      danger: REMOVAL_DANGER,
     },
     ({ id, throttle }, preview) => post(`cluster/nodes/${id}/removal`, { throttle, preview }),
     ofPlan,
@@ -183,7 +191,7 @@ export const dataActions: readonly Action[] = [
       title: 'Replace a disk',
       verb: 'Start',
       fields: [NODE, ADDRESS, THROTTLE],
-      danger: 'The node starts with an empty disk. Messages that no other broker has are lost.',
+      danger: REPLACEMENT_DANGER,
     },
     ({ id, ...values }, preview) => post(`cluster/nodes/${id}/replacement`, { ...values, preview }),
     ofPlan,
@@ -200,6 +208,22 @@ export const dataActions: readonly Action[] = [
     ofElections,
   ),
 ];
+
+/** Repeats the request of an interrupted operation. The broker plans from the current state, so only the rest runs. */
+export function finishOperation({ method, path, body }: NonNullable<Operation['request']>): Action {
+  const danger = path.endsWith('/removal') ? REMOVAL_DANGER : path.endsWith('/replacement') && REPLACEMENT_DANGER;
+  return action<Json<'plan'>>(
+    {
+      title: 'Finish the operation',
+      verb: 'Start',
+      fields: [{ ...THROTTLE, ...('throttle' in body && { initial: String(body.throttle) }) }],
+      isEstimate: path.endsWith('/balance'),
+      ...(danger && { danger }),
+    },
+    ({ throttle }, preview) => (method === 'PATCH' ? patch : post)(path.slice(1), { ...body, throttle, preview }),
+    ofPlan,
+  );
+}
 
 export const cancelMoves = action<Json<'cancelled'>>(
   { title: 'Cancel reassignments', verb: 'Cancel reassignments', fields: [{ ...TOPICS, placeholder: 'all' }] },

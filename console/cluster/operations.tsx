@@ -1,5 +1,4 @@
 /** The Operations tab: the running operation, reassignments, throttles, controllers and features. */
-import { Button } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import { actionsColumn, RowAction } from '../access/row-action.tsx';
@@ -11,12 +10,10 @@ import {
   listMoves,
   listThrottles,
   type Move,
-  type Operation,
-  stopOperation,
 } from '../api/operations.ts';
 import { canWrite } from '../app/mode.ts';
 import { type LoadState, useLoaded } from '../app/use-loaded.ts';
-import { bytes, counted } from '../format/numbers.ts';
+import { bytes } from '../format/numbers.ts';
 import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -31,6 +28,7 @@ import {
   setThrottle,
   upgradeRelease,
 } from './actions.ts';
+import { OperationProgress } from './operation-progress.tsx';
 
 const FAST_REFRESH_MS = 1000;
 const SLOW_REFRESH_MS = 3000;
@@ -85,7 +83,7 @@ export function Operations() {
   return (
     <>
       <Part title="Operation" loaded={last} buttons={buttons(dataActions)}>
-        {({ operation }) => <Progress operation={operation} onStopped={last.reload} />}
+        {({ operation }) => <OperationProgress operation={operation} onStopped={last.reload} onFinish={setAction} />}
       </Part>
       <Part title="Reassignments" loaded={moves} buttons={buttons([cancelMoves])}>
         {(data) => (
@@ -145,45 +143,6 @@ function Part<Data>({ title, loaded: { data, failure, reload }, buttons, childre
       </div>
       {failure === undefined ? data !== undefined && children(data) : <Failure failure={failure} retry={reload} />}
     </section>
-  );
-}
-
-function Progress({ operation, onStopped }: { readonly operation: Operation | null; readonly onStopped: () => void }) {
-  const [failure, setFailure] = useState<Error>();
-  if (operation === null) {
-    return (
-      <p className="muted">No operations have run on this broker. Operations keep running if you close this page.</p>
-    );
-  }
-  const { title, state, moves, done, bytes: all, copiedBytes, steps, error } = operation;
-  const stop = (): void => {
-    setFailure(undefined);
-    stopOperation().then(onStopped, setFailure);
-  };
-  return (
-    <div className="outcome operation">
-      <div role="status">
-        <p>
-          <strong>
-            {title}: {state}
-          </strong>
-        </p>
-        {steps.length > 0 && <p>{steps.slice(-2).join('; ')}</p>}
-        {error !== null && <p className="note">{error}</p>}
-      </div>
-      {moves > 0 && (
-        <label>
-          {done} of {counted(moves, 'reassignment')}, {bytes(copiedBytes)} of {bytes(all)}
-          <progress value={copiedBytes + done} max={all + moves} />
-        </label>
-      )}
-      {canWrite && state === 'running' && (
-        <Button variant="default" size="compact-sm" onClick={stop}>
-          Stop
-        </Button>
-      )}
-      {failure !== undefined && <Failure failure={failure} />}
-    </div>
   );
 }
 

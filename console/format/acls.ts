@@ -13,10 +13,19 @@ export function resourceText({ resource, pattern, name }: Acl): string {
   return name === '*' ? `all ${spaced(resource)}s` : `the ${spaced(resource)} “${name}”`;
 }
 
+/** Quotes a principal that has a space around its name, which would otherwise be invisible. */
+export function principalText(principal: string): string {
+  return /^\s|:\s|\s$/.test(principal) ? `“${principal}”` : principal;
+}
+
+export function appliesTo({ principal }: Pick<Acl, 'principal'>, user: string): boolean {
+  return principal === user || principal === 'User:*';
+}
+
 /** @param acls one or more ACLs that differ only in their operation */
 export function aclSentence(acls: readonly Acl[]): string {
   const acl = acls[0]!;
   const operations = acls.map(({ operation }) => spaced(operation)).join(', ');
   const from = acl.host === '*' ? '' : `, from ${acl.host}`;
-  return `${acl.principal} is ${acl.permission === 'allow' ? 'allowed' : 'denied'} ${operations} on ${resourceText(acl)}${from}.`;
+  return `${principalText(acl.principal)} is ${acl.permission === 'allow' ? 'allowed' : 'denied'} ${operations} on ${resourceText(acl)}${from}.`;
 }

@@ -25,8 +25,20 @@ function textOf(data: Data): string {
   return data === null ? '' : typeof data === 'string' ? data : JSON.stringify(data);
 }
 
+export const FORMULA_NOTE =
+  "In CSV, text that starts with =, +, - or @ gets a leading ', so that spreadsheets do not run it as a formula. JSON lines has the exact text.";
+
+/** Whether `csv` changes the key or the value of the message. */
+export function hasFormula({ key, value }: Message): boolean {
+  return isFormula(textOf(key)) || isFormula(textOf(value));
+}
+
+function isFormula(text: string): boolean {
+  return /^[=+\-@\t\r]/.test(text) && Number.isNaN(Number(text));
+}
+
 /** Prevents CSV injection: spreadsheets evaluate any cell that looks like a formula. */
 function cellOf(text: string): string {
-  const harmless = /^[=+\-@\t\r]/.test(text) && Number.isNaN(Number(text)) ? `'${text}` : text;
+  const harmless = isFormula(text) ? `'${text}` : text;
   return /[",;\r\n]/.test(harmless) ? `"${harmless.replaceAll('"', '""')}"` : harmless;
 }

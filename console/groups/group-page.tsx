@@ -22,6 +22,7 @@ import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
+import { QueuePage } from '../queues/queue-page.tsx';
 import { GroupState } from './group-state.tsx';
 import { LagTrend, sampleLag, TIME_REFRESH_MS } from './lag.tsx';
 import { age, timeLagOf } from './lag-trend.ts';
@@ -53,6 +54,8 @@ export function GroupPage({ name }: GroupPageProps) {
   const unhealthy = useUnhealthyTopics();
   const findings = useFindings({ group: name }, { withOrdinary: true });
   const close = (): void => setDialog(undefined);
+  // A queue's offsets say nothing of its retries, and resetting or deleting it has other effects.
+  if (group?.type === 'share') return <QueuePage name={name} />;
   return (
     <>
       <div className="page-head">
@@ -64,7 +67,6 @@ export function GroupPage({ name }: GroupPageProps) {
         </PageTitle>
         {group !== undefined && <GroupState state={group.state} group={name} />}
         <span className="facts">{group !== undefined && factsOf(group)}</span>
-        {group?.type === 'share' && <a href={href(['queues', name])}>Show as a queue</a>}
         {canWrite && group !== undefined && (
           <div className="actions">
             <OpenButton isDangerous onClick={() => setDialog('delete')}>
@@ -86,9 +88,7 @@ export function GroupPage({ name }: GroupPageProps) {
       {group !== undefined && (
         <DataTable
           label="Offsets"
-          columns={columnsWith(group.members, unhealthy, times).filter(
-            ({ title }) => group.type !== 'share' || title !== 'Read by',
-          )}
+          columns={columnsWith(group.members, unhealthy, times)}
           rows={group.offsets}
           keyOf={({ topic, partition }) => `${topic} ${partition}`}
           empty="This group has not committed an offset."
@@ -100,7 +100,15 @@ export function GroupPage({ name }: GroupPageProps) {
           <MembersTable members={group.members} />
         </section>
       )}
-      {dialog === 'reset' && group !== undefined && <ResetOffsets group={group} onClose={close} onDone={reloadAll} />}
+      {dialog === 'reset' && group !== undefined && (
+        <ResetOffsets
+          group={name}
+          members={group.members.length}
+          offsets={group.offsets}
+          onClose={close}
+          onDone={reloadAll}
+        />
+      )}
       {dialog === 'delete' && (
         <Confirm
           title={`Delete ${name}?`}
@@ -123,7 +131,7 @@ function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
   const known = offsets.flatMap(({ lag }) => lag ?? []);
   const behind = `${counted(
     known.reduce((sum, lag) => sum + lag, 0),
-    'message',
+    'offset',
   )} behind`;
   const facts = [
     `${type} group`,

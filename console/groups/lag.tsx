@@ -3,6 +3,7 @@
  * history, so the trend covers only the period since the page was opened.
  */
 import { describeTimeLags, type Group, listGroups } from '../api/groups.ts';
+import { backlogOf } from '../api/queues.ts';
 import { type LoadState, useLoaded } from '../app/use-loaded.ts';
 import { useFindings } from '../findings/application-findings.tsx';
 import { type LagSample, lagSentence, type TimeLag, timeLagOf, trendOf, withSample } from './lag-trend.ts';
@@ -40,7 +41,10 @@ export interface LaggingGroup extends Group {
  */
 export function useGroups(topic?: string): LoadState<readonly LaggingGroup[]> {
   const load = async (signal: AbortSignal) =>
-    (await listGroups(signal, topic)).map((each) => ({ ...each, samples: sampleLag(each.group, each.lag, topic) }));
+    (await listGroups(signal, topic)).map((each) => {
+      const lag = each.queue === undefined ? each.lag : backlogOf(each.queue);
+      return { ...each, lag, samples: sampleLag(each.group, lag, topic) };
+    });
   const groups = useLoaded(`lags ${topic ?? ''}`, load, LIST_REFRESH_MS);
   const lagging = (groups.data ?? []).filter(({ lag }) => (lag ?? 0) > 0).sort((a, b) => b.lag! - a.lag!);
   const loadTimes = async (signal: AbortSignal) => {

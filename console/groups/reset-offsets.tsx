@@ -1,6 +1,7 @@
 import { Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
-import { type GroupDetails, type ResetOffset, resetOffsets } from '../api/groups.ts';
+import type { TopicPartition } from '../../protocol/topic-partition.ts';
+import { type ResetOffset, resetOffsets } from '../api/groups.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { count, counted } from '../format/numbers.ts';
@@ -8,6 +9,7 @@ import { localInput } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
+import { usePreview } from '../parts/use-preview.ts';
 
 type Target = 'earliest' | 'latest' | 'time' | 'last' | 'offset';
 
@@ -19,13 +21,18 @@ const FIELDS: Readonly<Record<'time' | 'last' | 'offset', { readonly type: strin
 };
 
 interface ResetOffsetsProps {
-  readonly group: GroupDetails;
+  readonly group: string;
+  /** The number of members, which must be zero for a reset. */
+  readonly members: number;
+  /** The partitions that the user can choose from. */
+  readonly offsets: readonly TopicPartition[];
+  readonly note?: string;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
 
 /** A dialog for resetting a group's offsets. It previews the new offsets while the user chooses where to reset to. */
-export function ResetOffsets({ group: { group, members, offsets }, onClose, onDone }: ResetOffsetsProps) {
+export function ResetOffsets({ group, members, offsets, note, onClose, onDone }: ResetOffsetsProps) {
   const [target, setTarget] = useState<Target | ''>('');
   const [value, setValue] = useState('');
   const topics = [...new Set(offsets.map((each) => each.topic))];
@@ -37,12 +44,14 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
     ...(topic === '' ? {} : { topic }),
     ...(partition === '' ? {} : { partition: Number(partition) }),
   };
-  const preview = useLoaded(`reset ${group} ${JSON.stringify(reset)}`, async (signal) =>
-    reset.to === '' ? [] : resetOffsets(group, { ...reset, preview: true }, signal),
+  const { plan = [], run } = usePreview(reset, async () =>
+    reset.to === '' ? [] : resetOffsets(group, { ...reset, preview: true }),
   );
-  const changed = preview.data?.filter(({ from, to }) => from !== to) ?? [];
+  const { failure } = useLoaded(`reset ${group} ${JSON.stringify(reset)}`, run);
+  const changed = plan.filter(({ from, to }) => from !== to);
   const move = async (): Promise<void> => {
-    await resetOffsets(group, reset);
+    // Send the offsets that are shown, because "The end" may have moved since.
+    await resetOffsets(group, { offsets: changed });
     notify(`Reset ${counted(changed.length, 'offset')}`);
     onDone();
     onClose();
@@ -51,7 +60,7 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
     <Modal opened onClose={onClose} size="lg" title={`Reset offsets of ${group}`}>
       <Form
         action={changed.length === 0 ? 'Reset' : `Reset ${counted(changed.length, 'offset')}`}
-        isDisabled={members.length > 0 || changed.length === 0}
+        isDisabled={members > 0 || changed.length === 0}
         isDangerous
         onSubmit={move}
         onClose={onClose}
@@ -73,13 +82,13 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
               { value: 'earliest', label: 'The first message' },
               { value: 'latest', label: 'The end' },
               { value: 'time', label: 'A time' },
-              { value: 'last', label: 'The last N messages' },
+              { value: 'last', label: 'The last N offsets' },
               { value: 'offset', label: 'An offset' },
             ]}
           />
           {target !== '' && target !== 'earliest' && target !== 'latest' && (
             <TextInput
-              label={{ time: 'Time', last: 'Messages per partition', offset: 'Offset' }[target]}
+              label={{ time: 'Time', last: 'Offsets per partition', offset: 'Offset' }[target]}
               type={FIELDS[target].type}
               min={0}
               required
@@ -112,15 +121,14 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
           <DataTable
             label="Preview"
             columns={columns}
-            rows={preview.data ?? []}
+            rows={plan}
             keyOf={(each) => `${each.topic} ${each.partition}`}
             empty={target === '' ? 'Choose where the group resumes. Nothing changes until you confirm.' : undefined}
           />
         </div>
-        {preview.failure !== undefined && <Failure failure={preview.failure} />}
-        {members.length > 0 && (
-          <p className="note">The group has {counted(members.length, 'member')}. Stop them first.</p>
-        )}
+        {failure !== undefined && <Failure failure={failure} />}
+        {note !== undefined && <p className="muted">{note}</p>}
+        {members > 0 && <p className="note">The group has {counted(members, 'member')}. Stop them first.</p>}
       </Form>
     </Modal>
   );

@@ -3,7 +3,7 @@ import { Button } from '@mantine/core';
 import { type FormEvent, type KeyboardEvent, type MouseEvent, type ReactNode, useState } from 'react';
 import { Failure } from './failure.tsx';
 
-interface FormProps {
+export interface FormProps {
   readonly children: ReactNode;
   /** The label of the submit button. */
   readonly action: string;
@@ -12,29 +12,32 @@ interface FormProps {
   readonly onSubmit: () => Promise<void>;
   /** If omitted, the form has no `Cancel` button. */
   readonly onClose?: () => void;
+  /** A harmless first step with a button of its own. Enter then runs this step, and only the other button submits. */
+  readonly firstStep?: { readonly action: string; readonly run: () => Promise<void> } | undefined;
 }
 
-export function Form({ children, action, isDangerous = false, isDisabled = false, onSubmit, onClose }: FormProps) {
-  const [isBusy, setIsBusy] = useState(false);
+export function Form(props: FormProps) {
+  const { children, action, isDangerous = false, isDisabled = false, onSubmit, onClose, firstStep } = props;
+  const [running, setRunning] = useState<'firstStep' | 'action'>();
   const [failure, setFailure] = useState<Error>();
-  const submit = async (): Promise<void> => {
+  const run = async (step: 'firstStep' | 'action'): Promise<void> => {
     // Check again here, because Ctrl+Enter submits the form even when the button is disabled.
-    if (isDisabled || isBusy) return;
-    setIsBusy(true);
+    if ((step === 'action' && isDisabled) || running !== undefined) return;
+    setRunning(step);
     setFailure(undefined);
     try {
-      await onSubmit();
+      await (step === 'action' ? onSubmit() : firstStep?.run());
     } catch (cause) {
       setFailure(cause as Error);
     }
-    setIsBusy(false);
+    setRunning(undefined);
   };
   return (
     <form
       className="form"
       onSubmit={(event: FormEvent) => {
         event.preventDefault();
-        void submit();
+        void run(firstStep === undefined ? 'action' : 'firstStep');
       }}
       // Clear the error on the next edit or click, since it refers to the previously submitted values.
       onInput={() => setFailure(undefined)}
@@ -53,7 +56,17 @@ export function Form({ children, action, isDangerous = false, isDisabled = false
             Cancel
           </Button>
         )}
-        <Button type="submit" loading={isBusy} disabled={isDisabled} {...(isDangerous ? { color: 'red' } : {})}>
+        {firstStep !== undefined && (
+          <Button type="submit" variant="default" loading={running === 'firstStep'}>
+            {firstStep.action}
+          </Button>
+        )}
+        <Button
+          {...(firstStep === undefined ? { type: 'submit' } : { onClick: () => run('action') })}
+          loading={running === 'action'}
+          disabled={isDisabled}
+          {...(isDangerous ? { color: 'red' } : {})}
+        >
           {action}
         </Button>
       </div>

@@ -5,7 +5,7 @@ import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
-import { counted } from '../format/numbers.ts';
+import { count, counted } from '../format/numbers.ts';
 import { clockTime, dayOf, isoTime, kindOfDay } from '../format/times.ts';
 import { Danger, OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -37,7 +37,7 @@ export function DeadLetters({ queue, onChange }: DeadLettersProps) {
       {topic === null ? (
         <NoTopic queue={queue} onChange={onChange} />
       ) : (
-        <Letters name={queue.queue} onChange={onChange} />
+        <Letters name={queue.queue} total={queue.deadLetters} onChange={onChange} />
       )}
     </section>
   );
@@ -71,24 +71,43 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
   );
 }
 
-function Letters({ name, onChange }: { readonly name: string; readonly onChange: () => void }) {
-  const [after, setAfter] = useState<string>();
+interface LettersProps {
+  readonly name: string;
+  readonly total: number | null;
+  readonly onChange: () => void;
+}
+
+/** A page after the first: its cursor, and the number of dead letters before it. */
+interface LaterPage {
+  readonly after: string;
+  readonly before: number;
+  /** Keeps the cached result of an earlier visit, which may be empty, from being shown. */
+  readonly visit: number;
+}
+
+function Letters({ name, total, onChange }: LettersProps) {
+  const [pages, setPages] = useState<readonly LaterPage[]>([]);
+  const { after, before = 0 } = pages.at(-1) ?? {};
   const load = (signal: AbortSignal) => readDeadLetters(name, after, signal);
-  const { data, failure, reload } = useLoaded(`dead letters ${after} ${name}`, load, REFRESH_MS);
+  const { data, failure, reload } = useLoaded(`dead letters ${pages.at(-1)?.visit} ${name}`, load, REFRESH_MS);
   const [checked, setChecked] = useState<readonly string[]>([]);
   const [asked, setAsked] = useState<{ action: 'retry' | 'discard'; ids: readonly string[] | undefined }>();
   const [warning, setWarning] = useState<string>();
   const letters = data?.deadLetters ?? [];
   const next = data?.next ?? undefined;
   const close = (): void => setAsked(undefined);
-  const turnTo = (page: string | undefined): void => {
+  const turnTo = (visited: readonly LaterPage[]): void => {
     setChecked([]);
-    setAfter(page);
+    setPages(visited);
   };
+  const isEmpty = data !== undefined && letters.length === 0 && next === undefined;
+  // The last page becomes empty once its dead letters have been retried or discarded.
+  if (isEmpty && pages.length > 0) turnTo(pages.slice(0, -1));
+  const position = `${count(before + 1)} to ${count(before + letters.length)}${total === null ? '' : ` of ${count(total)}`}`;
   const resolve = async ({ action, ids }: NonNullable<typeof asked>): Promise<void> => {
-    const { count, warning } = await resolveDeadLetters(name, action, ids);
-    setWarning(warning);
-    notify(`${counted(count, 'dead letter')} ${action === 'retry' ? 'retried' : 'discarded'}`);
+    const resolved = await resolveDeadLetters(name, action, ids);
+    setWarning(resolved.warning);
+    notify(`${counted(resolved.count, 'dead letter')} ${action === 'retry' ? 'retried' : 'discarded'}`);
     setChecked([]);
     close();
     reload();
@@ -111,7 +130,7 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
     <>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       {warning !== undefined && <Danger>Warning: {warning}.</Danger>}
-      {data !== undefined && letters.length === 0 && next === undefined && <p className="muted">None.</p>}
+      {isEmpty && <p className="muted">None.</p>}
       {letters.length > 0 && (
         <DataTable
           label="Dead letters"
@@ -128,13 +147,17 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
               {TITLES[action]} {ids === undefined ? 'all' : 'selected'}
             </OpenButton>
           ))}
+        {letters.length > 0 && (after ?? next) !== undefined && <span className="muted">{position}</span>}
         {after !== undefined && (
-          <Button variant="default" onClick={() => turnTo(undefined)}>
-            First page
+          <Button variant="default" onClick={() => turnTo(pages.slice(0, -1))}>
+            Previous page
           </Button>
         )}
         {next !== undefined && (
-          <Button variant="default" onClick={() => turnTo(next)}>
+          <Button
+            variant="default"
+            onClick={() => turnTo([...pages, { after: next, before: before + letters.length, visit: Date.now() }])}
+          >
             Next page
           </Button>
         )}

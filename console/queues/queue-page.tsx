@@ -1,5 +1,6 @@
 import { describeQueue, type Queue } from '../api/queues.ts';
 import type { UnhealthyTopics } from '../api/topics.ts';
+import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
@@ -12,6 +13,7 @@ import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { Count, MessageLink } from './cells.tsx';
 import { DeadLetters } from './dead-letters.tsx';
+import { QueueActions } from './queue-actions.tsx';
 
 const REFRESH_MS = 2000;
 
@@ -32,7 +34,7 @@ export function QueuePage({ name }: { readonly name: string }) {
           <VisibleText text={name} />
         </PageTitle>
         <span className="facts">{queue !== undefined && factsOf(queue)}</span>
-        {queue !== undefined && <a href={href(['groups', name])}>Reset or delete</a>}
+        {canWrite && queue !== undefined && <QueueActions queue={queue} onChange={reload} />}
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       <ApplicationFindings findings={useFindings({ group: name })} />
@@ -114,7 +116,7 @@ function Figures({ queue }: { readonly queue: Queue }) {
     },
     { title: 'In flight', value: inFlight, caption: 'being processed' },
     { title: 'Retrying', value: retrying, caption: 'after a failed attempt', tone: 'warning' },
-    { title: 'Delayed', value: delayed, caption: 'scheduled for later' },
+    { title: 'Delayed', value: delayed, caption: 'not due yet, including retries' },
     {
       title: 'Dead letters',
       value: deadLetters,
@@ -186,6 +188,7 @@ const partitionColumns = (unhealthy: UnhealthyTopics | undefined): Column<Queue[
     ),
   },
   { title: 'Partition', isNumber: true, by: ({ partition }) => partition, cell: ({ partition }) => partition },
+  { title: 'Offset', isNumber: true, isMinor: true, cell: ({ offset }) => <Count of={offset} /> },
   { title: 'Waiting', isNumber: true, by: ({ waiting }) => waiting, cell: ({ waiting }) => <Count of={waiting} /> },
   {
     title: 'In flight',

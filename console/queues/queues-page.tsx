@@ -1,4 +1,5 @@
 import { type Group, listGroups } from '../api/groups.ts';
+import type { QueueSummary } from '../api/queues.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
@@ -57,6 +58,21 @@ export function QueuesPage() {
 
 const columns: Column<Group>[] = [
   nameColumn('Name', 'queues'),
-  { title: 'Workers', isNumber: true, by: ({ members }) => members, cell: ({ members }) => <Count of={members} /> },
-  { title: 'Backlog', isNumber: true, by: ({ lag }) => lag, cell: ({ lag }) => <Count of={lag} /> },
+  {
+    title: 'Workers',
+    isNumber: true,
+    isMinor: true,
+    by: ({ members }) => members,
+    cell: ({ members }) => <Count of={members} />,
+  },
+  countColumn('Waiting', 'waiting'),
+  { ...countColumn('In flight', 'inFlight'), isMinor: true },
+  { ...countColumn('Delayed', 'delayed'), isMinor: true },
+  countColumn('Retrying', 'retrying'),
+  countColumn('Dead letters', 'deadLetters'),
 ];
+
+function countColumn(title: string, name: Exclude<keyof QueueSummary, 'deadLetterTopic'>): Column<Group> {
+  const by = ({ queue }: Group): number | null => queue?.[name] ?? null;
+  return { title, isNumber: true, by, cell: (group) => <Count of={by(group)} /> };
+}

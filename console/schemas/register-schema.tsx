@@ -1,13 +1,15 @@
 /** A two-step dialog in which the user first checks a schema's compatibility and then registers it. */
 
-import { Modal, NativeSelect, Textarea, TextInput } from '@mantine/core';
+import { NativeSelect, Textarea, TextInput } from '@mantine/core';
 import { type ChangeEvent, useState } from 'react';
 import { reasonsOf } from '../../src/services/schema-registry/reasons.ts';
-import { checkSchema, registerSchema, type SchemaVersion } from '../api/schemas.ts';
+import { checkSchema, type NewSchema, registerSchema, type SchemaVersion } from '../api/schemas.ts';
 import { go } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { FORMATS, formatReferences, parseReferences, schemaText } from '../format/schemas.ts';
+import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
+import { usePreview } from '../parts/use-preview.ts';
 import { SchemaDiff } from './schema-text.tsx';
 
 interface RegisterSchemaProps {
@@ -25,33 +27,36 @@ export function RegisterSchema({ subject = '', latest, onClose }: RegisterSchema
     schema: schemaText(latest?.schema ?? ''),
     references: formatReferences(latest?.references),
   });
-  const [checked, setChecked] = useState<{ readonly of: typeof draft; readonly reasons: readonly string[] }>();
-  // Ignore the result of the compatibility check if the input has been edited since the check ran.
-  const reasons = checked?.of === draft ? checked.reasons : undefined;
+  const name = latest?.subject ?? draft.subject.trim();
+  const schemaOf = (): NewSchema => ({
+    schemaType: draft.schemaType,
+    schema: draft.schema,
+    references: parseReferences(draft.references),
+  });
+  const { plan: reasons, run: check } = usePreview(draft, async () => reasonsOf(await checkSchema(name, schemaOf())));
   const isAccepted = reasons?.length === 0;
-  const submit = async (): Promise<void> => {
-    const name = latest?.subject ?? draft.subject.trim();
-    const schema = {
-      schemaType: draft.schemaType,
-      schema: draft.schema,
-      references: parseReferences(draft.references),
-    };
-    if (!isAccepted) return setChecked({ of: draft, reasons: reasonsOf(await checkSchema(name, schema)) });
-    const { id, version } = await registerSchema(name, schema);
+  const register = async (): Promise<void> => {
+    const { id, version } = await registerSchema(name, schemaOf());
     notify(`The schema is version ${version} of ${name}, with ID ${id}`);
     onClose();
     go(['schemas', name], { version });
   };
-  const field = (name: keyof typeof draft) => ({
-    value: draft[name],
+  const field = (key: keyof typeof draft) => ({
+    value: draft[key],
     onChange: ({ currentTarget }: ChangeEvent<HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement>) =>
-      setDraft({ ...draft, [name]: currentTarget.value }),
+      setDraft({ ...draft, [key]: currentTarget.value }),
   });
   const required = { required: true, withAsterisk: false, 'data-autofocus': true };
   const title = latest === undefined ? 'New schema' : `New version of ${latest.subject}`;
   return (
-    <Modal opened onClose={onClose} closeOnClickOutside={false} title={title} size="lg">
-      <Form action={isAccepted ? 'Register' : 'Check'} onSubmit={submit} onClose={onClose}>
+    <DraftModal onClose={onClose} title={title} size="lg">
+      <Form
+        firstStep={{ action: 'Check', run: check }}
+        action="Register"
+        isDisabled={!isAccepted}
+        onSubmit={register}
+        onClose={onClose}
+      >
         <div className="fields pairs">
           {latest === undefined && (
             <TextInput label="Subject" placeholder="orders-value" {...required} {...field('subject')} />
@@ -98,6 +103,6 @@ export function RegisterSchema({ subject = '', latest, onClose }: RegisterSchema
           </details>
         )}
       </Form>
-    </Modal>
+    </DraftModal>
   );
 }

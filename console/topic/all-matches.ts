@@ -4,7 +4,6 @@ import { ApiError } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
 import { describeTopic, type Partition } from '../api/topics.ts';
 import { count, counted } from '../format/numbers.ts';
-import { type Offsets, parseOffsets } from '../format/offsets.ts';
 
 const PAGE = 1000;
 
@@ -24,6 +23,7 @@ interface Page {
 }
 
 interface Matches {
+  readonly topicId: string;
   /** The partitions of the view, as they were when the end offsets were fixed. */
   readonly partitions: readonly Partition[];
   /** Retries transient failures, such as a leader change. */
@@ -32,7 +32,7 @@ interface Matches {
 
 /** Fixes the end offsets, so that no read includes later messages, such as dead letters that have failed again. */
 export async function allMatches(topic: string, view: Selection): Promise<Matches> {
-  const { search, until, offset = 0 } = view;
+  const { search, since, until, offset = 0 } = view;
   const details = await describeTopic(topic);
   const partitions = details.partitions.filter(({ partition }) => partition === (view.partition ?? partition));
   const bounds = partitions.map(({ partition, earliest, lastStable }) => {
@@ -41,15 +41,14 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
     }
     return { partition, start: Math.max(earliest, offset), end: lastStable };
   });
-  const starts = await offsetsSince(topic, view);
-  const ranges = bounds
-    .map((range) => ({ ...range, start: starts.get(range.partition) ?? range.start }))
-    .filter(({ start, end }) => start < end);
+  const ranges = bounds.filter(({ start, end }) => start < end);
 
   const read: Matches['read'] = async function* (form, options) {
     for (const [done, { partition, start, end }] of ranges.entries()) {
       for (let next = start; next < end; ) {
-        const request = { offset: next, partition, search, until, max: PAGE, raw: form === 'raw' };
+        // Without an offset, the broker looks up where the time range starts.
+        const position = since !== undefined && next === start ? {} : { offset: next };
+        const request = { ...position, partition, search, since, until, max: PAGE, raw: form === 'raw' };
         let messages: readonly Message[] = [];
         let deleted: string | undefined;
         let undecoded = 0;
@@ -59,8 +58,9 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
           undecoded = page.undecoded ?? 0;
           next = page.more ? Math.min(end, Number(page.next.offset)) : end;
         } catch (failure) {
-          next = Math.min(end, await offsetAfterDeletion(failure, topic, partition, next));
-          deleted = `offsets ${count(request.offset)} to ${count(next - 1)} of partition ${partition}`;
+          const first = next;
+          next = Math.min(end, await offsetAfterDeletion(failure, topic, partition, first));
+          deleted = `offsets ${count(first)} to ${count(next - 1)} of partition ${partition}`;
         }
 
         const fraction = (next - start) / (end - start);
@@ -68,7 +68,7 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
       }
     }
   };
-  return { partitions, read };
+  return { topicId: details.topicId, partitions, read };
 }
 
 /** Warns that the matches are unreliable, or returns undefined if the search could decode all messages. */
@@ -83,20 +83,11 @@ export function undecodedNote(undecoded: number): string | undefined {
 async function readPage(topic: string, request: PageRequest, end: number, signal: AbortSignal) {
   const page = await readMessages(topic, request, signal);
   const reached = Number(page.next.offset);
-  if (!page.more && request.until === undefined && reached < end) {
+  if (!page.more && reached < end) {
     const sentence = `Partition ${request.partition} now ends at offset ${count(reached)} instead of ${count(end)}.`;
     throw new ApiError(503, 'OFFSET_NOT_AVAILABLE', sentence);
   }
   return page;
-}
-
-/** Returns the offsets at which the view's time range starts, by reading an empty range. */
-async function offsetsSince(topic: string, { since, partition }: Selection): Promise<Offsets> {
-  if (since === undefined) {
-    return new Map();
-  }
-  const { next } = await readMessages(topic, { partition, since, until: since });
-  return partition === undefined ? parseOffsets(String(next.offset)) : new Map([[partition, Number(next.offset)]]);
 }
 
 /** Returns the log start offset if a read failed because `offset` was deleted. Rethrows any other failure. */

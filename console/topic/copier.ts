@@ -7,10 +7,9 @@ import {
   produceCopies,
   type WrittenOffset,
 } from '../api/messages.ts';
-import { ApiError } from '../api/request.ts';
+import { ApiError, mayHaveRun, newKey } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
 import { describeTopic } from '../api/topics.ts';
-import { hex } from '../format/hex.ts';
 
 /** At up to three bytes per character, a request stays below the default `http.request.max.bytes`. */
 const REQUEST_CHARACTERS = 1_000_000;
@@ -139,17 +138,4 @@ export class Copier {
     }
     this.skipped.add(idOf(message));
   }
-}
-
-/** `crypto.randomUUID` is not available on pages that are served over plain HTTP. */
-function newKey(): string {
-  return hex(crypto.getRandomValues(new Uint8Array(16)));
-}
-
-/** Whether a request that failed without outcomes may have written records. A proxy's errors have no Kafka name. */
-function mayHaveRun(failure: unknown): boolean {
-  if (!(failure instanceof ApiError) || failure.status === 0) {
-    return true;
-  }
-  return failure.status >= 500 && ['', 'UNKNOWN_SERVER_ERROR'].includes(failure.error);
 }

@@ -2,7 +2,7 @@ import { Button } from '@mantine/core';
 import { useEffect, useRef, useState } from 'react';
 import { someOf } from '../../src/common/text/wording.ts';
 import { canWrite } from '../app/mode.ts';
-import { csv, jsonLines } from '../format/export.ts';
+import { csv, FORMULA_NOTE, hasFormula, jsonLines } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 import { allMatches, undecodedNote } from './all-matches.ts';
@@ -40,11 +40,13 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
       const gaps: string[] = [];
       let found = 0;
       let totalUndecoded = 0;
+      let isGuarded = false;
       const onRetry = ({ message }: Error): void => setProgress(`Retrying: ${message}`);
       const pages = read(extension === 'csv' ? 'decoded' : 'raw', { signal, onRetry });
       for await (const { messages, percent, deleted, undecoded } of pages) {
         parts.push(new Blob([extension === 'csv' ? csv(messages, parts.length === 0) : jsonLines(messages)]));
         found += messages.length;
+        isGuarded ||= extension === 'csv' && messages.some(hasFormula);
         totalUndecoded += undecoded;
         if (deleted !== undefined) {
           gaps.push(deleted);
@@ -54,7 +56,12 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
 
       save(`${topic}.${extension}`, parts);
       const gapNote = gaps.length > 0 && `Messages were deleted before the export reached them: ${someOf(gaps)}.`;
-      const notes = [openTransactionNote('The export', partitions), gapNote, undecodedNote(totalUndecoded)];
+      const notes = [
+        openTransactionNote('The export', partitions),
+        gapNote,
+        undecodedNote(totalUndecoded),
+        isGuarded && FORMULA_NOTE,
+      ];
       setNote(notes.filter(Boolean).join(' '));
     } catch (cause) {
       if (!signal.aborted && cause instanceof Error) setFailure(cause);
@@ -72,7 +79,7 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
             <Button variant="default" disabled={isEmpty} onClick={() => download('jsonl')}>
               Export JSON lines
             </Button>
-            <Button variant="default" disabled={isEmpty} onClick={() => download('csv')}>
+            <Button variant="default" disabled={isEmpty} title={FORMULA_NOTE} onClick={() => download('csv')}>
               Export CSV
             </Button>
             {canWrite && (

@@ -42,10 +42,21 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
       </div>
     );
   }
+  if (isLoading && view.until !== undefined) {
+    return (
+      <div className="list-end late">
+        <span>Checking later offsets, because timestamps can be out of order</span>
+        <Button variant="default" onClick={onPause}>
+          Stop
+        </Button>
+      </div>
+    );
+  }
   if (isLoading) return <div className="list-end late">{<Loader size="sm" aria-label="Loading" />}</div>;
   const empty = skipped.length > 0 ? 'No messages in the other partitions.' : 'No messages here yet.';
   const none = (view.since ?? view.until) === undefined ? empty : 'No messages in this time range.';
-  if (messages.length === 0) return <p className="empty">{isLive ? 'Waiting for new messages.' : none}</p>;
+  if (messages.length === 0 && (isLive || !more))
+    return <p className="empty">{isLive ? 'Waiting for new messages.' : none}</p>;
   if (!more) return null;
   return (
     <div className="list-end">

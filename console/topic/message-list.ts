@@ -1,6 +1,6 @@
 /** The model behind the message list: pagination, search and live tail. */
 import { headersOf, type Message, type Page, type Position, readMessages } from '../api/messages.ts';
-import { describeTopic, type Partition } from '../api/topics.ts';
+import { describeTopic, type Partition, type TopicDetails } from '../api/topics.ts';
 import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
 import { followSearch, followTopic, type NewMessages } from './live-tail.ts';
 import { openTransactionNote } from './open-transactions.ts';
@@ -64,6 +64,10 @@ export class MessageList {
   #next: Position = {};
   #reading = new AbortController();
   #unfollow: (() => void) | undefined;
+  /** Unlike `isLive`, this stays true if the live tail fails, as it does when the topic is deleted. */
+  #wantsLive = false;
+  /** The topic as it was when the list was loaded. */
+  #loaded: { readonly topicId: string; readonly partitions: number } | undefined;
 
   constructor(topic: string, view: View) {
     this.#topic = topic;
@@ -87,14 +91,23 @@ export class MessageList {
     return this.#open(true);
   }
 
+  /** Reloads the list if the topic has been recreated, or if the live tail would miss an added partition. */
+  async keepUpWith({ topicId, partitions }: TopicDetails): Promise<void> {
+    if (this.#loaded === undefined) return;
+    const hasGrown = this.#view.partition === undefined && partitions.length > this.#loaded.partitions;
+    if (topicId !== this.#loaded.topicId || (hasGrown && this.#wantsLive)) await this.#open(this.#wantsLive);
+  }
+
   async #open(isLive: boolean): Promise<void> {
     this.close();
+    this.#wantsLive = isLive;
     this.#reading = new AbortController();
     const { signal } = this.#reading;
     const { partition, order } = this.#view;
     this.#set({ isLoading: true, isLive: false, searched: 0, undecoded: 0, hints: [], failure: undefined });
     try {
-      const { partitions } = await describeTopic(this.#topic, signal);
+      const { topicId, partitions } = await describeTopic(this.#topic, signal);
+      this.#loaded = { topicId, partitions: partitions.length };
       const shown = partitions.filter((each) => partition === undefined || each.partition === partition);
       const end = new Map(shown.flatMap(({ partition: of, latest }) => (latest === null ? [] : [[of, latest]])));
       const skipped = shown.flatMap(({ partition: of, latest }) => (latest === null ? [of] : []));
@@ -130,6 +143,7 @@ export class MessageList {
   unfollow(): void {
     this.#unfollow?.();
     this.#unfollow = undefined;
+    this.#wantsLive = false;
     this.#set({ isLive: false });
   }
 
@@ -164,7 +178,7 @@ export class MessageList {
   }
 
   /**
-   * Reads the next page. A search keeps reading until the page is full, and shows matches as they are found.
+   * Reads the next page. A search or a time range keeps reading until the page is full, and shows matches as they are found.
    * @param start if set, the state that replaces the displayed one when the first response arrives
    */
   async #read(signal: AbortSignal, start?: ListState): Promise<void> {
@@ -184,7 +198,7 @@ export class MessageList {
       if (replacement?.isLive && end !== undefined) this.#startTail(end);
       replacement = undefined;
       found += page.messages.length;
-      isLoading = page.more && (search === '' ? found === 0 : found < PAGE);
+      isLoading = page.more && (search === '' && until === undefined ? found === 0 : found < PAGE);
       this.#set({
         ...before,
         messages: [...before.messages, ...page.messages],

@@ -34,7 +34,7 @@ export function MessageTable({ messages, search, binary, selected, onSelect, fre
     <>
       {fresh > 0 && (
         <Button className="fresh" size="compact-sm" leftSection={upIcon} onClick={onRefresh}>
-          {counted(fresh, 'new message')}
+          {counted(fresh, 'new offset')}
         </Button>
       )}
       <table className="table message-table" aria-label="Messages">

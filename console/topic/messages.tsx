@@ -1,6 +1,6 @@
 /** A topic's Messages tab: the toolbar, the list and the details panel. */
 import { Button } from '@mantine/core';
-import { useLayoutEffect, useMemo, useRef, useSyncExternalStore } from 'react';
+import { useEffect, useLayoutEffect, useMemo, useRef, useSyncExternalStore } from 'react';
 import { idOf, type Message } from '../api/messages.ts';
 import type { TopicDetails } from '../api/topics.ts';
 import { areBinary } from '../format/binary.ts';
@@ -41,6 +41,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
     followsNext.current = false;
   }, [list, sent]);
   useLayoutEffect(() => () => list.close(), [list]);
+  useEffect(() => void (details && list.keepUpWith(details)), [list, details]);
 
   const { messages, failure } = state;
   const selected = useOpenMessage(topic, messages);
@@ -70,7 +71,12 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
         isLive={state.isLive}
         onLive={setLive}
       >
-        <Download key={topic} topic={topic} view={view} isEmpty={messages.length === 0} />
+        <Download
+          key={topic}
+          topic={topic}
+          view={view}
+          isEmpty={messages.length === 0 && !state.isLoading && !state.more}
+        />
       </Toolbar>
       {state.endNote !== undefined && !state.isLive && (
         <p className="alarm warning list-note" role="status">

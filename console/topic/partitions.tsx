@@ -1,7 +1,7 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
 import { electLeaders } from '../api/cluster.ts';
-import { messagesIn, type Partition, type TopicDetails } from '../api/topics.ts';
+import { offsetsIn, type Partition, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
 import { count, counted } from '../format/numbers.ts';
@@ -96,7 +96,7 @@ function columnsWith(open: (partition: Partition) => void): Column<Partition>[] 
           each.partition
         ),
     },
-    { title: 'Messages', isNumber: true, by: messagesIn, cell: (partition) => known(messagesIn(partition)) },
+    { title: 'Offsets', isNumber: true, by: offsetsIn, cell: (partition) => known(offsetsIn(partition)) },
     { title: 'First offset', isNumber: true, isMinor: true, cell: ({ earliest }) => known(earliest) },
     { title: 'Next offset', isNumber: true, isMinor: true, cell: ({ latest }) => known(latest) },
     { title: 'Replicas', isWide: true, by: ({ leader }) => leader, cell: (each) => <Replicas partition={each} /> },

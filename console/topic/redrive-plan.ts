@@ -1,6 +1,6 @@
 /** What a redrive would send, and how its copies can be placed in the target's partitions. */
 import { getOrInsert, groupBy } from '../../src/common/collections/get-or-insert.ts';
-import { type Message, messageOrigins, originalTopicOf, PARTITIONERS, type Placement } from '../api/messages.ts';
+import { idOf, type Message, messageOrigins, originalTopicOf, PARTITIONERS, type Placement } from '../api/messages.ts';
 import { count, counted } from '../format/numbers.ts';
 import { allMatches, undecodedNote } from './all-matches.ts';
 import type { View } from './message-list.ts';
@@ -8,25 +8,26 @@ import { openTransactionNote } from './open-transactions.ts';
 
 /** Reads all matches once, to count them and to find where they came from. */
 export async function countMatches(topic: string, view: View, signal: AbortSignal, report: (status: string) => void) {
-  const { read, partitions } = await allMatches(topic, view);
+  const { read, partitions, topicId } = await allMatches(topic, view);
   const origins = new Set<string>();
   const returning = new Map<string, Returning>();
   let highestPartition = 0;
-  let total = 0;
+  const ids: string[] = [];
   let totalUndecoded = 0;
   const onRetry = ({ message }: Error): void => report(`Retrying: ${message}`);
   for await (const { messages, percent, undecoded } of read('raw', { signal, onRetry })) {
-    total += messages.length;
     totalUndecoded += undecoded;
     for (const origin of messages.map(originalTopicOf)) if (origin !== undefined) origins.add(origin);
     for (const message of messages) {
       highestPartition = Math.max(highestPartition, message.partition);
+      ids.push(idOf(message));
       countOrigins(message, returning);
     }
-    report(`Counting: ${counted(total, 'message')}, ${percent}%`);
+    report(`Counting: ${counted(ids.length, 'message')}, ${percent}%`);
   }
+  const total = ids.length;
   report(
-    `${counted(total, 'message')} will be copied with the same keys, values and headers, and also stay in ${topic}.`,
+    `${counted(total, 'message')} found. Copies have the same keys, values and headers, and the messages also stay in ${topic}.`,
   );
 
   // Headers that name the source topic are left over from an earlier redrive.
@@ -34,6 +35,8 @@ export async function countMatches(topic: string, view: View, signal: AbortSigna
   const endNote = openTransactionNote('The redrive', partitions);
   return {
     read,
+    topicId,
+    ids,
     total,
     origins: [...origins],
     returning,

@@ -1,11 +1,17 @@
 import { someOf } from '../../src/common/text/wording.ts';
+import { idOf, type Message } from '../api/messages.ts';
 import { count, counted } from '../format/numbers.ts';
 import { Copier, CopyError, type CopyOptions } from './copier.ts';
+import type { RedriveHistory } from './redrive-history.ts';
 import type { CountedMatches } from './redrive-plan.ts';
 
 const MAX_LISTED_IDS = 100;
 
-export type RedriveChoices = Pick<CopyOptions, 'target' | 'placement' | 'skipsRejected'>;
+export interface RedriveChoices extends Pick<CopyOptions, 'target' | 'placement' | 'skipsRejected'> {
+  readonly history: RedriveHistory;
+  /** The IDs of the matches to leave out, because an earlier redrive has sent them. */
+  readonly omitted: ReadonlySet<string>;
+}
 
 export interface RedriveReport {
   readonly sentence: string;
@@ -18,6 +24,7 @@ export class RedriveRun {
   readonly #matches: CountedMatches;
   readonly #copier = new Copier();
   #sending: AbortController | undefined;
+  #omitted = 0;
 
   constructor(matches: CountedMatches) {
     this.#matches = matches;
@@ -32,14 +39,16 @@ export class RedriveRun {
     return this.#copier.sent.size + this.#copier.unconfirmed > 0;
   }
 
-  get remaining(): number {
+  /** The number of messages that are still to be sent if `omitted` of them are left out. */
+  remaining(omitted: number): number {
     const { sent, skipped } = this.#copier;
-    return Math.max(0, this.#matches.total - sent.size - skipped.size);
+    return Math.max(0, this.#matches.total - omitted - sent.size - skipped.size);
   }
 
   /** Rejects with an error that tells the user how far the redrive got. */
   async send(choices: RedriveChoices, onStatus: (status: string) => void): Promise<RedriveReport> {
     this.#sending = new AbortController();
+    this.#omitted = choices.omitted.size;
     const showProgress = (): void => onStatus(`Sending: ${this.#progress}`);
     const onRetry = ({ message }: Error): void => onStatus(`Sent ${this.#progress}. Retrying: ${message}`);
     const options = { ...choices, signal: this.#sending.signal, onRetry };
@@ -47,7 +56,7 @@ export class RedriveRun {
     try {
       showProgress();
       for await (const { messages } of this.#matches.read('raw', options)) {
-        await this.#copier.copy(messages, options);
+        await this.#copy(messages, options);
         showProgress();
       }
     } catch (cause) {
@@ -66,8 +75,24 @@ export class RedriveRun {
     this.#sending?.abort(new Error(reason));
   }
 
+  async #copy(page: readonly Message[], options: RedriveChoices & CopyOptions): Promise<void> {
+    const { history, omitted } = options;
+    const { sent } = this.#copier;
+    const messages = page.filter((message) => !omitted.has(idOf(message)));
+    // Save before sending too, because the page may be closed at any moment.
+    history.save([], messages.length);
+    try {
+      await this.#copier.copy(messages, options);
+    } finally {
+      history.save(
+        messages.filter((message) => sent.has(idOf(message))),
+        this.#copier.unconfirmed,
+      );
+    }
+  }
+
   get #progress(): string {
-    return `${count(this.#copier.sent.size)} of ${counted(this.#matches.total, 'message')}`;
+    return `${count(this.#copier.sent.size)} of ${counted(this.#matches.total - this.#omitted, 'message')}`;
   }
 
   #stopReport(cause: unknown): string {
@@ -90,8 +115,9 @@ export class RedriveRun {
       const ids = someOf(skipped, MAX_LISTED_IDS);
       sentences.push(`Skipped ${counted(skipped.size, 'rejected message')} (partition:offset): ${ids}.`);
     }
-    if (this.remaining > 0) {
-      sentences.push(`${counted(this.remaining, 'message')} had been deleted in the meantime.`);
+    const missing = this.remaining(this.#omitted);
+    if (missing > 0) {
+      sentences.push(`${counted(missing, 'message')} had been deleted in the meantime.`);
     }
     return sentences;
   }

@@ -1,12 +1,13 @@
 /** The dialog that counts all messages of a view, and then sends copies of them to a topic. */
 import { Button, Modal, NativeSelect, Switch } from '@mantine/core';
-import { useState } from 'react';
+import { useMemo, useState } from 'react';
 import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { useLoaded } from '../app/use-loaded.ts';
-import { counted } from '../format/numbers.ts';
+import { count, counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
 import type { View } from './message-list.ts';
+import { RedriveHistory } from './redrive-history.ts';
 import { placementsFor } from './redrive-plan.ts';
 import { useRedrive } from './use-redrive.ts';
 
@@ -33,6 +34,15 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
 
   const [skipsRejected, setSkipsRejected] = useState(false);
 
+  const targetId = details?.topicId;
+  const earlier = useMemo(() => {
+    if (matches === undefined || targetId === undefined) return undefined;
+    const history = new RedriveHistory(siteStorage(), matches.topicId, targetId);
+    return { history, sent: new Set(matches.ids.filter((id) => history.sent.has(id))) };
+  }, [matches, targetId]);
+  const [repeats, setRepeats] = useState(false);
+  const omitted = earlier === undefined || repeats ? new Set<string>() : earlier.sent;
+
   if (summary !== undefined) {
     return (
       <Modal opened onClose={onClose} title="Send to a topic">
@@ -48,14 +58,15 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
 
   const hasStarted = run?.hasStarted ?? false;
   const isLocked = hasStarted || (run?.isSending ?? false);
-  const action =
-    run === undefined ? 'Send' : `Send ${hasStarted ? 'the remaining ' : ''}${counted(run.remaining, 'message')}`;
+  const remaining = run?.remaining(omitted.size) ?? 0;
+  const isRest = hasStarted || omitted.size > 0;
+  const action = run === undefined ? 'Send' : `Send ${isRest ? 'the remaining ' : ''}${counted(remaining, 'message')}`;
   return (
     <Modal opened onClose={cancel} title="Send to a topic">
       <Form
         action={action}
-        isDisabled={total === 0 || details === undefined}
-        onSubmit={() => send({ target, placement, skipsRejected })}
+        isDisabled={total === omitted.size || earlier === undefined}
+        onSubmit={() => send({ target, placement, skipsRejected, history: earlier!.history, omitted })}
         onClose={cancel}
       >
         <p role="status">{status}</p>
@@ -69,10 +80,7 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
           value={target}
           disabled={isLocked}
           onChange={(event) => setChosen(event.currentTarget.value)}
-          data={[
-            { value: '', label: 'Choose a topic' },
-            ...[...topics].filter((name) => !name.startsWith('__')).sort(),
-          ]}
+          data={[{ value: '', label: 'Choose a topic' }, ...[...topics].sort()]}
         />
         <NativeSelect
           label="Partition"
@@ -87,9 +95,37 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
           checked={skipsRejected}
           onChange={(event) => setSkipsRejected(event.currentTarget.checked)}
         />
+        {earlier !== undefined && earlier.sent.size > 0 && (
+          <>
+            <p className="note">
+              This browser has already sent {count(earlier.sent.size)} of these messages to {target}.
+            </p>
+            <Switch
+              label="Send them again, as duplicates"
+              checked={repeats}
+              disabled={isLocked}
+              onChange={(event) => setRepeats(event.currentTarget.checked)}
+            />
+          </>
+        )}
+        {earlier !== undefined && earlier.history.unconfirmed > 0 && (
+          <p className="note">
+            An earlier redrive was interrupted. Up to {counted(earlier.history.unconfirmed, 'message')} may have been
+            written without a confirmation, and would be duplicated.
+          </p>
+        )}
         {targetFailure !== undefined && <Failure failure={targetFailure} />}
         {failure !== undefined && <Failure failure={failure} />}
       </Form>
     </Modal>
   );
+}
+
+function siteStorage(): Storage | undefined {
+  try {
+    return localStorage;
+  } catch {
+    // Browsers throw if the user has blocked site data.
+    return undefined;
+  }
 }

@@ -1,4 +1,4 @@
-import { ActionIcon, Button, Modal, NativeSelect, Textarea, TextInput } from '@mantine/core';
+import { ActionIcon, Button, NativeSelect, Textarea, TextInput } from '@mantine/core';
 import { type ChangeEvent, useState } from 'react';
 import {
   type Data,
@@ -15,6 +15,7 @@ import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
+import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
 import { type Content, DataInput } from './data-input.tsx';
 
@@ -77,13 +78,14 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
     };
     const written = await produce(target, message, partitioner);
     notify(`Sent to ${target === topic ? '' : `${target}, `}partition ${written.partition}, offset ${written.offset}`);
+    if (written.mayBeDuplicate) notify('It may have been written twice: the broker had no record of the first attempt');
     onSent();
     onClose();
   };
   const edit = (id: number, change: Partial<Header>): void =>
     setHeaders(headers.map((header) => (header.id === id ? { ...header, ...change } : header)));
   return (
-    <Modal opened onClose={onClose} size="lg" title={original === undefined ? 'Send a message' : 'Send again'}>
+    <DraftModal onClose={onClose} size="lg" title={original === undefined ? 'Send a message' : 'Send again'}>
       <Form
         action="Send"
         isDisabled={originalPartition !== undefined && details === undefined}
@@ -98,7 +100,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
               setTarget(event.currentTarget.value);
               setPartition(undefined);
             }}
-            data={[...new Set([topic, ...topics])].filter((name) => name === topic || !name.startsWith('__')).sort()}
+            data={[...new Set([topic, ...topics])].sort()}
           />
         )}
         <DataInput label="Key" none="No key" content={key} subjects={subjects} onChange={setKey} />
@@ -150,7 +152,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
           ]}
         />
       </Form>
-    </Modal>
+    </DraftModal>
   );
 }
 

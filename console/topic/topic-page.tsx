@@ -2,7 +2,7 @@ import { Button, Tabs } from '@mantine/core';
 import { useState } from 'react';
 import type { ApplicationFinding } from '../api/diagnostics.ts';
 import type { Message } from '../api/messages.ts';
-import { deleteTopic, describeTopic, emptyTopic, messagesIn, pathOf, type TopicDetails } from '../api/topics.ts';
+import { deleteTopic, describeTopic, emptyTopic, offsetsIn, pathOf, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go, href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
@@ -15,6 +15,7 @@ import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { TopicMark } from '../parts/topic-mark.tsx';
+import { QueueTopicWarning } from '../queues/topic-warning.tsx';
 import { TopicSchemas } from '../schemas/topic-schemas.tsx';
 import { Messages } from './messages.tsx';
 import { Partitions } from './partitions.tsx';
@@ -40,7 +41,9 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   const [asked, setAsked] = useState<'empty' | 'delete'>();
   const findings = useFindings({ topic: name });
   const messages =
-    topic === undefined || topic.offline > 0 ? 'Its messages' : `Its ${counted(allMessages(topic), 'message')}`;
+    topic === undefined || topic.offline > 0
+      ? 'Its messages'
+      : `Its messages (${counted(allOffsets(topic), 'offset')})`;
   const title = (
     <PageTitle title={name}>
       <a className="parent" href={href(['topics'])}>
@@ -132,6 +135,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           }}
         >
           {messages} cannot be restored. The topic, its configs and its groups are kept.
+          <QueueTopicWarning topic={name} />
         </Confirm>
       )}
       {asked === 'delete' && (
@@ -146,6 +150,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           }}
         >
           {messages} cannot be restored.
+          <QueueTopicWarning topic={name} />
         </Confirm>
       )}
     </>
@@ -158,10 +163,11 @@ function factsOf(topic: TopicDetails, findings: readonly ApplicationFinding[]): 
     const offset = findings.find((each) => each.code === 'open-transaction' && each.partition === partition)?.offset;
     return sum + (latest === null ? 0 : Math.max(0, latest - (offset ?? latest)));
   }, 0);
+  const offsets = allOffsets(topic);
   const ofThem = hidden === 0 ? '' : `, ${count(hidden)} of them hidden by an open transaction`;
-  return `${topic.offline > 0 ? 'At least ' : ''}${counted(allMessages(topic), 'message')} in ${counted(topic.partitions.length, 'partition')}${ofThem}`;
+  return `${topic.offline > 0 ? 'At least ' : ''}${counted(offsets, offsets === 0 ? 'message' : 'offset')} in ${counted(topic.partitions.length, 'partition')}${ofThem}`;
 }
 
-function allMessages({ partitions }: TopicDetails): number {
-  return partitions.reduce((sum, partition) => sum + (messagesIn(partition) ?? 0), 0);
+function allOffsets({ partitions }: TopicDetails): number {
+  return partitions.reduce((sum, partition) => sum + (offsetsIn(partition) ?? 0), 0);
 }

@@ -1,9 +1,10 @@
-import { Modal, Textarea, TextInput } from '@mantine/core';
+import { Textarea, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { createTopic } from '../api/topics.ts';
 import { go } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { parseConfigs } from '../format/configs.ts';
+import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
 import { TopicName } from './topic-name.tsx';
 
@@ -27,7 +28,7 @@ export function CreateTopic({ onClose }: CreateTopicProps) {
     go(['topics', name]);
   };
   return (
-    <Modal opened onClose={onClose} title="New topic">
+    <DraftModal onClose={onClose} title="New topic">
       <Form action="Create" onSubmit={create} onClose={onClose}>
         <TopicName label="Name" name={name} onChange={setName} />
         <TextInput
@@ -55,6 +56,6 @@ export function CreateTopic({ onClose }: CreateTopicProps) {
           onChange={(event) => setConfigs(event.currentTarget.value)}
         />
       </Form>
-    </Modal>
+    </DraftModal>
   );
 }

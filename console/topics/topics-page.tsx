@@ -34,7 +34,7 @@ export function TopicsPage() {
       <div className="page-head">
         <PageTitle title="Topics" />
         <span className="facts">{topics !== undefined && !isNew && counted(visible.length, 'topic')}</span>
-        {canWrite && !isNew && (
+        {canWrite && (
           <Button leftSection={plusIcon} onClick={() => setIsCreating(true)}>
             New topic
           </Button>
@@ -59,6 +59,9 @@ export function TopicsPage() {
             keyOf={({ name }) => name}
             empty="No matching topics."
           />
+          <p className="muted footnote">
+            Each message has an offset. So does each transaction marker, and each message that compaction has removed.
+          </p>
         </>
       )}
       {isCreating && <CreateTopic onClose={() => setIsCreating(false)} />}
@@ -90,10 +93,10 @@ function columnsWith(rates: ReadonlyMap<string, number>): Column<Topic>[] {
       cell: ({ partitions }) => count(partitions),
     },
     {
-      title: 'Messages',
+      title: 'Offsets',
       isNumber: true,
-      by: ({ messages }) => messages,
-      cell: ({ messages }) => (messages === null ? '–' : count(messages)),
+      by: ({ offsets }) => offsets,
+      cell: ({ offsets }) => (offsets === null ? '–' : count(offsets)),
     },
     {
       title: 'Size',
@@ -103,7 +106,7 @@ function columnsWith(rates: ReadonlyMap<string, number>): Column<Topic>[] {
       cell: ({ bytes: size }) => (size === null ? '–' : bytes(size)),
     },
     {
-      title: 'Messages/s',
+      title: 'Offsets/s',
       isNumber: true,
       isMinor: true,
       by: ({ name }) => rates.get(name) ?? null,

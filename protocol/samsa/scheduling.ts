@@ -67,6 +67,6 @@ export function retryTopicOf(queue: string): string {
   if (name === queue && !name.includes('_')) return RETRY_TOPIC_PREFIX + name;
   // Hash the queue name with 64-bit FNV-1a.
   let hash = 0xcbf29ce484222325n;
-  for (const byte of Buffer.from(queue)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  for (const byte of new TextEncoder().encode(queue)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return `${RETRY_TOPIC_PREFIX}${name}_${hash.toString(16)}`;
 }

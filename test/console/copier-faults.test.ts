@@ -1,6 +1,7 @@
 /** Tests that the console's redrive reports success only for a complete copy, whatever goes wrong on the way. */
 import fc from 'fast-check';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { produce } from '../../console/api/messages.ts';
 import { allMatches } from '../../console/topic/all-matches.ts';
 import { Copier } from '../../console/topic/copier.ts';
 import { startBroker } from '../../src/index.ts';
@@ -107,4 +108,14 @@ test("reading the source survives a leader change, and the new leader's lagging 
   }
 
   expect(values).toEqual(['a', 'b']);
+});
+
+test('a message that is sent again after a lost response is written once, but a deliberate repeat is written', async () => {
+  await broker.produce('single', { value: 'first' });
+  const send = () => produce('single', { key: null, value: 'second', headers: [] });
+
+  loseResponse(1);
+  await expect(send()).rejects.toThrow('may have been written');
+  expect(await send()).toMatchObject({ offset: 1, mayBeDuplicate: false });
+  expect(await send()).toMatchObject({ offset: 2, mayBeDuplicate: false });
 });

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { timelineOf } from '../../console/cluster/timeline.ts';
+import { appliesTo, principalText } from '../../console/format/acls.ts';
+import { alarmOf } from '../../console/format/alarm.ts';
 import { areBinary, asShown } from '../../console/format/binary.ts';
 import { csv } from '../../console/format/export.ts';
 import { headerNumber } from '../../console/format/header-numbers.ts';
@@ -186,4 +188,25 @@ test('JSON fields have dotted paths, and keep the digits of large numbers', () =
     ok: 'null',
   });
   for (const other of ['[{"a":1}]', '{"a":', 'a:b']) expect(fieldsOf(other).size).toBe(0);
+});
+
+test('the banner reports a lost quorum first, even if other problems precede it', () => {
+  const findings = [
+    { status: 'problem', text: 'broker 2 is not responding', cause: 'broker-2-unresponsive' },
+    { status: 'problem', text: 'cannot describe the controller quorum', cause: 'no-quorum' },
+  ] as const;
+  expect(alarmOf({ nodes: [], findings })?.text).toMatch(
+    /^the controller quorum is lost.*; broker 2 is not responding$/,
+  );
+  expect(alarmOf({ nodes: [{ id: 3, state: 'down' }], findings: [] })).toEqual({
+    text: 'node 3 is down',
+    isProblem: false,
+  });
+  expect(alarmOf({ nodes: [{ id: 3, state: 'up' }], findings: [] })).toBeUndefined();
+});
+
+test('the ACLs of a user include those for all users, and a space around a name is visible', () => {
+  const principals = ['User:ann', 'User:anna', 'User:*', 'User:ann '];
+  expect(principals.filter((principal) => appliesTo({ principal }, 'User:ann'))).toEqual(['User:ann', 'User:*']);
+  expect(['User:ann', 'User:ann '].map(principalText)).toEqual(['User:ann', '“User:ann ”']);
 });

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import axe, { type AxeResults } from 'axe-core';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContext, BrowserContextOptions, Page } from 'playwright-core';
 import { launchChromium } from '../../harness/chromium.ts';
 
 export interface PageOptions extends BrowserContextOptions {
@@ -21,6 +21,11 @@ export async function closeBrowser(): Promise<void> {
   await (await browser)?.close();
 }
 
+export async function newSession(options: BrowserContextOptions): Promise<BrowserContext> {
+  browser ??= launchChromium();
+  return (await browser).newContext(options);
+}
+
 /** Opens a page in a new browser session, and asserts that it causes no errors. */
 export async function onPage<T>(
   url: string,
@@ -28,8 +33,7 @@ export async function onPage<T>(
   options: PageOptions = {},
 ) {
   const { permits = () => false, ...settings } = options;
-  browser ??= launchChromium();
-  const context = await (await browser).newContext(settings);
+  const context = await newSession(settings);
   const faults: string[] = [];
   context.on('request', (request) => {
     const { origin, protocol } = new URL(request.url());

@@ -305,6 +305,9 @@ test('the page reports a lost quorum and the loss of its own broker', () =>
       console.log(`reported after ${Math.round(performance.now() - startedMs)} ms`);
       await page.getByText('cannot describe the controller quorum').waitFor();
       await seriousOn(page, 'no quorum');
+      await page.getByRole('link', { name: 'Access' }).click();
+      await page.getByText('the controller quorum is lost').waitFor();
+      await page.getByRole('link', { name: 'Cluster', exact: true }).click();
       await cluster.node(own).kill();
       await page.getByText('The broker is not responding').waitFor();
       assert.equal(await page.getByRole('table').count(), 0, 'the previous status is cleared');

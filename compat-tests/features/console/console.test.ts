@@ -71,6 +71,7 @@ const loaded: Record<string, string> = {
 test('a new user gets from an empty broker to their first message', () =>
   onPage(empty.url, async (page) => {
     await page.getByLabel('Message').fill('my first message');
+    await page.getByRole('button', { name: 'New topic' }).waitFor();
     await page.getByRole('button', { name: 'Create topic and send' }).click();
     await page.getByRole('cell', { name: 'my first message' }).waitFor();
   }));
@@ -128,7 +129,7 @@ fullTest('a schema is checked before it is registered, and its versions can be c
       const id = { name: 'id', type: 'string' };
       const check = async (schema: string, verdict: string | RegExp) => {
         await dialog.getByLabel('Schema', { exact: true }).fill(schema);
-        assert.equal(await dialog.getByRole('button', { name: 'Register' }).count(), 0, 'an edit needs a new check');
+        assert.ok(await dialog.getByRole('button', { name: 'Register' }).isDisabled(), 'an edit needs a new check');
         await dialog.getByRole('button', { name: 'Check' }).click();
         await dialog.getByRole('status').getByText(verdict).waitFor();
       };

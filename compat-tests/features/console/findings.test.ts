@@ -74,7 +74,7 @@ test('a group with a misspelled topic is not shown as caught up', async () => {
 test('a topic counts the messages that an open transaction hides', () =>
   onPage(`${broker.url}/#/topics/orders`, async (page) => {
     await findingOn(page);
-    await page.getByText('13 messages in 1 partition, 11 of them hidden by an open transaction').waitFor();
+    await page.getByText('13 offsets in 1 partition, 11 of them hidden by an open transaction').waitFor();
     await page.getByRole('cell', { name: 'paid 1' }).waitFor();
     await seriousOn(page, 'a topic with an open transaction');
     await page.setViewportSize({ width: 400, height: 800 });

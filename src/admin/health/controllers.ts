@@ -12,6 +12,7 @@ import { describeConfigs } from '../../client/resources/configs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Brokers } from './partition-health.ts';
 import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health.ts';
+import { CAUSES } from './root-causes.ts';
 
 type QuorumResponse = Decoded<typeof describeQuorumResponse>;
 type QuorumState = QuorumResponse['topics'][number]['partitions'][number];
@@ -69,6 +70,7 @@ export async function quorumOrReason(
       advice: isRefused
         ? 'Allow this user to describe the cluster.'
         : 'Start the controllers, or check their logs. Without a majority of them, no leader can be elected.',
+      ...(!isRefused && { cause: CAUSES.noQuorum }),
     };
   } finally {
     timer.cancel();

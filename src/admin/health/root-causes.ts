@@ -5,6 +5,7 @@ import { groupBy } from '../../common/collections/get-or-insert.ts';
 /** The values of `Finding.cause`. Brokers that are down share one cause, since they often fail together. */
 export const CAUSES = {
   down: 'brokers-down',
+  noQuorum: 'no-quorum',
   reportsDenied: 'reports-denied',
   unresponsive: (broker: number) => `broker-${broker}-unresponsive`,
   logDirOffline: (broker: number) => `broker-${broker}-log-dir-offline`,

@@ -24,8 +24,7 @@ async function pages({ call }: TestHttp, query: string): Promise<string[][]> {
     expect(status).toBe(200);
     found.push(body.messages.map(({ value }: Shown) => value));
     if (!body.more) return found;
-    if (parameters.get('order') !== 'newest') parameters.delete('since');
-    parameters.set('offset', body.next.offset);
+    for (const [name, value] of Object.entries(body.next)) parameters.set(name, String(value));
   }
 }
 
@@ -123,6 +122,27 @@ test('the messages in a time range can be read oldest or newest first, paginated
   }
 });
 
+test('a time range selects by the timestamp of each message, in whatever order they were written', async () => {
+  const http = await startHttp();
+  await http.call('POST', '/topics', { name: 't', partitions: 1 });
+  const times = [100, 210, 130, 400, 220, 300, 199, 200, 500];
+  await produce(
+    http,
+    times.map((timestamp) => ({ timestamp, value: `at ${timestamp}` })),
+  );
+
+  const read = async (query: string) => (await pages(http, query)).flat();
+  const range = ['at 210', 'at 220', 'at 200'];
+  for (const more of ['', '&max=1', '&max=2', '&search=at&max=1', '&partition=0&offset=0']) {
+    expect(await read(`since=200&until=300${more}`), more).toEqual(range);
+  }
+  for (const more of ['', '&max=1', '&max=2', '&search=at&max=1']) {
+    expect(await read(`order=newest&since=200&until=300${more}`), more).toEqual(range.toReversed());
+  }
+  expect(await pages(http, 'since=300&max=1')).toEqual([['at 400'], ['at 300'], ['at 500']]);
+  expect(await pages(http, 'until=200&max=1')).toEqual([['at 100'], ['at 130'], ['at 199']]);
+});
+
 describe('search', () => {
   test('finds text in keys, values and headers, ignoring case', async () => {
     const http = await startHttp();
@@ -185,7 +205,6 @@ describe('search', () => {
 });
 
 test.each([
-  'order=oldest&since=1&offset=0',
   'since=1&group=g',
   'since=soon',
   'since=2026-13-45',

@@ -1,7 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
-import { TimeBudget } from '../../../src/common/async/time-budget.ts';
+import { type Slices, TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { InlineSandbox, SandboxError } from '../../../src/common/platform/workers/sandbox.ts';
+import { TimeRangeReader } from '../../../src/services/http/consume/time-range-reader.ts';
 import type { MessageReader } from '../../../src/services/http/consume/topic-reader.ts';
 import { search } from '../../../src/services/http/search/search.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
@@ -74,6 +75,16 @@ function find(
 test('a search stops after half a second by default, or after the wait time that the request specifies', async () => {
   expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50, undecoded: 0 });
   expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200, undecoded: 0 });
+});
+
+test('a read of a time range stops after half a second, and reports that there may be more', async () => {
+  const endless = new EndlessReader(100);
+  const { clock } = endless;
+  const slices = { isOver: false } as Slices;
+  const reader = new TimeRangeReader(endless, { since: 1, until: 2 }, { clock, slices });
+
+  expect(await reader.read({ maxMessages: 15, maxBytes: 1000, maxWaitMs: 0, rotation: 0 })).toEqual([]);
+  expect([await reader.hasMore(), reader.offsets.get(0)]).toEqual([true, 50]);
 });
 
 test('a search examines all fetched messages, even if fetching them used up its time limit', async () => {

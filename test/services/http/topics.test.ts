@@ -13,7 +13,7 @@ const startSasl = sharedSasl();
 const BATCH_BYTES = 61 + 8;
 
 describe('GET /topics?sizes=true', () => {
-  test('returns each topic’s message count, sum of latest offsets, and size', async () => {
+  test('returns each topic’s offset count, sum of latest offsets, and size', async () => {
     const { call, connect } = await startHttp();
     await call('POST', '/topics', { name: 'empty', partitions: 3 });
     await call('POST', '/topics', { name: 'full', partitions: 2 });
@@ -25,10 +25,10 @@ describe('GET /topics?sizes=true', () => {
     });
     const { topics } = (await call('GET', '/topics?sizes=true')).body;
     expect(topics).toMatchObject([
-      { name: 'empty', partitions: 3, messages: 0, written: 0, bytes: 0 },
-      { name: 'full', partitions: 2, messages: 2, written: 4, bytes: 4 * BATCH_BYTES },
+      { name: 'empty', partitions: 3, offsets: 0, written: 0, bytes: 0 },
+      { name: 'full', partitions: 2, offsets: 2, written: 4, bytes: 4 * BATCH_BYTES },
     ]);
-    expect((await call('GET', '/topics')).body.topics[0]).not.toHaveProperty('messages');
+    expect((await call('GET', '/topics')).body.topics[0]).not.toHaveProperty('offsets');
   });
 
   test('omits information that the user is not authorized to see', async () => {
@@ -37,9 +37,9 @@ describe('GET /topics?sizes=true', () => {
     await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE]]);
     const sizes = async () => (await ask(http, '/topics?sizes=true', ALICE)).body.topics;
     // Kafka reports log sizes only to users with DESCRIBE on the cluster.
-    expect(await sizes()).toMatchObject([{ name: 'hers', messages: 0, written: 0, bytes: null }]);
+    expect(await sizes()).toMatchObject([{ name: 'hers', offsets: 0, written: 0, bytes: null }]);
     await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
-    expect(await sizes()).toMatchObject([{ name: 'hers', messages: 0, written: 0, bytes: 0 }]);
+    expect(await sizes()).toMatchObject([{ name: 'hers', offsets: 0, written: 0, bytes: 0 }]);
   });
 });
 

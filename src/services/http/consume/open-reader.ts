@@ -9,6 +9,7 @@ import type { consumeQuery } from '../open-api/consume.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import type { Reservation } from '../server/admission.ts';
 import { NewestReader } from './newest-reader.ts';
+import { type TimeRange, TimeRangeReader } from './time-range-reader.ts';
 import { type MessageReader, startingOffsets, TopicReader } from './topic-reader.ts';
 
 export type ConsumeQuery = FromSchema<ReturnType<typeof consumeQuery>>;
@@ -24,9 +25,18 @@ export interface ReaderPorts {
  * Opens a message reader for a consume query. Rejects with INVALID_REQUEST if the parameters conflict, or with
  * UNKNOWN_TOPIC_OR_PARTITION if the topic or partition does not exist.
  */
-export async function openReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
+export async function openReader(wanted: ConsumeQuery, range: TimeRange, ports: ReaderPorts): Promise<MessageReader> {
   rejectConflictingParameters(wanted);
-  return wanted.order === 'newest' ? newestReader(wanted, ports) : oldestReader(wanted, ports);
+  const reader = await (wanted.order === 'newest' ? newestReader : oldestReader)(wanted, range.since, ports);
+  return (range.since ?? range.until) === undefined ? reader : new TimeRangeReader(reader, range, ports);
+}
+
+/** Throws INVALID_REQUEST if `since` or `until` is not a time. */
+export function timeRangeOf({ since, until }: ConsumeQuery, nowMs: number): TimeRange {
+  return {
+    since: since === undefined ? undefined : timestampOf('since', since, nowMs),
+    until: until === undefined ? undefined : timestampOf('until', until, nowMs),
+  };
 }
 
 function rejectConflictingParameters({ order, offset, since, group, wait, partition, partitions }: ConsumeQuery): void {
@@ -39,7 +49,6 @@ function rejectConflictingParameters({ order, offset, since, group, wait, partit
     if (other !== undefined) refuse(`${other} cannot be used with order=newest`);
     return;
   }
-  if (since !== undefined && offset !== undefined) refuse('since and offset are mutually exclusive');
   if (since !== undefined && group !== undefined) refuse(`the group ${group} determines the offset; omit since`);
   if (group !== undefined && offset !== undefined && offset !== 'earliest' && offset !== 'latest') {
     refuse(`the group ${group} determines the offset; omit offset=${offset}`);
@@ -51,7 +60,11 @@ function partitionsOf({ partition, partitions }: ConsumeQuery): number[] | undef
   return partition === undefined ? undefined : [partition];
 }
 
-async function newestReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
+async function newestReader(
+  wanted: ConsumeQuery,
+  since: number | undefined,
+  ports: ReaderPorts,
+): Promise<MessageReader> {
   const { client } = ports;
   const { topic, offset = 'latest', isolation } = wanted;
   const below = await startingOffsets(client, topic, offset, partitionsOf(wanted), isolation);
@@ -60,24 +73,26 @@ async function newestReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<M
     client.listOffsets(topic, partitions, EARLIEST_TIMESTAMP),
     offset === 'latest' ? below : client.listOffsets(topic, partitions, LATEST_TIMESTAMP, isolation),
   ]);
-  const [since, until] = await Promise.all([
-    offsetsAt('since', wanted, partitions, ports),
-    offsetsAt('until', wanted, partitions, ports),
-  ]);
+  const starts = since === undefined ? undefined : await offsetsSince(client, wanted, partitions, since);
   const ranges = new Map(
     partitions.map((partition) => {
-      const end = Math.min(below.get(partition)!, latest.get(partition)!, until?.get(partition) ?? Infinity);
-      const start = Math.max(earliest.get(partition)!, Math.min(since?.get(partition) ?? 0, end));
+      const end = Math.min(below.get(partition)!, latest.get(partition)!);
+      const start = Math.max(earliest.get(partition)!, Math.min(starts?.get(partition) ?? 0, end));
       return [partition, { start, end: Math.max(start, end) }];
     }),
   );
   return new NewestReader({ ...ports, topic, isolation, ranges });
 }
 
-async function oldestReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
+async function oldestReader(
+  wanted: ConsumeQuery,
+  since: number | undefined,
+  ports: ReaderPorts,
+): Promise<MessageReader> {
   const { client, clock } = ports;
-  const { topic, offset = 'earliest', since, group, isolation } = wanted;
-  const start = since === undefined ? offset : 'latest';
+  const { topic, offset, group, isolation } = wanted;
+  const startsAtTime = since !== undefined && offset === undefined;
+  const start = startsAtTime ? 'latest' : (offset ?? 'earliest');
   let offsets: ReadonlyMap<number, number> = await startingOffsets(
     client,
     topic,
@@ -85,14 +100,12 @@ async function oldestReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<M
     partitionsOf(wanted),
     isolation,
   );
-  const partitions = [...offsets.keys()];
-  const starts = await offsetsAt('since', wanted, partitions, ports);
-  if (starts !== undefined) {
+  if (startsAtTime) {
+    const starts = await offsetsSince(client, wanted, [...offsets.keys()], since);
     offsets = new Map([...offsets].map(([partition, end]) => [partition, Math.min(starts.get(partition)!, end)]));
   }
   if (group !== undefined) offsets = await committedStarts(client, group, topic, offsets);
-  const until = await offsetsAt('until', wanted, partitions, ports);
-  return new TopicReader({ client, clock, topic, offsets, until, isolation });
+  return new TopicReader({ client, clock, topic, offsets, isolation });
 }
 
 function timestampOf(name: string, time: string, nowMs: number): number {
@@ -105,19 +118,14 @@ function timestampOf(name: string, time: string, nowMs: number): number {
   );
 }
 
-/**
- * For each partition, the offset of the first message at or after the given time, or infinity if there is none.
- * Undefined if the parameter is absent.
- */
-async function offsetsAt(
-  name: 'since' | 'until',
-  wanted: ConsumeQuery,
+/** For each partition, the offset of the first message at or after the given time, or infinity if there is none. */
+async function offsetsSince(
+  client: LocalClient,
+  { topic, isolation }: ConsumeQuery,
   partitions: readonly number[],
-  { client, clock }: ReaderPorts,
-): Promise<ReadonlyMap<number, number> | undefined> {
-  const { topic, isolation, [name]: time } = wanted;
-  if (time === undefined) return undefined;
-  const found = await client.listOffsets(topic, partitions, timestampOf(name, time, clock.now()), isolation);
+  timestamp: number,
+): Promise<ReadonlyMap<number, number>> {
+  const found = await client.listOffsets(topic, partitions, timestamp, isolation);
   return new Map([...found].map(([partition, offset]) => [partition, offset < 0 ? Infinity : offset]));
 }
 

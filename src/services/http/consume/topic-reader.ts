@@ -1,6 +1,6 @@
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { FetchedPartition, FetchOptions } from '../../../client/consume/fetch.ts';
+import type { FetchOptions } from '../../../client/consume/fetch.ts';
 import type { Isolation } from '../../../client/consume/offsets.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
@@ -14,8 +14,6 @@ export interface TopicReaderOptions {
   readonly topic: string;
   /** The next offset of each partition. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** The exclusive end offset of each partition. */
-  readonly until?: ReadonlyMap<number, number> | undefined;
   readonly isolation?: Isolation | undefined;
   /** Whether to also read partitions that are added to the topic later. They are read from the beginning. */
   readonly followsPartitions?: boolean;
@@ -91,7 +89,7 @@ export class TopicReader implements MessageReader {
 
   async hasMore(): Promise<boolean> {
     if (this.#hasRest) return true;
-    const isAtEnd = this.#unfinished().every(([partition, offset]) => offset >= (this.#ends.get(partition) ?? 0));
+    const isAtEnd = [...this.offsets].every(([partition, offset]) => offset >= (this.#ends.get(partition) ?? 0));
     if (isAtEnd) return false;
     // The remaining offsets may contain only transaction markers, so the only way to tell whether a message is left is
     // to try to read one.
@@ -116,13 +114,9 @@ export class TopicReader implements MessageReader {
     await this.#findNewPartitions();
 
     for (;;) {
-      const order = rotated(this.#unfinished(), limits.rotation);
-      if (order.length === 0 && this.#options.until !== undefined) {
-        this.#hasRest = false;
-        return [];
-      }
+      const order = rotated([...this.offsets], limits.rotation);
 
-      const responses = await client.fetch({
+      const fetched = await client.fetch({
         partitions: order.map(([partition, offset]) => ({ topic, partition, offset })),
         maxBytes: limits.maxBytes,
         // Fetch one message more than needed, to find out whether any messages remain.
@@ -132,7 +126,6 @@ export class TopicReader implements MessageReader {
         signal: limits.signal,
         wants: limits.wants,
       });
-      const fetched = responses.map((response) => this.#cut(response));
       const failed = fetched.find(({ error }) => error !== null);
       if (failed?.error != null) throw failed.error;
 
@@ -161,20 +154,6 @@ export class TopicReader implements MessageReader {
       const mustStop = hasMoved ? limits.isOver?.() : clock.monotonic() >= deadlineMs;
       if (messages.length > 0 || mustStop) return messages;
     }
-  }
-
-  /** Returns the next offset of each partition that has not yet been read up to its `until` offset. */
-  #unfinished(): [partition: number, offset: number][] {
-    const { until } = this.#options;
-    return [...this.offsets].filter(([partition, offset]) => offset < (until?.get(partition) ?? Infinity));
-  }
-
-  /** Drops the messages at or after `until`. */
-  #cut(fetched: FetchedPartition): FetchedPartition {
-    const end = this.#options.until?.get(fetched.partition) ?? Infinity;
-    if (fetched.nextOffset <= end) return fetched;
-    const messages = fetched.messages.filter(({ offset }) => offset < end);
-    return { ...fetched, messages, nextOffset: end, leftOut: Math.min(fetched.leftOut, end - fetched.fetchOffset) };
   }
 
   async #findNewPartitions(): Promise<void> {

@@ -34,13 +34,13 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
       type: 'string',
       maxLength: 64,
       description:
-        'Skips everything before the first message at or after this time: milliseconds since 1970, an ISO date, or 5m for five minutes ago',
+        'Returns only messages whose timestamp is at or after this time: milliseconds since 1970, an ISO date, or 5m for five minutes ago',
     },
     until: {
       type: 'string',
       maxLength: 64,
       description:
-        'Stops reading each partition at the first message whose timestamp is at or after this time. That message is not included',
+        'Returns only messages whose timestamp is before this time. Timestamps can be out of order, so all later offsets are scanned too',
     },
     search: {
       type: 'string',
@@ -87,7 +87,7 @@ export const page = {
     next: {
       type: 'object',
       description: 'The query parameters of the next request',
-      properties: { partition, offset: { type: ['integer', 'string'] } },
+      properties: { partition, offset: { type: ['integer', 'string'] }, since: { type: 'string' } },
       required: ['offset'],
     },
     more: { type: 'boolean', description: 'Whether more messages are available right now' },

@@ -40,10 +40,10 @@ export const topicList = objectOf({
       type: 'object',
       properties: {
         ...summary,
-        messages: {
+        offsets: {
           ...size,
           description:
-            'The number of offsets between `earliest` and `latest`, or null if unknown. Returned only if `sizes` is set',
+            'The number of offsets between `earliest` and `latest`, or null if unknown. It includes transaction markers and compacted messages. Returned only if `sizes` is set',
         },
         written: {
           ...size,

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { formatOffsets } from '../consume/offset-vector.ts';
-import { type ConsumeQuery, openReader } from '../consume/open-reader.ts';
+import { type ConsumeQuery, openReader, timeRangeOf } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { listAsJson } from '../json/sliced-json.ts';
 import { NoMemory, reserve } from '../messages/message-memory.ts';
@@ -20,7 +20,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       summary: 'Read messages from a topic',
       description:
         'Without a partition, all partitions are read. `next` contains the query parameters for the next page to ' +
-        'read. If there are no messages, the request waits up to `wait` milliseconds for one. With `search`, ' +
+        'read. If there are no messages, the request waits up to `wait` milliseconds for one. With `search` or a time range, ' +
         'a response can be empty even though there are more messages to search.',
       querystring: consumeQuery(httpConsumeMaxRecords, httpConsumeMaxWaitMs),
       response: { 200: { description: 'The messages and the position to continue from', ...page } },
@@ -32,7 +32,8 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const memory = context.admitted(request);
 
       const ports = { client: context.clientOf(request), clock, slices: timeBudget.slices(), memory };
-      const opened = await openReader(request.query, ports);
+      const range = timeRangeOf(request.query, clock.now());
+      const opened = await openReader(request.query, range, ports);
       const isSearch = text !== undefined;
       if (isSearch) context.checkMayRead(request, 'TOPIC', request.query.topic);
       const needsDecoding = decode && (!raw || isSearch);
@@ -57,8 +58,10 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
 
       const more = await reader.hasMore();
       const { offsets } = reader;
-      const next =
+      const position =
         partition === undefined ? { offset: formatOffsets(offsets) } : { partition, offset: offsets.get(partition) };
+      // Later pages can have older messages too. A relative time must not move between pages.
+      const next = request.query.order === 'oldest' ? { ...position, since: range.since?.toString() } : position;
 
       const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, ...counts }).slice(1)}` };
       const body = await listAsJson(

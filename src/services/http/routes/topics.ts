@@ -201,8 +201,8 @@ function configsOf(client: LocalClient, name: string) {
  * is not authorized to read the value.
  */
 interface TopicSize {
-  /** The latest offset minus the earliest offset. A compacted topic can contain fewer messages than this. */
-  readonly messages: number | null;
+  /** The latest offset minus the earliest offset. It includes transaction markers and compacted messages. */
+  readonly offsets: number | null;
   /** The sum of the partitions' latest offsets. This number never decreases. */
   readonly written: number | null;
   /** The total size of the partition logs on their leaders, in bytes. */
@@ -226,7 +226,7 @@ async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]): P
     const first = total(earliest);
     const written = total(latest);
     return {
-      messages: first === null || written === null ? null : written - first,
+      offsets: first === null || written === null ? null : written - first,
       written,
       bytes: total(bytes),
     };

@@ -1,0 +1,317 @@
+/** Tests in Chromium that the console shows what is true, and does what it showed, when users or the network slip. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import type { Page } from 'playwright-core';
+import { afterAll, test } from 'vitest';
+import { type BodyOf, fetchJson, post } from '../../harness/http.ts';
+import { useBroker } from '../../harness/suite.ts';
+import { until } from '../../harness/wait.ts';
+import { closeBrowser, fitsWindow, onPage, seriousOn } from './browser.ts';
+
+const { url } = await useBroker({
+  http: true,
+  settings: [
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users=User:ANONYMOUS',
+  ],
+});
+
+afterAll(closeBrowser);
+
+const permitsFailures = { permits: (fault: string) => /status of 4\d\d|ERR_FAILED/.test(fault) };
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+const describeTopic = (name: string) => fetchJson<BodyOf<'topicDetails'>>(`${url}/topics/${name}`);
+const endOf = async (topic: string) => (await describeTopic(topic)).partitions[0]!.latest;
+const numbered = (length: number) => Array.from({ length }, (_, at) => `${at}`);
+const produce = (topic: string, values: readonly string[], partition = 0) =>
+  post(`${url}/produce`, { topic, records: values.map((value) => ({ value, partition })) });
+const setPassword = (name: string) =>
+  fetch(`${url}/users/${name}`, {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: '{"password":"secret"}',
+  });
+
+/** Adds jobs to a queue, and acknowledges each of them once. */
+async function settleJobs(queue: string, jobs: number, acknowledgement: object): Promise<void> {
+  await post(`${url}/queues/${queue}/settings`, { deadLetterTopic: `dlq.${queue}` });
+  await produce(queue, numbered(jobs));
+  for (let settled = 0; settled < jobs; ) {
+    const { messages } = await post<BodyOf<'received'>>(`${url}/queues/${queue}/receive?max=100&wait=1000`);
+    const receipts = messages.map(({ receipt }) => receipt);
+    if (receipts.length > 0) await post(`${url}/queues/${queue}/acknowledge`, { receipts, ...acknowledgement });
+    settled += receipts.length;
+  }
+}
+
+async function csvOf(page: Page): Promise<string[][]> {
+  const [file] = await Promise.all([page.waitForEvent('download'), button(page, 'Export CSV').click({ delay: 100 })]);
+  const lines = readFileSync(await file.path(), 'utf8')
+    .trimEnd()
+    .split('\r\n');
+  return lines.slice(1).map((line) => line.split(','));
+}
+
+test('a second click on Check does not register a schema', () =>
+  onPage(`${url}/#/schemas`, async (page) => {
+    await page.getByRole('button', { name: 'New schema' }).click();
+    await page.getByLabel('Subject').fill('twice-value');
+    await page.getByLabel('Schema', { exact: true }).fill('"string"');
+    for (let clicks = 0; clicks < 2; clicks++) {
+      await Promise.all([page.waitForResponse(/compatibility/), button(page, 'Check').click()]);
+      await page.getByText('The schema is valid').waitFor();
+    }
+    assert.deepEqual(await fetchJson(`${url}/subjects`), []);
+
+    await button(page, 'Register').click();
+    await page.getByText('Avro, 1 version').waitFor();
+  }));
+
+test('a second Enter does not apply a preview, and a preview that is out of date is shown again', async () => {
+  await post(`${url}/topics`, { name: 'grow-a', partitions: 1 });
+  await onPage(`${url}/#/cluster/operations`, async (page) => {
+    await button(page, 'Change topics').click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByLabel('Topics').fill('grow-*');
+    await dialog.getByLabel('Partitions').fill('12');
+    for (let presses = 0; presses < 2; presses++) {
+      await dialog.locator('[type=submit]:enabled').waitFor();
+      await Promise.all([page.waitForResponse(/topics$/), page.keyboard.press('Enter')]);
+      await dialog.getByText('grow-a: partitions 1 → 12').waitFor();
+    }
+    await dialog.locator('[type=submit]:enabled').waitFor();
+
+    await post(`${url}/topics`, { name: 'grow-b', partitions: 1 });
+    await button(page, 'Change').and(dialog.getByRole('button')).click();
+    await dialog.getByText('has changed since the preview').waitFor();
+    await dialog.getByText('grow-b: partitions 1 → 12').waitFor();
+    assert.equal((await describeTopic('grow-a')).partitions.length, 1);
+
+    await button(page, 'Change').and(dialog.getByRole('button')).click();
+    await until('the partitions', async () => (await describeTopic('grow-b')).partitions.length === 12);
+  });
+});
+
+test('a reset applies the offsets of its preview', async () => {
+  await produce('moving', numbered(10));
+  await post(`${url}/groups/mover/offsets`, { topic: 'moving', to: 'earliest' });
+  await onPage(`${url}/#/groups/mover`, async (page) => {
+    await button(page, 'Reset offsets').click();
+    await page.getByLabel('To', { exact: true }).selectOption('latest');
+    await page.getByRole('dialog').getByRole('row', { name: 'moving 0 0 10' }).waitFor();
+    await produce('moving', numbered(90));
+    await button(page, 'Reset 1 offset').click();
+    await page.getByText('90 offsets behind').waitFor();
+  });
+});
+
+test('every page counts the retries of a queue, and deleting it names them', async () => {
+  await settleJobs('mail', 3, { outcome: 'release', delayMs: 600_000 });
+  await onPage(`${url}/#/queues`, async (page) => {
+    await page.getByRole('row', { name: /^mail .*0 0 3 3 0$/ }).waitFor();
+    await seriousOn(page, 'queues');
+    await page.goto(`${url}/#/groups`);
+    await page
+      .getByRole('row', { name: /^mail share \w+ \d 3/ })
+      .getByRole('link')
+      .click();
+    await page.locator('.figure', { hasText: 'Retrying' }).getByText('3', { exact: true }).waitFor();
+
+    await button(page, 'Reset offsets').click();
+    await page.getByText('Retries that are already scheduled still run').waitFor();
+    assert.equal(await page.getByRole('dialog').getByText('samsa.retry').count(), 0);
+    await button(page, 'Cancel').click();
+    await button(page, 'Delete').click();
+    await page.getByText('The pending retries of 3 messages will be deleted').waitFor();
+  });
+});
+
+test('dead letters are counted and paged, and deleting their topic names the queue', async () => {
+  await settleJobs('pay', 102, { outcome: 'reject' });
+  await onPage(`${url}/#/queues`, async (page) => {
+    await page
+      .getByRole('row', { name: /^pay .* 102$/ })
+      .getByRole('link')
+      .click();
+    for (const position of ['1 to 50', '51 to 100']) {
+      await page.getByText(`${position} of 102`, { exact: true }).waitFor();
+      await button(page, 'Next page').click();
+    }
+    await page.getByText('101 to 102 of 102').waitFor();
+    for (const box of await page.getByRole('checkbox').all()) await box.check();
+    await button(page, 'Discard selected').click();
+    await button(page, 'Discard').click();
+    await page.getByText('51 to 100 of 100').waitFor();
+    await button(page, 'Previous page').click();
+    await page.getByText('1 to 50 of 100', { exact: true }).waitFor();
+
+    await page.getByRole('link', { name: 'dlq.pay', exact: true }).click();
+    await page.getByRole('heading', { name: 'dlq.pay' }).waitFor();
+    await button(page, 'Delete').click();
+    await page.getByText('It holds the dead letters of the queue pay').waitFor();
+  });
+});
+
+test.each(['', '?search=v'])('Live follows an added partition and a recreated topic (%s)', async (query) => {
+  const topic = `live-${query.length}`;
+  await produce(topic, ['v-old-1', 'v-old-2', 'v-old-3']);
+  const work = async (page: Page) => {
+    const values = async () => (await page.locator('td.value').allTextContents()).sort().join();
+    await button(page, 'Live').click();
+    await page.locator('[aria-pressed=true]').waitFor();
+
+    const headers = { 'content-type': 'application/json' };
+    await fetch(`${url}/topics/${topic}`, { method: 'PATCH', headers, body: '{"partitions":2}' });
+    await produce(topic, ['v-added'], 1);
+    await page.getByRole('cell', { name: 'v-added' }).waitFor();
+
+    await fetch(`${url}/topics/${topic}`, { method: 'DELETE' });
+    await produce(topic, ['v1', 'v2', 'v3', 'v4', 'v5']);
+    await until('only the new messages', async () => (await values()) === 'v1,v2,v3,v4,v5');
+    await page.locator('[aria-pressed=true]').waitFor();
+    await produce(topic, ['v6']);
+    await page.getByRole('cell', { name: 'v6' }).waitFor();
+  };
+  await onPage(`${url}/#/topics/${topic}${query}`, work, permitsFailures);
+});
+
+test('a time range lists and exports messages by their own timestamps', async () => {
+  const at = (time: string) => `2026-01-01T${time}:00Z`;
+  const times = ['01:00', '02:10', '01:30', '04:00', '02:20'];
+  await post(`${url}/topics`, { name: 'times', configs: { 'retention.ms': -1 } });
+  const records = times.map((value) => ({ value, timestamp: Date.parse(at(value)) }));
+  await post(`${url}/produce`, { topic: 'times', records });
+
+  await onPage(`${url}/#/topics/times?from=time&time=${at('02:00')}&until=${at('03:00')}`, async (page) => {
+    await page.locator('td.value', { hasText: '02:20' }).waitFor();
+    assert.deepEqual(await page.locator('td.value').allTextContents(), ['02:10', '02:20']);
+    assert.deepEqual(
+      (await csvOf(page)).map((cells) => cells[4]),
+      ['02:10', '02:20'],
+    );
+  });
+});
+
+test('Export CSV applies a search that was only typed, and says when it guards against a formula', async () => {
+  await produce('phones', ['+48 123 456', 'other']);
+  await onPage(`${url}/#/topics/phones`, async (page) => {
+    await page.getByRole('cell', { name: 'other' }).waitFor();
+    // The list's search never finishes. Only the export asks for pages of 1,000.
+    await page.route(/consume(?!.*max=1000).*search/, () => {});
+    await page.getByRole('searchbox').fill('123');
+    assert.deepEqual(
+      (await csvOf(page)).map((cells) => cells[4]),
+      ["'+48 123 456"],
+    );
+    await page.getByText('do not run it as a formula').waitFor();
+  });
+});
+
+test('Escape asks before it discards a message, and a lost response does not duplicate it', async () => {
+  await post(`${url}/topics`, { name: 'once', partitions: 1 });
+  const work = async (page: Page) => {
+    await button(page, 'Send message').click();
+    await page.getByLabel('Value', { exact: true }).fill('draft');
+    const question = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
+    await Promise.all([question, page.keyboard.press('Escape')]);
+
+    await page.route('**/produce', (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await button(page, 'Send').click();
+    await page.getByText('may have been written').waitFor();
+    await button(page, 'Send').click();
+    await page.getByRole('cell', { name: 'draft' }).waitFor();
+    assert.equal(await endOf('once'), 1);
+  };
+  await onPage(`${url}/#/topics/once`, work, permitsFailures);
+});
+
+test('a new redrive continues an abandoned one, and does not offer the schema registry’s topic', async () => {
+  await post(`${url}/subjects/any-value/versions`, { schema: '"string"' });
+  await post(`${url}/topics`, { name: 'target', partitions: 1 });
+  await produce('source', numbered(2500));
+  const open = async (page: Page) => {
+    await button(page, 'Send to a topic').click();
+    await page.getByRole('combobox', { name: 'Topic', exact: true }).selectOption('target');
+    assert.equal(await page.locator('option[value=_schemas]').count(), 0);
+  };
+
+  const work = async (page: Page) => {
+    let requests = 0;
+    await page.route('**/produce', (route) => (++requests === 1 ? route.continue() : route.abort()));
+    await open(page);
+    await button(page, 'Send 2,500 messages').click();
+    await page.getByText(/Sent 1,000 of 2,500 messages. Retrying/).waitFor();
+    await button(page, 'Cancel').click();
+    await page.getByText('The redrive stopped').waitFor();
+    await page.unrouteAll();
+    await page.reload();
+
+    await open(page);
+    await page.getByText('already sent 1,000 of these messages to target').waitFor();
+    await page.getByText('Up to 1,000 messages may have been written').waitFor();
+    await page.setViewportSize({ width: 360, height: 800 });
+    await fitsWindow(page, 'a repeated redrive');
+    await seriousOn(page, 'a repeated redrive');
+    await button(page, 'Send the remaining 1,500 messages').click();
+    await page.getByText('Sent 1,500 messages to target', { exact: true }).waitFor();
+    assert.equal(await endOf('target'), 2500);
+
+    await open(page);
+    await page.getByRole('switch', { name: 'Send them again' }).check();
+    await button(page, 'Send 2,500 messages').click();
+    await until('the copies', async () => (await endOf('target')) === 5000);
+  };
+  await onPage(`${url}/#/topics/source`, work, permitsFailures);
+});
+
+test('the access pages refuse an existing user and a useless ACL, and list the rules that apply to a user', async () => {
+  await setPassword('ann');
+  const acls = ['User:*', 'User:anna'].map((principal) => ({
+    principal,
+    operation: 'read',
+    resource: 'topic',
+    name: 't',
+  }));
+  await post(`${url}/acls`, { acls });
+
+  const work = async (page: Page) => {
+    const dialog = page.getByRole('dialog');
+    await button(page, 'New user').click();
+    await setPassword('bob');
+    await dialog.getByLabel('Name').fill('bob');
+    await dialog.getByLabel('Password').fill('other');
+    await button(page, 'Create').click();
+    await dialog.getByText('bob already exists').waitFor();
+    await button(page, 'Cancel').click();
+
+    await page.getByRole('row', { name: 'ann' }).getByRole('link', { name: 'ACLs' }).click();
+    await page.getByRole('cell', { name: 'User:*', exact: true }).waitFor();
+    assert.equal(await page.getByText('User:anna').count(), 0);
+
+    await button(page, 'New ACL').click();
+    await dialog.getByLabel('User', { exact: true }).fill('ann ');
+    await dialog.getByLabel('Name', { exact: true }).fill('t');
+    await dialog.getByLabel('read', { exact: true }).check();
+    await button(page, 'Add').click();
+    await dialog.getByText('has a space around its name').waitFor();
+  };
+  await onPage(`${url}/#/access`, work, permitsFailures);
+});
+
+test('throttled clients are listed under their heading', () =>
+  onPage(url, async (page) => {
+    const client = {
+      user: 'ann',
+      clientId: '',
+      ip: '',
+      quota: 'producer_byte_rate',
+      limit: 1,
+      rate: 2,
+      throttleMs: 1000,
+    };
+    await page.route('**/cluster/throttled', (route) =>
+      route.fulfill({ json: { clients: [{ ...client, broker: 1 }] } }),
+    );
+    await page.goto(`${url}/#/access/quotas`);
+    await page.getByRole('heading', { name: 'Throttled clients', exact: true }).waitFor();
+  }));

@@ -1,0 +1,115 @@
+/** Signs in to the console over HTTPS in Chromium, in each way that the broker supports. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Page } from 'playwright-core';
+import { afterAll, test } from 'vitest';
+import { authority } from '../../../test/support/certificates.ts';
+import { AUDIENCE, ISSUER, signedToken, signingKey } from '../../../test/support/identity-provider.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { outputOf, samsaCommand } from '../../harness/commands.ts';
+import { freePort } from '../../harness/ports.ts';
+import { scenarioBroker } from '../../harness/suite.ts';
+import { until } from '../../harness/wait.ts';
+import { closeBrowser, fitsWindow, newSession, onPage, type PageOptions, seriousOn } from './browser.ts';
+
+const ca = authority();
+/** The browser does not know the test's certificate authority. */
+const TRUSTING = { ignoreHTTPSErrors: true } satisfies PageOptions;
+
+afterAll(closeBrowser);
+
+function fileWith(content: string): string {
+  const path = join(temporaryDirectory('console-sign-in'), 'file');
+  writeFileSync(path, content);
+  return path;
+}
+
+async function startHttps(settings: readonly string[]) {
+  const url = `https://127.0.0.1:${await freePort()}`;
+  const { cert, key } = ca.issue({ CN: 'broker' });
+  const broker = await scenarioBroker({
+    settings: [
+      `http.listeners=${url}`,
+      'ssl.keystore.type=PEM',
+      `ssl.keystore.location=${fileWith(key + cert)}`,
+      'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users=User:alice;User:ANONYMOUS',
+      ...settings,
+    ],
+  });
+  await until('the console', () => broker.log.includes('console and HTTP API on'));
+  return { broker, url };
+}
+
+/** Writes, reads and streams, because each kind of request must carry the credentials. */
+async function workAsAlice(page: Page): Promise<void> {
+  await page.getByText('Signed in as alice').waitFor();
+  await page.getByLabel('Message').fill('first');
+  await page.getByRole('button', { name: 'Create topic and send' }).click();
+  await page.getByRole('cell', { name: 'first' }).waitFor();
+
+  await Promise.all([page.waitForResponse(/stream/), page.getByRole('button', { name: 'Live' }).click()]);
+  const body = JSON.stringify({ topic: 'greetings', value: 'second' });
+  await page.evaluate(
+    `fetch('produce', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '${body}' })`,
+  );
+  await page.getByRole('cell', { name: 'second' }).waitFor();
+}
+
+/** Resolves with the status of the console's page, or with undefined if the browser gets no page. */
+async function statusFor(url: string, options: PageOptions): Promise<number | undefined> {
+  await using session = await newSession({ ...TRUSTING, ...options });
+  const page = await session.newPage();
+  return (await page.goto(url).catch(() => null))?.status();
+}
+
+test('a user signs in with a password, and cannot delete themselves', async () => {
+  const { broker, url } = await startHttps(['listener.name.https.sasl.enabled.mechanisms=SCRAM-SHA-512']);
+  for (const name of ['alice', 'bob']) {
+    await outputOf(samsaCommand('user', 'add', name, '--password', 'secret', '-b', broker.address));
+  }
+  assert.equal(await statusFor(url, { httpCredentials: { username: 'alice', password: 'wrong' } }), 401);
+
+  const work = async (page: Page) => {
+    await workAsAlice(page);
+    await page.getByRole('link', { name: 'Access' }).click();
+    await page.getByRole('row', { name: 'alice you' }).waitFor();
+    await page.getByRole('button', { name: 'Delete: bob' }).waitFor();
+    assert.equal(await page.getByRole('button', { name: 'Delete: alice' }).count(), 0);
+    await seriousOn(page, 'a signed-in user');
+    await page.setViewportSize({ width: 360, height: 700 });
+    await fitsWindow(page, 'a signed-in user on a phone');
+  };
+  await onPage(url, work, { ...TRUSTING, httpCredentials: { username: 'alice', password: 'secret' } });
+});
+
+test('a user signs in with an OAuth token, which is added to each request as a proxy would', async () => {
+  const key = signingKey('first');
+  const keys = JSON.stringify({ keys: [{ kid: key.kid, ...key.publicKey.export({ format: 'jwk' }) }] });
+  const { url } = await startHttps([
+    'listener.name.https.sasl.enabled.mechanisms=OAUTHBEARER',
+    `sasl.oauthbearer.jwks.endpoint.url=${pathToFileURL(fileWith(keys))}`,
+    `sasl.oauthbearer.expected.issuer=${ISSUER}`,
+    `sasl.oauthbearer.expected.audience=${AUDIENCE}`,
+  ]);
+  const bearer = (token: string) => ({ extraHTTPHeaders: { authorization: `Bearer ${token}` } });
+
+  assert.equal(await statusFor(url, bearer(signedToken(signingKey('first')))), 401);
+  await onPage(url, workAsAlice, { ...TRUSTING, ...bearer(signedToken(key)) });
+});
+
+test('a user signs in with a client certificate', async () => {
+  const { url } = await startHttps([
+    'listener.name.https.ssl.client.auth=required',
+    'ssl.truststore.type=PEM',
+    `ssl.truststore.location=${fileWith(ca.cert)}`,
+    'ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/',
+  ]);
+  const { cert, key } = ca.issue({ CN: 'alice' });
+
+  assert.equal(await statusFor(url, {}), undefined);
+  const clientCertificates = [{ origin: url, cert: Buffer.from(cert), key: Buffer.from(key) }];
+  await onPage(url, workAsAlice, { ...TRUSTING, clientCertificates });
+});
