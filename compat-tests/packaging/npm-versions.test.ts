@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, test } from 'vitest';
 import { root } from '../../scripts/common/project.mjs';
 import { version } from '../../scripts/release/program.mjs';
@@ -45,17 +46,36 @@ describe.each(['10.9.11', '11.19.1', '12.2.3'])('npm %s', (npmVersion) => {
 
   test('installs the package in a project, with its types, its notices and the command', () => {
     const [build = '', install = ''] = commandsFor('[npm package]');
-    const project = join(prefix, 'project');
-    mkdirSync(project);
-    writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
+    const project = newProject('project');
     shell(clone, build);
     assert.doesNotMatch(shell(project, `${install.replace('PATH', clone)} 2>&1`), /script/i);
+    checkPackage(project);
+  });
 
+  test('installs the package from a git URL', () => {
+    const identity = '-c user.name=Test -c user.email=test@example.com -c commit.gpgSign=false -c gc.auto=0';
+    shell(clone, `git init --quiet && git add --all && git ${identity} commit --quiet --message Snapshot`);
+    const [install = ''] = commandsFor('npm package from git');
+    const project = newProject('from-git');
+    // Only npm 12 needs this. The page shows it for the project's `.npmrc`.
+    if (npmVersion.startsWith('12.')) writeFileSync(join(project, '.npmrc'), 'allow-git=root\n');
+    shell(project, install.replace('REPOSITORY_URL', pathToFileURL(clone).href));
+    checkPackage(project);
+  });
+
+  function newProject(name: string): string {
+    const project = join(prefix, name);
+    mkdirSync(project);
+    writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
+    return project;
+  }
+
+  function checkPackage(project: string): void {
     writeFileSync(join(project, 'orders.test.mjs'), blockOf('README.md', 'In your tests', 'js'));
     assert.match(shell(project, 'node --test orders.test.mjs'), /pass 1/);
     assert.ok(shell(project, 'npx --no-install samsa-kafka --version').includes(version));
     for (const file of ['NOTICE', 'dist/THIRD-PARTY-LICENSES.txt', 'dist/index.d.ts', 'dist/console/index.html']) {
       assert.ok(existsSync(join(project, 'node_modules', 'samsa-kafka', file)), `${file} is missing`);
     }
-  });
+  }
 });

@@ -84,6 +84,7 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
     ['docs/index.md', /(?<=^ {2}command: ).*(\n {4}.*)+/m, START],
     ['docs/index.md', /^npm pack .*\n.*/m, 'npm install --save-dev samsa-kafka'],
     ['docs/getting-started/installing.md', GLOBAL_FROM_CLONE, GLOBAL],
+    ['docs/getting-started/installing.md', /REPOSITORY_URL/, `${url}.git`],
     ['integrations/python/README.md', GLOBAL_FROM_CLONE, GLOBAL],
     ['docs/guides/operating/docker.md', /\[Build the image\]\S+ then run/, 'Run'],
     ['docs/getting-started/coming-from/testcontainers.md', / First \[build the image\]\S+/, ''],
