@@ -183,6 +183,12 @@ const comparison: Suites = {
     files: ['comparison/dump-log/dump-log.test.ts'],
     short: '--damages 200',
   },
+  releases: {
+    does: 'the test broker as Kafka 3.6 to 4.4, compared with each release; `-- --release 3.9` selects one',
+    tier: 'nightly',
+    files: ['comparison/releases/releases.test.ts'],
+    short: '--release 3.7',
+  },
   'kafka-3': {
     does: 'directories of Apache Kafka 3.3 to 3.9 migrate to Samsa and back',
     tier: 'nightly',
@@ -703,7 +709,7 @@ const packaging: Suites = {
     short: '--short',
   },
   'npm-versions': {
-    does: 'the command and the package install from a fresh clone as documented, with npm 10, 11 and 12',
+    does: 'the command and the package install from a fresh clone and from git as documented, with npm 10, 11 and 12',
     tier: 'nightly',
     files: ['packaging/npm-versions.test.ts'],
   },

@@ -23,6 +23,7 @@ export type { ClusterBroker } from './embedded/cluster/cluster-node.ts';
 export type { EmbeddedCluster, IsolateOptions } from './embedded/cluster/embedded-cluster.ts';
 export type { StartClusterOptions } from './embedded/cluster/launch-cluster.ts';
 export type { CommittedOffset } from './embedded/committed-offsets.ts';
+export type { DecodedMessage } from './embedded/decoded-message.ts';
 export type { EmbeddedBroker, TestClock } from './embedded/embedded-broker.ts';
 export type { ConsumeOptions, EmbeddedQueueOptions, WaitOptions } from './embedded/embedded-client.ts';
 export type { InjectedFault } from './embedded/faults/active-fault.ts';

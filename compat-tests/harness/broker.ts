@@ -35,6 +35,8 @@ export interface BrokerOptions {
   readonly http?: boolean | undefined;
   /** Samsa: runs `samsa start --test`, which keeps its data in memory. */
   readonly isTestMode?: boolean | undefined;
+  /** Samsa in test mode: the release to act as. */
+  readonly kafkaVersion?: string | undefined;
   /** Samsa: the Node executable. */
   readonly node?: string | undefined;
   readonly nodeArgs?: readonly string[] | undefined;
@@ -154,6 +156,7 @@ export class Broker extends BrokerProcess {
     const file = hasPropertiesFile ? [this.properties] : [];
     const flags = settings.flatMap((setting) => ['--set', setting]);
     const mode = this.#options.isTestMode ? ['--test'] : [];
+    if (this.#options.kafkaVersion !== undefined) mode.push('--kafka-version', this.#options.kafkaVersion);
     return [node, ...nodeArgs, samsaScript(checkout), 'start', ...mode, ...file, ...flags];
   }
 

@@ -25,6 +25,7 @@ export const TITLES: Readonly<Record<ApplicationFinding['code'], string>> = {
   'rebalance-loop': 'A group keeps rebalancing',
   'never-commits': 'A group never commits',
   'slow-batch': 'A consumer is slow, and commits per batch',
+  'needs-newer-kafka': 'A client needs a newer Kafka release',
   'idle-consumers': 'Some consumers are idle',
   'producer-per-record': 'A new producer for every record',
   'commit-per-record': 'A commit for every record',

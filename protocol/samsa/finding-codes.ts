@@ -27,6 +27,7 @@ export const FINDING_CODES = [
   'request-failed',
   'wrong-listener',
   'unreachable-address',
+  'needs-newer-kafka',
 ] as const;
 
 export type FindingCode = (typeof FINDING_CODES)[number];

@@ -4,6 +4,7 @@ import type { Limits } from '../common/metrics/limits.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { FileSystem } from '../common/platform/files/file-system.ts';
 import type { LoggerLevels } from '../common/platform/logging/logger-levels.ts';
+import type { MemberGrace } from '../common/platform/member-grace.ts';
 import type { Network } from '../common/platform/network/network.ts';
 import type { Random } from '../common/platform/random.ts';
 import type { Executor } from '../common/platform/workers/executor.ts';
@@ -32,6 +33,9 @@ export interface BrokerPorts {
   readonly clock: Clock;
   /** The clock for heartbeats, elections and timeouts between nodes (see `NodeOptions`). */
   readonly livenessClock: Clock;
+  /** The feature levels with which empty directories are formatted. Default: the newest. */
+  readonly newClusterFeatures?: ReadonlyMap<string, number> | undefined;
+  readonly memberGrace?: MemberGrace | undefined;
   readonly expiryClock: ExpiryClock;
   readonly timeBudget: TimeBudget;
   readonly random: Random;

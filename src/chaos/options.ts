@@ -61,6 +61,7 @@ export interface ChaosFlags {
   readonly port?: number;
   readonly set?: readonly string[];
   readonly brokers?: number;
+  readonly kafkaVersion?: string | undefined;
   /** Each is `COMMAND` or `NAME: COMMAND`. */
   readonly state?: readonly string[];
   readonly check?: string;
@@ -110,7 +111,7 @@ export interface Setup extends Config {
   readonly statusIntervalMs: number;
   /** Rejects with an `UntestableError` if the options or the initial state are invalid. */
   readonly launchBroker: (
-    options: Pick<ChaosFlags, 'port' | 'set' | 'brokers'>,
+    options: Pick<ChaosFlags, 'port' | 'set' | 'brokers' | 'kafkaVersion'>,
     init: InitState,
   ) => Promise<TestBroker>;
   /** Receives the output of the application and of the shell commands. */

@@ -56,6 +56,7 @@ interface StartArguments extends NodeArguments {
   readonly parentPid?: number;
   readonly storage?: 'memory' | 'temporary';
   readonly losesWrites?: boolean;
+  readonly kafkaVersion?: string;
   readonly brokers?: number;
   readonly host?: string;
   readonly join?: string;
@@ -149,6 +150,7 @@ function addStartCommand(program: CommandType): void {
     .addOption(
       new Option('--storage <kind>', 'where to keep the data (default: memory)').choices(['memory', 'temporary']),
     )
+    .option('--kafka-version <version>', 'act as this Apache Kafka release, such as 3.7 (default: the newest)')
     .option('--loses-writes', 'a killed broker loses unflushed writes, as in a power failure')
     .action(runStartCommand);
 }
@@ -161,7 +163,8 @@ async function runStartCommand(file: string | undefined, options: StartArguments
   const common = commonStartOptions(file, options);
   if (options.test === true) process.exit(await runTestCluster(common, options, command));
 
-  const testModeOption = options.control ?? options.parentPid ?? options.storage ?? options.losesWrites;
+  const testModeOption =
+    options.control ?? options.parentPid ?? options.storage ?? options.losesWrites ?? options.kafkaVersion;
   if (testModeOption !== undefined) {
     command.error('error: the options of test mode need --test');
   }
@@ -201,7 +204,7 @@ async function runTestCluster(
     );
   }
 
-  const { brokers, control, parentPid, storage, losesWrites, fromEnv } = options;
+  const { brokers, control, parentPid, storage, losesWrites, kafkaVersion, fromEnv } = options;
   const { runTestMode } = await import('./test-mode/test-mode.ts');
   return runTestMode({
     ...common,
@@ -212,6 +215,7 @@ async function runTestCluster(
     control,
     storage,
     losesWrites,
+    kafkaVersion,
     onReady: whenReady,
   });
 }

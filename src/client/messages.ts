@@ -1,4 +1,5 @@
 /** Converts between user-facing messages and records in batches. */
+
 import {
   type BatchView,
   batches,
@@ -10,6 +11,7 @@ import { controlType } from '../../protocol/records/control.ts';
 import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/samsa/scheduling.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { IntegerSet } from '../common/collections/safe-keys.ts';
+import { stringifyExactly } from '../common/json/exact-integers.ts';
 import { unpackedRecords } from '../common/records/inline.ts';
 import { fromBase64 } from '../common/text/base64.ts';
 
@@ -35,11 +37,11 @@ export interface Message {
   readonly headers?: MessageHeaders | undefined;
   readonly partition?: number | undefined;
   /** Milliseconds since the epoch. Default: now. */
-  readonly timestamp?: number | Date | undefined;
+  readonly timestamp?: number | bigint | Date | undefined;
   /** Delivers the message to its topic after this many milliseconds. Requires Samsa. */
-  readonly delayMs?: number | undefined;
+  readonly delayMs?: number | bigint | undefined;
   /** Delivers the message to its topic at this time, or at once if it has passed. Requires Samsa. */
-  readonly at?: number | Date | undefined;
+  readonly at?: number | bigint | Date | undefined;
 }
 
 /** A consumed message. */
@@ -85,9 +87,10 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
 function scheduleHeaders({ delayMs, at }: Message): (readonly [key: string, value: string])[] {
   if (delayMs === undefined && at === undefined) return [];
   if (delayMs !== undefined && at !== undefined) throw new TypeError('set either delayMs or at, not both');
-  if (at === undefined) return [[DELAY_HEADER, String(checkedDelayMs(delayMs))]];
+  if (at === undefined)
+    return [[DELAY_HEADER, String(checkedDelayMs(typeof delayMs === 'bigint' ? Number(delayMs) : delayMs))]];
   // Do not use `instanceof Date`, which is false for a `Date` from another realm, such as Jest's sandbox.
-  const atMs = typeof at === 'number' || (typeof at === 'object' && at !== null) ? Number(at) : Number.NaN;
+  const atMs = ['number', 'bigint', 'object'].includes(typeof at) && at !== null ? Number(at) : Number.NaN;
   if (atMs >= 0 && atMs <= MAX_SCHEDULE_MS) return [[DELIVER_AT_HEADER, String(Math.ceil(atMs))]];
   throw new TypeError(`at must be a Date or a number of milliseconds since 1970, not ${at}`);
 }
@@ -113,7 +116,7 @@ export function toBytes(what: string, bytes: MessageBytes | null | undefined): B
 
 function unwrapped(what: string, given: object): Buffer {
   const isWrapper = Object.keys(given).length === 1;
-  if (isWrapper && 'json' in given) return Buffer.from(JSON.stringify(given.json));
+  if (isWrapper && 'json' in given) return Buffer.from(stringifyExactly(given.json));
   if (isWrapper && 'base64' in given && typeof given.base64 === 'string') {
     const bytes = fromBase64(given.base64);
     if (bytes === null) throw new TypeError(`a message's ${what} is not base64`);

@@ -27,7 +27,7 @@ import { type EmbeddedLink, OWN_CLIENT_ID } from './link.ts';
 import { Signal } from './signal.ts';
 
 /** How long a member may go without a heartbeat. Clients default to 3 s, or 5 s with KIP-848. */
-const HEARTBEAT_TIMEOUT_MS = 8_000;
+export const HEARTBEAT_TIMEOUT_MS = 8_000;
 /** How long a consumer may take to react to an error. One that takes longer is not being polled. */
 const REACTION_TIMEOUT_MS = 2_000;
 /** Kafka Streams always polls, but first closes its tasks and its producer. It fails if its topics are missing. */
@@ -37,7 +37,7 @@ const STREAMS_CLIENT_ID = /-StreamThread-\d+-consumer$/;
 const FETCH_TIMEOUT_MS = 1_000;
 const KAFKAJS_FETCH_VERSION = 11;
 const CLASSIC_APIS = [JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP];
-const MEMBER_APIS = [...CLASSIC_APIS, CONSUMER_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT, SHARE_GROUP_HEARTBEAT];
+export const MEMBER_APIS = [...CLASSIC_APIS, CONSUMER_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT, SHARE_GROUP_HEARTBEAT];
 const CONSUMER_API_KEYS = new Set([FETCH, SHARE_FETCH, OFFSET_FETCH, ...MEMBER_APIS].map(([{ apiKey }]) => apiKey));
 
 /** All times are on the monotonic clock. */

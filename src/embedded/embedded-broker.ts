@@ -15,6 +15,7 @@ import type { FaultInjector } from './faults/active-fault.ts';
 import type { Faults } from './faults/faults.ts';
 import { addressesOf, type BrokerFailedError, type LaunchedBroker, type Settings } from './launch.ts';
 import { Lifetime } from './lifetime.ts';
+import type { KafkaRelease } from './releases/kafka-release.ts';
 import { createMissingTopics } from './start-topics.ts';
 
 /**
@@ -24,7 +25,7 @@ import { createMissingTopics } from './start-topics.ts';
 export interface TestClock {
   /** Milliseconds since the epoch on the broker's clock. */
   now(): number;
-  /** Advances the broker's clock and fires all timers that become due, in order. */
+  /** Advances the broker's clock and fires all timers that become due, in order. Running consumers stay in their groups. */
   advance(ms: number): Promise<void>;
 }
 
@@ -35,6 +36,7 @@ export interface EmbeddedParts {
   /** Topics to create at startup and after each reset. */
   readonly topics: readonly NewTopic[];
   readonly init: Init | undefined;
+  readonly release: KafkaRelease | undefined;
   readonly clock: AdjustableClock;
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
@@ -70,7 +72,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   /** @internal */
   constructor({ launched, ...parts }: EmbeddedParts) {
     // Include the node ID in the transactional ID, since other brokers in the cluster may also be embedded.
-    super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings);
+    super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings, parts.release);
     this.#launched = launched;
     this.#parts = parts;
     this.clock = parts.clock;

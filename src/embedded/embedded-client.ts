@@ -16,7 +16,7 @@ import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-mes
 import type { Isolation } from '../client/consume/offsets.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import { withRetriesDeleted } from '../client/groups/groups.ts';
-import type { Message } from '../client/messages.ts';
+import type { ConsumedMessage as FetchedMessage, Message } from '../client/messages.ts';
 import { type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
 import type { ProduceOptions } from '../client/produce/producer.ts';
 import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/connection.ts';
@@ -28,7 +28,9 @@ import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { withRunnableCommands } from '../common/text/advice.ts';
 import { rejectUnknown } from '../common/text/refuse-unknown.ts';
+import type { DecodedMessage as JsonMessage } from '../services/schema-registry/wire.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
+import { type DecodedMessage, toDecoded } from './decoded-message.ts';
 import type { FaultInjector } from './faults/active-fault.ts';
 import type * as Scenarios from './faults/scenarios.ts';
 import {
@@ -42,6 +44,8 @@ import {
   withMalformedRecord,
 } from './findings.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
+import { amountOf, booleanOf, integerOf, isolationOf, type Long } from './read-options.ts';
+import type { KafkaRelease } from './releases/kafka-release.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
 import { Signal } from './signal.ts';
 import { checkTopicOptions, type TopicOptions } from './start-topics.ts';
@@ -57,8 +61,8 @@ const WAIT_TIMEOUT_MS = 4_000;
 const WAIT_INTERVAL_MS = 50;
 /** The members of a KIP-848 group need a few heartbeats, which are 2 s apart, to rebalance. */
 const REBALANCE_TIMEOUT_MS = 15_000;
-const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation'];
-const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'signal'];
+const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation', 'decode'];
+const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'decode', 'signal'];
 const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation', 'keySchema', 'valueSchema'];
 /** Guards a failed wait against a broker that is killed while it looks for findings. */
 const EXPLAIN_TIMEOUT_MS = 5_000;
@@ -66,6 +70,10 @@ const EXPLAIN_TIMEOUT_MS = 5_000;
 const IN_FLIGHT_MS = 500;
 const TRACE_OPTIONS = ['clientId', 'topic', 'groupId', 'api', 'skipsIdle', 'after'];
 const WAIT_OPTIONS = ['timeout', 'interval'];
+
+/** Makes a read return `DecodedMessage`s, whose keys and values were decoded with their schemas. */
+type Decoding = { readonly decode: true };
+type MaybeDecoding = { readonly decode?: boolean };
 
 /**
  * Options of `consume`.
@@ -117,13 +125,19 @@ export abstract class EmbeddedClient {
   abstract readonly addresses: string[];
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
+  readonly #release: KafkaRelease | undefined;
   #transactions: Transactions;
   /** An abort controller that is triggered when a reset or close discards the broker's data. */
   #gone = new AbortController();
   readonly #queues = new Set<Pick<Queue, 'close'>>();
 
   /** @internal */
-  constructor(transactionalId: string, settings: { text(key: string): string | null | undefined }) {
+  constructor(
+    transactionalId: string,
+    settings: { text(key: string): string | null | undefined },
+    release: KafkaRelease | undefined,
+  ) {
+    this.#release = release;
     const schemasTopic = settings.text('schema.registry.topic') ?? SCHEMAS_TOPIC;
     this.#systemTopics = new SystemTopics(schemasTopic, 'Use reset() to start afresh');
     this.#transactionalId = transactionalId;
@@ -211,12 +225,21 @@ export abstract class EmbeddedClient {
   }
 
   /** Reads the existing messages of a partition, starting at an offset. */
-  async consume(topic: string, options: ConsumeOptions = {}): Promise<ConsumedMessage[]> {
+  consume(topic: string, options: ConsumeOptions & Decoding): Promise<DecodedMessage[]>;
+  consume(topic: string, options?: ConsumeOptions): Promise<ConsumedMessage[]>;
+  async consume(topic: string, options: ConsumeOptions & MaybeDecoding = {}): Promise<DecodedMessage[]> {
     rejectUnknown('consume', options, CONSUME_OPTIONS);
-    const { partition = 0, offset = 'earliest', maxMessages = DEFAULT_MAX_MESSAGES } = options;
-    const { isolation = 'read_committed' } = options;
-    const deadlineMs = this.brokerClock.monotonic() + (options.maxWaitMs ?? 0);
-    const found: ConsumedMessage[] = [];
+    const convert = this.#converter(options);
+    return convert(await this.#read(topic, options));
+  }
+
+  async #read(topic: string, options: ConsumeOptions): Promise<FetchedMessage[]> {
+    const { offset = 'earliest' } = options;
+    const partition = integerOf('partition', options.partition ?? 0);
+    const maxMessages = amountOf('maxMessages', options.maxMessages ?? DEFAULT_MAX_MESSAGES);
+    const isolation = isolationOf(options.isolation);
+    const deadlineMs = this.brokerClock.monotonic() + amountOf('maxWaitMs', options.maxWaitMs ?? 0);
+    const found: FetchedMessage[] = [];
     let position = await startOffset(this.openLink(), { topic, partition }, offset, isolation);
     while (found.length < maxMessages) {
       const leftMs = found.length > 0 ? 0 : Math.max(0, Math.ceil(deadlineMs - this.brokerClock.monotonic()));
@@ -228,7 +251,7 @@ export abstract class EmbeddedClient {
       });
       if (read === undefined) break;
       if (read.error !== null) throw read.error;
-      for (const message of read.messages) found.push(toConsumed(message));
+      for (const message of read.messages) found.push(message);
       // `samsa.fetch.max.wait.ms` can complete a fetch early, so keep fetching until the deadline.
       if (read.nextOffset === position && leftMs === 0) break;
       position = read.nextOffset;
@@ -236,10 +259,24 @@ export abstract class EmbeddedClient {
     return found;
   }
 
+  #converter({ decode }: MaybeDecoding): (messages: readonly FetchedMessage[]) => Promise<DecodedMessage[]> {
+    if (!booleanOf('decode', decode)) return async (messages) => messages.map(toConsumed);
+    return async (messages) => (await this.decodeToJson(messages)).map(toDecoded);
+  }
+
+  /** @internal Replaces each key and value that has a schema with its JSON text. */
+  async decodeToJson(messages: readonly FetchedMessage[]): Promise<JsonMessage[]> {
+    if (messages.length === 0) return [];
+    const { decodeToJson } = await import('./schema-encoding.ts');
+    return decodeToJson(this.runningBroker(), this.openLink().cluster, messages);
+  }
+
   /** Yields messages as they arrive, for use with `for await`. Ends on reset or close. */
-  stream(topic: string, options: StreamOptions = {}): MessageStream {
+  stream(topic: string, options: StreamOptions & Decoding): MessageStream<DecodedMessage>;
+  stream(topic: string, options?: StreamOptions): MessageStream;
+  stream(topic: string, options: StreamOptions & MaybeDecoding = {}): MessageStream<DecodedMessage> {
     rejectUnknown('stream', options, STREAM_OPTIONS);
-    return messageStream(this.openLink(), topic, options, this.#gone.signal);
+    return messageStream(this.openLink(), topic, options, this.#gone.signal, this.#converter(options));
   }
 
   /**
@@ -262,12 +299,20 @@ export abstract class EmbeddedClient {
    * Returns all committed messages of a topic, ordered by partition. Returns an empty array if the topic does not
    * exist.
    */
-  async records(topic: string): Promise<ConsumedMessage[]> {
+  records(topic: string, options: Decoding): Promise<DecodedMessage[]>;
+  records(topic: string): Promise<ConsumedMessage[]>;
+  async records(topic: string, options: MaybeDecoding = {}): Promise<DecodedMessage[]> {
+    rejectUnknown('records', options, ['decode']);
+    const convert = this.#converter(options);
+    return convert(await this.#readAll(topic));
+  }
+
+  async #readAll(topic: string): Promise<FetchedMessage[]> {
     const { topics } = await this.client.metadata([topic]);
     const partitions = topics.flatMap((each) => each.partitions.map(({ partitionIndex }) => partitionIndex));
-    const found: ConsumedMessage[][] = [];
+    const found: FetchedMessage[][] = [];
     for (const partition of partitions.sort((a, b) => a - b)) {
-      found.push(await this.consume(topic, { partition, maxMessages: Number.POSITIVE_INFINITY }));
+      found.push(await this.#read(topic, { partition, maxMessages: Number.POSITIVE_INFINITY }));
     }
     return found.flat();
   }
@@ -276,14 +321,27 @@ export abstract class EmbeddedClient {
    * Like `records`, but waits for at least `count` messages. After the `waitFor` timeout, rejects with an error that
    * includes the actual count.
    */
-  waitForRecords(topic: string, count = 1, options?: number | WaitOptions): Promise<ConsumedMessage[]> {
-    return this.waitFor(async () => {
-      const found = await this.records(topic);
-      if (found.length >= count) return found;
+  waitForRecords(topic: string, count: number, options: WaitOptions & Decoding): Promise<DecodedMessage[]>;
+  waitForRecords(topic: string, count?: number, options?: number | WaitOptions): Promise<ConsumedMessage[]>;
+  async waitForRecords(
+    topic: string,
+    count = 1,
+    options: number | (WaitOptions & MaybeDecoding) = {},
+  ): Promise<DecodedMessage[]> {
+    const given = typeof options === 'object' ? options : { timeout: options };
+    rejectUnknown('waitForRecords', given, [...WAIT_OPTIONS, 'decode']);
+    const { decode = false, ...wait } = given;
+    const convert = this.#converter({ decode });
+    const wanted = amountOf('count', count);
+
+    const messages = await this.waitFor(async () => {
+      const found = await this.#readAll(topic);
+      if (found.length >= wanted) return found;
       throw new Error(
         [`${topic} has ${found.length} of ${count} messages`, ...hintsFrom(this.clients(), topic)].join('\n'),
       );
-    }, options);
+    }, wait);
+    return convert(messages);
   }
 
   /** The committed offsets of a group. Empty if the group does not exist. */
@@ -319,10 +377,16 @@ export abstract class EmbeddedClient {
    */
   async redeliver(
     groupId: string,
-    from: { readonly topic?: string; readonly partition?: number; readonly offset?: number } = {},
+    from: { readonly topic?: string; readonly partition?: number; readonly offset?: Long } = {},
   ): Promise<void> {
     rejectUnknown('redeliver', from, ['topic', 'partition', 'offset']);
-    return this.#runScenario(({ redeliver }, cluster) => redeliver(cluster, this.faults, groupId, from));
+    const { offset, partition, ...rest } = from;
+    const start = {
+      ...rest,
+      ...(partition !== undefined && { partition: integerOf('partition', partition) }),
+      ...(offset !== undefined && { offset: integerOf('offset', offset) }),
+    };
+    return this.#runScenario(({ redeliver }, cluster) => redeliver(cluster, this.faults, groupId, start));
   }
 
   /**
@@ -331,7 +395,7 @@ export abstract class EmbeddedClient {
    */
   async rebalance(groupId: string, options: Pick<WaitOptions, 'timeout'> = {}): Promise<void> {
     rejectUnknown('rebalance', options, ['timeout']);
-    const { timeout = REBALANCE_TIMEOUT_MS } = options;
+    const timeout = amountOf('timeout', options.timeout ?? REBALANCE_TIMEOUT_MS);
     return this.#runScenario(({ rebalance }, cluster) => rebalance(cluster, groupId, timeout));
   }
 
@@ -425,7 +489,7 @@ export abstract class EmbeddedClient {
 
   /** Creates a topic. Rejects with errors such as TOPIC_ALREADY_EXISTS or INVALID_CONFIG. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
-    checkTopicOptions('createTopic', options);
+    checkTopicOptions('createTopic', options, this.#release);
     const [created] = await this.openLink().createTopics([{ name, ...options }]);
     throwIfFailed(created!, `CreateTopics for ${name}`);
   }
@@ -455,9 +519,10 @@ export abstract class EmbeddedClient {
    * with the last error, followed by any findings. If `options` is a number, it is used as the timeout.
    */
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
-    const given = typeof options === 'number' ? { timeout: options } : options;
+    const given = typeof options === 'object' ? options : { timeout: options };
     rejectUnknown('waitFor', given, WAIT_OPTIONS);
-    const { timeout = this.waitTimeoutMs, interval = WAIT_INTERVAL_MS } = given;
+    const timeout = amountOf('timeout', given.timeout ?? this.waitTimeoutMs);
+    const interval = amountOf('interval', given.interval ?? WAIT_INTERVAL_MS);
 
     let changed = new Signal();
     const stopWatching = this.onChange(() => changed.raise());

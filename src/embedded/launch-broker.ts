@@ -19,10 +19,12 @@ import { type ConsoleLike, loggerOf } from './console-logger.ts';
 import { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedBroker } from './embedded-broker.ts';
 import { Faults } from './faults/faults.ts';
+import { Heartbeats } from './heartbeats.ts';
 import { inOrder } from './interceptors.ts';
 import { type InternalOptions, type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
 import { provideAsyncDispose } from './lifetime.ts';
 import { loadInit } from './load-init.ts';
+import { loadRelease } from './releases/load-release.ts';
 import { newTopics, type StartTopics } from './start-topics.ts';
 
 /**
@@ -46,6 +48,11 @@ export interface StartBrokerOptions {
    * picks a free port.
    */
   readonly configs?: BrokerConfigs;
+  /**
+   * The Apache Kafka release to act as, from `'3.6'` to `'4.4'`: clients get its APIs, features and config names.
+   * Default: the newest.
+   */
+  readonly kafkaVersion?: string | undefined;
   /** Whether to serve a schema registry on a free port; see `schemaRegistryUrl`. `reset()` deletes its schemas. */
   readonly schemaRegistry?: boolean;
   /** `console`, NestJS's `Logger`, or a pino-like logger. Default: no logs. */
@@ -59,6 +66,8 @@ const EMBEDDED_CONFIGS = {
   'samsa.fetch.max.wait.ms': 50,
   // Tests change the clock on purpose, even between restarts, so the broker accepts clock jumps immediately.
   'samsa.clock.jump.grace.ms': 0,
+  // Otherwise advancing the clock by ten minutes would disconnect every client.
+  'connections.max.idle.ms': -1,
 };
 /**
  * In-memory brokers are used only in tests, so one partition per internal topic is enough. Creating the default 50
@@ -74,7 +83,8 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   provideAsyncDispose();
 
   const { storage = 'memory', port = 0, configs = {}, logger = silentLogger, defersHttp = false } = options;
-  const topics = newTopics(options.topics ?? {});
+  const release = await loadRelease(options.kafkaVersion, configs);
+  const topics = newTopics(options.topics ?? {}, release);
   const init = await loadInit(options.init, options.env);
   const setup = await setUpStorage(storage);
 
@@ -84,10 +94,12 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   const faults = new Faults({ clock, disk: () => ports.fs ?? null });
   const earlierTopics = new EarlierTopics();
   const consumers = new ConnectedConsumers(options.consumerClock ?? wallClock);
+  const heartbeats = new Heartbeats(options.consumerClock ?? wallClock);
   const diagnostics = {
     trace: new TraceLog(),
     findings: new FindingLog(),
     created: new CreatedTopics(),
+    needs: release?.needs,
     clock: wallClock,
   };
 
@@ -105,11 +117,14 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       },
       topics,
       init,
+      release,
+      faults: [faults],
       defersHttp,
       advice: setup.isInMemory
         ? 'call reset() to start a new one'
         : 'close it, repair the disk, and start a new one with the same directory',
-      intercept: inOrder([consumers, faults, earlierTopics]),
+      intercept: inOrder([consumers, faults, heartbeats, earlierTopics]),
+      memberGrace: heartbeats.grace,
       clock,
       testDiagnostics: diagnostics,
       logger: loggerOf(logger),
@@ -126,6 +141,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
     return new EmbeddedBroker({
       launched,
       relaunch,
+      release,
       topics,
       init,
       clock,

@@ -11,11 +11,14 @@ import type { Clock } from '../common/platform/clock.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';
 import type { ApplyOptions, Init } from '../services/init/init.ts';
 import type { ServedHttp } from './deferred-http.ts';
+import type { Faults } from './faults/faults.ts';
+import { registryInterceptor } from './faults/registry-faults.ts';
 import { OWN_CLIENT_ID } from './link.ts';
+import type { KafkaRelease } from './releases/kafka-release.ts';
 import { serveHttpLazily } from './serve-http.ts';
 import { createMissingTopics } from './start-topics.ts';
 
-export type Settings = Readonly<Record<string, string | number | boolean>>;
+export type Settings = Readonly<Record<string, string | number | bigint | boolean>>;
 
 /** Options that only `samsa start --test` and tests set. */
 export interface InternalOptions {
@@ -25,18 +28,24 @@ export interface InternalOptions {
   readonly defersHttp?: boolean;
   /** The environment from which `KAFKA_CREATE_TOPICS` is read. */
   readonly env?: NodeJS.ProcessEnv;
-  /** Measures how long a reset waits for connected consumers. Default: real time. */
+  /** Measures how long a reset waits for connected consumers, and when their heartbeats are overdue. Default: real time. */
   readonly consumerClock?: Clock;
 }
 
 export interface LaunchOptions
   extends Pick<InternalOptions, 'defersHttp'>,
-    Pick<NodeOptions, 'fs' | 'executor' | 'sandbox' | 'livenessClock' | 'random' | 'network' | 'logger'> {
+    Pick<
+      NodeOptions,
+      'fs' | 'executor' | 'sandbox' | 'livenessClock' | 'memberGrace' | 'random' | 'network' | 'logger'
+    > {
   readonly settings: Settings;
   /** The cluster ID with which an empty data directory is formatted. Default: a random ID. */
   readonly clusterId?: string;
   readonly clock: Clock;
   readonly intercept: Interceptor;
+  /** The faults that can affect the schema registry. */
+  readonly faults: readonly Faults[];
+  readonly release: KafkaRelease | undefined;
   readonly testDiagnostics: TestDiagnostics;
   /** Topics to create before the broker is returned. */
   readonly topics: readonly NewTopic[];
@@ -80,12 +89,16 @@ export async function launch({
   topics,
   init,
   intercept,
+  faults,
   advice,
   defersHttp = false,
   ...ports
 }: LaunchOptions): Promise<LaunchedBroker> {
   const { config, warnings } = loadBrokerConfig({
-    defaults: ['samsa.diagnostics=full'],
+    defaults: [
+      'samsa.diagnostics=full',
+      ...Array.from(ports.release?.configs.settings ?? [], (each) => each.join('=')),
+    ],
     set: Object.entries(settings).map(([key, value]) => `${key}=${value}`),
     ...(clusterId === undefined ? {} : { env: { CLUSTER_ID: clusterId } }),
   });
@@ -110,6 +123,7 @@ export async function launch({
       if (failure !== undefined && intercepted.context.clientId === OWN_CLIENT_ID) {
         throw new CloseConnection(failure.message);
       }
+      ports.release?.intercept(intercepted);
       return intercept(intercepted);
     },
     ...ports,
@@ -121,7 +135,8 @@ export async function launch({
     await init?.apply(broker, initOptions);
     await createMissingTopics(client, topics);
 
-    const http = await serveHttpLazily({ config, broker, clock: ports.clock }, defersHttp);
+    const interceptRegistry = registryInterceptor(faults);
+    const http = await serveHttpLazily({ config, broker, clock: ports.clock, interceptRegistry }, defersHttp);
     return {
       broker,
       client,

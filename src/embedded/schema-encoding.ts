@@ -1,15 +1,17 @@
 /**
- * Implements the `keySchema` and `valueSchema` options of `produce`. This module is loaded the first time either option
- * is used.
+ * Implements the `keySchema` and `valueSchema` options of `produce`, and the `decode` option of reads. This module is
+ * loaded the first time one of them is used.
  */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster } from '../client/cluster.ts';
-import type { Message } from '../client/messages.ts';
+import type { ConsumedMessage, Message } from '../client/messages.ts';
+import { stringifyExactly } from '../common/json/exact-integers.ts';
 import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import { RegistryError } from '../services/schema-registry/errors.ts';
 import { SchemaRegistry, SchemaValues } from '../services/schema-registry/load.ts';
-import type { MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
+import type { DecodedMessage, MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
 import type { SchemaOptions } from './schema-options.ts';
 
 const SCHEMA_OPTIONS = ['id', 'subject', 'version', 'message', 'schema', 'schemaType'];
@@ -20,17 +22,13 @@ const OWNER = 'produce';
  * invalid or incompatible, or if a message does not match its schema.
  */
 export async function encodeMessages(
-  { settings, timeBudget, sandbox }: Pick<Broker, 'settings' | 'timeBudget' | 'sandbox'>,
+  broker: Broker,
   cluster: Cluster,
   topic: string,
   messages: readonly Message[],
   options: SchemaOptions,
 ): Promise<Message[]> {
-  if (settings.text('schema.registry') === 'off') {
-    throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
-  }
-
-  const registry = new SchemaRegistry(settings.text('schema.registry.topic')!, timeBudget, sandbox);
+  const registry = registryOf(broker);
   const choose = async (part: MessagePart): Promise<SchemaChoice | undefined> => {
     const given = options[`${part}Schema`];
     if (given === undefined) return undefined;
@@ -64,10 +62,35 @@ export async function encodeMessages(
   return values.encodeAll(asJson, choices, { maxBytes: 2 ** 31, where });
 }
 
+/** Replaces each key and value that has a schema with its JSON text. Others are left as they are. */
+export async function decodeToJson(
+  broker: Broker,
+  cluster: Cluster,
+  messages: readonly ConsumedMessage[],
+): Promise<DecodedMessage[]> {
+  const values = await SchemaValues.read(registryOf(broker), cluster, { owner: OWNER });
+  const decoded: DecodedMessage[] = [];
+  while (decoded.length < messages.length) {
+    const batch = await values.decodeBatch(messages, decoded.length, false);
+    if (batch.hasFailed) {
+      throw new KafkaError('INVALID_REQUEST', 'decoding exceeded its time or memory limit; read without decode');
+    }
+    for (const message of batch.messages) decoded.push(message);
+  }
+  return decoded;
+}
+
+function registryOf({ settings, timeBudget, sandbox }: Broker): SchemaRegistry {
+  if (settings.text('schema.registry') === 'off') {
+    throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
+  }
+  return new SchemaRegistry(settings.text('schema.registry.topic')!, timeBudget, sandbox);
+}
+
 /**
  * Converts a key or value to JSON text. Binary data is assumed to be JSON text already. Null is passed through, because
  * it stands for a missing key or a tombstone.
  */
 function jsonOf(data: Message['value']): Message['value'] {
-  return data === undefined || data === null || ArrayBuffer.isView(data) ? data : JSON.stringify(data);
+  return data === undefined || data === null || ArrayBuffer.isView(data) ? data : stringifyExactly(data);
 }

@@ -2,6 +2,7 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';
+import type { HttpInterceptor } from '../services/http/server/base-app.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';
 import { deferHttp, type ServedHttp } from './deferred-http.ts';
 
@@ -11,6 +12,7 @@ export interface ServeHttpOptions {
   readonly broker: Broker;
   /** The clock to use. Default: the system clock. */
   readonly clock?: Clock;
+  readonly interceptRegistry?: HttpInterceptor;
 }
 
 /**

@@ -5,7 +5,7 @@ import { launchBroker, type StartBrokerOptions } from './launch-broker.ts';
 
 export type { StartBrokerOptions };
 
-const OPTIONS = ['storage', 'port', 'configs', 'logger', 'topics', 'init', 'schemaRegistry'];
+const OPTIONS = ['storage', 'port', 'configs', 'logger', 'topics', 'init', 'schemaRegistry', 'kafkaVersion'];
 
 /**
  * Starts a broker in this process, in memory by default. Resolves when it is ready for clients. Rejects with a

@@ -4,7 +4,7 @@ import type { EmbeddedCluster } from './cluster/embedded-cluster.ts';
 import type { StartClusterOptions } from './cluster/launch-cluster.ts';
 import { provideAsyncDispose } from './lifetime.ts';
 
-const OPTIONS = ['brokers', 'topics', 'init', 'configs', 'losesWrites', 'logger', 'schemaRegistry'];
+const OPTIONS = ['brokers', 'topics', 'init', 'configs', 'losesWrites', 'logger', 'schemaRegistry', 'kafkaVersion'];
 
 /**
  * Starts an in-process, in-memory cluster that any Kafka client can connect to. Resolves once all brokers have

@@ -5,6 +5,7 @@ import type { NewTopic } from '../client/resources/topics.ts';
 import type { TopicConfigs } from '../common/config/config-types.ts';
 import { rejectUnknownTopicConfigs } from '../common/config/topic-keys.ts';
 import { rejectUnknown } from '../common/text/refuse-unknown.ts';
+import type { KafkaRelease } from './releases/kafka-release.ts';
 
 export type TopicOptions = Omit<NewTopic, 'name' | 'configs'> & { readonly configs?: TopicConfigs };
 /** Maps topic names to a partition count or to topic options. */
@@ -12,19 +13,20 @@ export type StartTopics = Readonly<{ [name: string]: number | TopicOptions }>;
 
 const TOPIC_OPTIONS = ['numPartitions', 'replicationFactor', 'configs'];
 
-export function checkTopicOptions(whose: string, options: TopicOptions): void {
+export function checkTopicOptions(whose: string, options: TopicOptions, release: KafkaRelease | undefined): void {
   rejectUnknown(whose, options, TOPIC_OPTIONS);
-  rejectUnknownTopicConfigs(options.configs);
+  const configs = Object.entries(options.configs ?? {});
+  rejectUnknownTopicConfigs(Object.fromEntries(configs.filter(([name]) => !release?.configs.hasTopicConfig(name))));
 }
 
 /** Converts the `topics` option to topic definitions. Throws for misspelt options, before the broker starts. */
-export function newTopics(topics: StartTopics): NewTopic[] {
+export function newTopics(topics: StartTopics, release: KafkaRelease | undefined): NewTopic[] {
   return Object.entries(topics).map(([name, given]) => {
     const options = typeof given === 'object' ? given : { numPartitions: given };
     if (typeof options.numPartitions === 'string') {
       throw new TypeError(`topics must be { name: partitions }, as in { orders: 3 }, not ${JSON.stringify(topics)}`);
     }
-    checkTopicOptions(`topic ${name}`, options);
+    checkTopicOptions(`topic ${name}`, options, release);
     return { name, ...options };
   });
 }

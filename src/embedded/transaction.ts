@@ -4,6 +4,9 @@ import { type ProducedMessage, produceMessages } from '../client/produce/produce
 import type { Transaction as ClientTransaction } from '../client/transactions/transaction.ts';
 import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { CommittedOffset } from './committed-offsets.ts';
+import { integerOf, type Long } from './read-options.ts';
+
+type OffsetToCommit = Omit<CommittedOffset, 'offset'> & { readonly offset: Long };
 
 const OFFSET_FIELDS = ['topic', 'partition', 'offset'];
 const MEMBER_FIELDS = ['memberId', 'generationId', 'groupInstanceId'];
@@ -22,7 +25,7 @@ export interface Transaction {
    * @param member the consumer that read the messages. If its partitions have since been reassigned to another member,
    * the call rejects and the transaction is aborted.
    */
-  commitOffsets(groupId: string, offsets: readonly CommittedOffset[], member?: Committer): Promise<void>;
+  commitOffsets(groupId: string, offsets: readonly OffsetToCommit[], member?: Committer): Promise<void>;
 }
 
 /** Adapts a client transaction to the embedded API's `Transaction` interface. */
@@ -39,14 +42,15 @@ export class EmbeddedTransaction implements Transaction {
     return markHandled(produceMessages(given, (messages) => this.#transaction.send(topic, messages)));
   }
 
-  commitOffsets(groupId: string, offsets: readonly CommittedOffset[], member?: Committer): Promise<void> {
+  commitOffsets(groupId: string, offsets: readonly OffsetToCommit[], member?: Committer): Promise<void> {
     return markHandled(this.#commitOffsets(groupId, offsets, member));
   }
 
-  async #commitOffsets(groupId: string, offsets: readonly CommittedOffset[], member?: Committer): Promise<void> {
+  async #commitOffsets(groupId: string, offsets: readonly OffsetToCommit[], member?: Committer): Promise<void> {
     for (const offset of offsets) rejectUnknown('an offset to commit', offset, OFFSET_FIELDS, 'field');
     if (member !== undefined) rejectUnknown('a member', member, MEMBER_FIELDS, 'field');
-    await this.#transaction.commitOffsets(groupId, offsets, member);
+    const exact = offsets.map((each) => ({ ...each, offset: integerOf('offset', each.offset) }));
+    await this.#transaction.commitOffsets(groupId, exact, member);
   }
 }
 

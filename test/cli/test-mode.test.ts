@@ -70,6 +70,17 @@ describe('test mode with a single broker', () => {
   const produce = (...records: object[]) => samsa.call('POST /topics/orders/records', { records });
   const HELLO = { topic: 'greetings', value: 'Hello' };
 
+  test('decodes records, takes an offset as a string, and rounds no config value', async () => {
+    const records = [{ value: { json: 5 } }, { value: { json: 6 } }];
+    await samsa.call('POST /topics/orders/records', { records, valueSchema: { schema: '"long"' } });
+    expect(valuesOf(await samsa.call('GET /topics/orders/records?decode=true'))).toEqual(['5', '6']);
+    const read = await samsa.call('POST /topics/orders/consume', { offset: '1', decode: true, format: 'json' });
+    expect(read.body.records).toMatchObject([{ value: { json: 6 }, valueSchema: { subject: 'orders-value' } }]);
+
+    const rounded = await samsa.call('POST /topics', { name: 'old', configs: { 'retention.ms': 2 ** 53 } });
+    expect(rounded.body.detail).toContain('configs.retention.ms must be a string');
+  });
+
   test('prints a startup line with the loopback addresses that it chose, and Kafka clients can connect to them', async () => {
     const url = expect.stringMatching(/^http:\/\/127\.0\.0\.1:\d+$/);
     const { bootstrapServers } = samsa.ready;

@@ -9,6 +9,7 @@ def test_options_apply_to_both_fixtures_and_each_test_returns_to_the_init_file(p
         samsa_init = kafka state.yaml
         samsa_configs = num.partitions = 2
         samsa_brokers = 1
+        samsa_kafka_version = 3.7
         samsa_timeout = 0.01
     """)
     pytester.path.joinpath("kafka state.yaml").write_text("topics: [{name: orders, records: [{value: tea}]}]")
@@ -22,6 +23,8 @@ def test_options_apply_to_both_fixtures_and_each_test_returns_to_the_init_file(p
             assert [record.text() for record in broker.records("orders")] == ["tea"]
             broker.produce("orders", "milk")
             assert broker._process.timeout == 0.01
+            with pytest.raises(Exception, match="Kafka 3.8 added it"):
+                broker.create_topic("new", configs={"compression.gzip.level": 5})
     """)
     monkeypatch.chdir(pytester.mkdir("elsewhere"))
     pytester.runpytest(test_file).assert_outcomes(passed=4)

@@ -36,6 +36,7 @@ import { isRoutine } from './collectors/writes.ts';
 import { DeadMembers } from './dead-members.ts';
 import { detect } from './detectors/detect.ts';
 import type { Detection } from './detectors/detector.ts';
+import type { UnmetNeed } from './evidence.ts';
 import { FindingLog } from './finding-log.ts';
 import { Gatherer } from './gather.ts';
 import { evidenceToWire } from './leader-evidence.ts';
@@ -64,6 +65,8 @@ export interface TestDiagnostics {
   readonly trace: TraceLog;
   readonly findings: FindingLog;
   readonly created: CreatedTopics;
+  /** Set if the brokers present a chosen Kafka release. */
+  readonly needs?: { all(isFinal: boolean): readonly UnmetNeed[]; clear(): void } | undefined;
   /** Real time, if the broker's `livenessClock` is not. */
   readonly clock?: Clock;
 }
@@ -80,6 +83,7 @@ export class Diagnostics implements RequestObserver {
   readonly #tracer: Tracer;
   readonly #log: FindingLog;
   readonly #created: CreatedTopics;
+  readonly #needs: TestDiagnostics['needs'];
   readonly #deadMembers: DeadMembers | undefined;
   readonly #isWatching: boolean;
   /** Whether each connection is an application's, as decided at its first request. */
@@ -100,6 +104,7 @@ export class Diagnostics implements RequestObserver {
     if (this.#isWatching && tests === undefined && config.samsaLogLevel === 'warn') loggers.setLevel(LOGGER, 'INFO');
     this.#log = tests?.findings ?? new FindingLog();
     this.#created = tests?.created ?? new CreatedTopics();
+    this.#needs = tests?.needs;
     this.#tracer = new Tracer(ports, tests?.trace);
     this.#collectors = new Collectors(ports, (member) => {
       if (!this.#isClosed) this.#deadMembers?.disconnected(member);
@@ -237,7 +242,8 @@ export class Diagnostics implements RequestObserver {
 
   async #detect(isFinal: boolean): Promise<Detection[]> {
     if (this.#ports.config.samsaDiagnostics === 'off') return [];
-    return detect(await this.#gatherer.gather(isFinal, this.#created.names));
+    const evidence = await this.#gatherer.gather(isFinal, this.#created.names);
+    return detect({ ...evidence, unmetNeeds: this.#needs?.all(isFinal) });
   }
 
   async #recent(maxAgeMs: number): Promise<readonly ApplicationFinding[]> {
@@ -279,6 +285,7 @@ export class Diagnostics implements RequestObserver {
     this.#resets++;
     this.#latest = undefined;
     this.#collectors.reset();
+    this.#needs?.clear();
     this.#log.clear();
   }
 

@@ -241,6 +241,8 @@ export interface BlockedQueue extends TopicPartition {
 }
 
 export interface Evidence {
+  /** Set only in a test broker that presents a chosen Kafka release. */
+  readonly unmetNeeds?: readonly UnmetNeed[] | undefined;
   readonly nowMs: number;
   /** Whether a test has ended or given up, so that what has not happened yet never will (ADR 0135). */
   readonly isFinal: boolean;
@@ -278,3 +280,13 @@ export interface Evidence {
 export const RECENT_MS = 60_000;
 /** A transient error that has not come again for this long has passed. */
 export const TRANSIENT_GAP_MS = 10_000;
+
+/** A client needs something that the Kafka release of a test broker lacks. */
+export interface UnmetNeed {
+  readonly client: Sender;
+  readonly groupId: string | null;
+  readonly version: string;
+  readonly lacks: readonly { readonly what: string; readonly addedIn: string }[];
+  /** False if the client gave up before it sent a request for it, so that it may need any of `lacks`, or none. */
+  readonly isCertain: boolean;
+}

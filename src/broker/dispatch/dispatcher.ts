@@ -65,6 +65,17 @@ export type Interceptor<Context = BrokerContext> = (
   intercepted: InterceptedRequest<Context>,
 ) => Promise<void> | undefined;
 
+/** Thrown by an `Interceptor` to refuse the version of an ApiVersions request, as an older broker would. */
+export class NewerApiVersions extends Error {
+  override readonly name = 'NewerApiVersions';
+  readonly maxVersion: number;
+
+  constructor(maxVersion: number) {
+    super(`ApiVersions is served up to version ${maxVersion}`);
+    this.maxVersion = maxVersion;
+  }
+}
+
 /** The observers of a dispatcher's requests, and the hook for fault injection. */
 export interface Watchers<Context> extends Observation {
   readonly intercept?: Interceptor<Context> | undefined;
@@ -141,7 +152,7 @@ export class Dispatcher<Context extends ServingContext> {
     const { handler, versions } = served;
     const { header, body: reader } = decodeRequestHeader(frame, handler.request, this.#names);
     if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
-      if (apiKey === apiVersionsResponse.apiKey) return this.#unsupportedApiVersions(header.correlationId, failure);
+      if (apiKey === apiVersionsResponse.apiKey) return unsupportedApiVersions(header.correlationId, failure);
       for (const observer of this.#watchers?.observers ?? []) {
         observer.unsupported?.(handler.request, header, connection);
       }
@@ -275,21 +286,25 @@ export class Dispatcher<Context extends ServingContext> {
     if (body !== undefined) return { served, frame, header, body, elements: 0, refusal };
     return this.#decodeLarge({ served, frame, header, bodyStart, refusal });
   }
+}
 
-  /**
-   * Responds to an ApiVersions request whose version is not supported. As specified in KIP-511, the response uses
-   * version 0 and contains an error and the supported version range, so that the client can retry.
-   */
-  #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameResponse {
-    const { apiKey, versions } = apiVersionsResponse;
-    const { low, high } = versionRange(versions);
-    const apiKeys = failure === undefined ? [{ apiKey, minVersion: low, maxVersion: high }] : [];
-    const errorCode = failure?.errorCode ?? ErrorCode.UNSUPPORTED_VERSION;
-    const writer = new Writer();
-    encodeResponseHeader(apiVersionsResponse, 0, correlationId, writer);
-    codec(apiVersionsResponse, 0).encode({ errorCode, apiKeys }, writer);
-    return writer.buffers();
-  }
+/**
+ * Responds to an ApiVersions request whose version is not supported. As specified in KIP-511, the response uses
+ * version 0 and contains an error and the supported version range, so that the client can retry.
+ */
+function unsupportedApiVersions(
+  correlationId: number,
+  failure: KafkaError | undefined,
+  maxVersion?: number,
+): FrameResponse {
+  const { apiKey, versions } = apiVersionsResponse;
+  const { low, high } = versionRange(versions);
+  const apiKeys = failure === undefined ? [{ apiKey, minVersion: low, maxVersion: maxVersion ?? high }] : [];
+  const errorCode = failure?.errorCode ?? ErrorCode.UNSUPPORTED_VERSION;
+  const writer = new Writer();
+  encodeResponseHeader(apiVersionsResponse, 0, correlationId, writer);
+  codec(apiVersionsResponse, 0).encode({ errorCode, apiKeys }, writer);
+  return writer.buffers();
 }
 
 function serveIntercepted<Context extends ServingContext>(
@@ -306,7 +321,9 @@ function serveIntercepted<Context extends ServingContext>(
     request.context.quota?.suspend();
     return held.then(serve, (failure) => running.failed(failure));
   } catch (failure) {
-    return running.failed(failure);
+    if (!(failure instanceof NewerApiVersions)) return running.failed(failure);
+    running.observed?.end('completed', null);
+    return unsupportedApiVersions(request.context.correlationId, undefined, failure.maxVersion);
   }
 }
 

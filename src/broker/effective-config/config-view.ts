@@ -39,7 +39,7 @@ import type { LogConfig } from '../log/log-config.ts';
 import { replicasByDefault } from '../metadata/control/replica-placement.ts';
 import { invalidTopicName } from '../metadata/control/topic-names.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
-import type { Configs, MetadataImage } from '../metadata/image/image.ts';
+import { type Configs, type MetadataImage, storedConfigs } from '../metadata/image/image.ts';
 import { cleanerConfig } from './component-options.ts';
 import { growingTopics, safeMinInsyncReplicas } from './coordinator-topics.ts';
 
@@ -54,11 +54,20 @@ interface AppliedConfigs extends DynamicConfigs {
   readonly conflicts: Readonly<Record<keyof DynamicConfigs, readonly UnusableConfig[]>>;
 }
 
+/** Gives configs the names that they have in another Kafka release. Only test brokers have one. */
+export interface ConfigDialect {
+  /** Throws `KafkaError` for a name that the release lacks. Returns the configs that are left to validate. */
+  check(resourceType: number, configs: Configs): Configs;
+  /** @param stored the resource's overrides, including those that Samsa does not know */
+  describe(resourceType: number, entries: readonly ConfigEntry[], stored: Configs): ConfigEntry[];
+}
+
 /** The effective configuration: the broker's static config plus the dynamic configs from the metadata. */
 export class ConfigView {
   readonly #config: BrokerConfig;
   readonly #loggers: Pick<LoggerLevels, 'levels'>;
   readonly #logger: Logger;
+  readonly #dialect: ConfigDialect | undefined;
   /** The cached effective configuration. It is rebuilt only after changes. */
   #current: (DynamicConfigs & { readonly applied: AppliedConfigs }) | undefined;
   #logConfigs: { readonly of: BrokerConfig | undefined; readonly byOverrides: WeakMap<Configs, LogConfig> } = {
@@ -76,7 +85,8 @@ export class ConfigView {
   };
   #image: () => MetadataImage | undefined = () => undefined;
 
-  constructor(config: BrokerConfig, loggers: Pick<LoggerLevels, 'levels'>, logger: Logger) {
+  constructor(config: BrokerConfig, loggers: Pick<LoggerLevels, 'levels'>, logger: Logger, dialect?: ConfigDialect) {
+    this.#dialect = dialect;
     this.#config = config;
     this.#loggers = loggers;
     this.#logger = logger;
@@ -110,7 +120,8 @@ export class ConfigView {
         : null,
       uncleanLeaderElectionIntervalMs: this.#config.uncleanLeaderElectionIntervalMs,
       growingTopics: growingTopics(this.#config),
-      validateConfigs: (resourceType, name, configs, before) => this.#validate(resourceType, name, configs, before),
+      validateConfigs: (resourceType, name, configs, before) =>
+        this.#validate(resourceType, name, this.#dialect?.check(resourceType, configs) ?? configs, before),
       newTopicConfigs: (name, wanted) => newTopicOverrides(this.current(), name, wanted),
       storedTopicDefault: (name, key, change) => storedTopicDefault(this.current(), name, key, change),
       isListConfig: (resourceType, key) => catalogueKey(resourceType, key)?.type === 'LIST',
@@ -175,6 +186,14 @@ export class ConfigView {
    * is unknown.
    */
   describe(resourceType: number, name: string): ConfigEntry[] {
+    const entries = this.#describe(resourceType, name);
+    const image = this.#image();
+    // The empty name lists only the cluster-wide defaults that are set.
+    if (this.#dialect === undefined || image === undefined || name === '') return entries;
+    return this.#dialect.describe(resourceType, entries, storedConfigs(image, resourceType, name));
+  }
+
+  #describe(resourceType: number, name: string): ConfigEntry[] {
     switch (resourceType) {
       case ConfigResourceType.TOPIC:
         return this.#describeTopic(name);
@@ -215,6 +234,11 @@ export class ConfigView {
     const named = new Map<string, string>(this.#image()?.configs(ConfigResourceType.TOPIC, name) ?? []);
     for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
     const overrides = newTopicOverrides(this.current(), name, named);
+    const entries = this.#describeOverrides(overrides);
+    return this.#dialect?.describe(ConfigResourceType.TOPIC, entries, overrides) ?? entries;
+  }
+
+  #describeOverrides(overrides: Configs): ConfigEntry[] {
     if (overrides.size === 0) return this.#describedTopic(NO_OVERRIDES);
     // Return the overrides verbatim. Only DescribeConfigs normalizes values, for example 0 to 0.0.
     return describeTopicConfigs(this.#config, overrides, this.#dynamic()).map((entry) =>

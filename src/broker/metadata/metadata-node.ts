@@ -36,6 +36,7 @@ export interface MetadataNodeOptions {
   /** `metadata.log.dir`, by default the first of `log.dirs`. */
   readonly metadataLogDir: string;
   readonly clusterId?: string;
+  readonly newClusterFeatures?: DataDirectoriesOptions['newClusterFeatures'];
   readonly firstStart?: DataDirectoriesOptions['firstStart'];
   /**
    * The endpoints at which other nodes can reach this controller. Defaults to the endpoints recorded in the voter set.

@@ -171,6 +171,7 @@ function createGroupCoordinator(
   const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
 
   return new GroupCoordinator({
+    grace: ports.memberGrace,
     clock,
     expiryClock,
     timeBudget,

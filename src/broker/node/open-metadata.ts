@@ -34,7 +34,18 @@ const REQUEST_TIMEOUT_MS = 30_000;
  * @param ignoresCase whether a disk of this node ignores the case of file names
  */
 export function openMetadata(
-  { config, view, loggers, fs, livenessClock: clock, random, network, nodeConnections, onFatal }: BrokerPorts,
+  {
+    config,
+    view,
+    loggers,
+    fs,
+    livenessClock: clock,
+    random,
+    network,
+    nodeConnections,
+    newClusterFeatures,
+    onFatal,
+  }: BrokerPorts,
   { logDirs, ignoresCase }: { readonly logDirs: readonly string[]; readonly ignoresCase: boolean },
   bound: readonly BoundListener[],
   { signal, startServing }: Pick<FirstStartPorts, 'signal' | 'startServing'>,
@@ -70,6 +81,7 @@ export function openMetadata(
     random,
     logger,
     controllerEndpoints: endpoints,
+    newClusterFeatures,
     ...(clusterId === null ? {} : { clusterId }),
     firstStart: (directory) =>
       firstStart(directory, config, endpoints, { clock, random, network, logger, signal, connect, startServing }),

@@ -18,6 +18,7 @@ import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
+import type { MemberGrace } from '../../common/platform/member-grace.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import { type Random, systemRandom } from '../../common/platform/random.ts';
@@ -38,7 +39,7 @@ import {
   quotaWindows,
   whereHttpIs,
 } from '../effective-config/component-options.ts';
-import { ConfigView } from '../effective-config/config-view.ts';
+import { type ConfigDialect, ConfigView } from '../effective-config/config-view.ts';
 import { fullDiskFindings, stallFindings } from '../health/disk-problems.ts';
 import { StatusReports } from '../health/status-reports.ts';
 import { type LockedDirectories, lockDirectories } from '../log/directories/directory-lock.ts';
@@ -84,6 +85,10 @@ export interface NodeOptions {
    * real-time clock, so that tests can advance `clock` without causing a failover.
    */
   readonly livenessClock?: Clock;
+  /** The Kafka release that a test broker presents: the feature levels of a new cluster, and its config names. */
+  readonly release?: { readonly features: ReadonlyMap<string, number>; readonly configs: ConfigDialect } | undefined;
+  /** Keeps running consumers in their groups while a test advances `clock`. */
+  readonly memberGrace?: MemberGrace;
   readonly random?: Random;
   readonly network?: Network;
   /** Runs CPU-heavy jobs, and is closed with the node. Default: worker threads. */
@@ -251,7 +256,7 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   const livenessClock = baseLivenessClock === undefined ? clock : new TimerHeap(baseLivenessClock);
   const startedMs = clock.monotonic();
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
-  const view = new ConfigView(config, loggers, logger);
+  const view = new ConfigView(config, loggers, logger, options.release?.configs);
 
   const diskStalls = new DiskStalls({
     directories: [...config.logDirs, config.metadataLogDir],
@@ -316,6 +321,8 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
     diskStalls,
     limits,
     reports,
+    memberGrace: options.memberGrace,
+    newClusterFeatures: options.release?.features,
     onFatal(failure) {
       logger.error({ err: failure }, `${failure.message}; shutting down the broker`);
       onFatal?.(failure);

@@ -73,7 +73,7 @@ export class Network {
   }
 
   async #startBroker(init: InitState, attempts = 3): Promise<TestBroker> {
-    const { brokers, set = [], host = LOOPBACK, port = 0 } = this.#setup.flags;
+    const { brokers, kafkaVersion, set = [], host = LOOPBACK, port = 0 } = this.#setup.flags;
     if (brokers !== undefined || set.some((setting) => /^(advertised\.)?listeners=/.test(setting))) {
       if (host === LOOPBACK) return this.#setup.launchBroker(this.#setup.flags, init);
       throw new UntestableError(
@@ -87,7 +87,7 @@ export class Network {
       `advertised.listeners=PLAINTEXT://${hostAndPort(host, this.kafka.port)}`,
       `http.allowed.hosts=${host}`,
     ];
-    return this.#setup.launchBroker({ set: [...own, ...set] }, init).catch(async (failure: unknown) => {
+    return this.#setup.launchBroker({ set: [...own, ...set], kafkaVersion }, init).catch(async (failure: unknown) => {
       // Another socket may have taken the free port in the meantime.
       if (attempts === 1) throw failure;
       await this.kafka?.close();

@@ -50,6 +50,8 @@ function flagsIn(source: Source, entries: ReadonlyMap<string, unknown>): ChaosFl
     const keys = [...OWN_KEYS, ...parser.options.map((option) => option.name())];
     const option = parser.options.find((each) => each.name() === key);
     if (option === undefined) return reject(`unknown key ${key}.${didYouMean(key, keys)}`);
+    // YAML reads the version 4.0 as the number 4.
+    if (key === 'kafka-version' && Number.isInteger(value)) reject(`put the version in quotes, as in '${value}.0'`);
     const named =
       key === 'state' && typeof value === 'object' && !Array.isArray(value) ? Object.entries(value ?? {}) : [];
     if (named.some(([name, command]) => !/^\w+$/.test(name) || typeof command !== 'string')) {

@@ -23,6 +23,7 @@ export function addChaosOptions(command: Command): Command {
     .option(PORT[0], 'the port for Kafka clients (default: a free port)', PORT[2])
     .option('--host <name>', 'the name by which a container reaches this machine (default: 127.0.0.1)')
     .option('-s, --set <key=value>', 'a broker configuration value', collect)
+    .option('--kafka-version <version>', 'act as this Apache Kafka release, such as 3.7 (default: the newest)')
     .addOption(new Option('--brokers <n>', 'run a cluster of n brokers').argParser(atLeast(1)).conflicts('port'))
     .optionsGroup('Judging the result:')
     .option(

@@ -9,12 +9,12 @@ import { runTestMode } from '../test-mode/test-mode.ts';
 /** Test mode ends an idle fetch after 50 ms. Runs are mostly idle, so a longer wait saves much of their CPU time. */
 const DEFAULTS = ['samsa.fetch.max.wait.ms=250'];
 
-export const launchBroker: Setup['launchBroker'] = async ({ port, set = [], brokers }, init) => {
+export const launchBroker: Setup['launchBroker'] = async ({ port, set = [], brokers, kafkaVersion }, init) => {
   const stdout = new PassThrough();
   const stderr = new PassThrough();
   const signals = Object.assign(new EventEmitter(), { exit: () => {} });
   const host = { env: {}, parentPid: 0, stdout, stderr, signals };
-  const exited = runTestMode({ ...host, init, port, set, defaults: DEFAULTS, brokers });
+  const exited = runTestMode({ ...host, init, port, set, defaults: DEFAULTS, brokers, kafkaVersion });
   const line = await Promise.race([once(stdout, 'data'), exited]);
   if (typeof line === 'number') {
     const reason = await text(stderr.end());

@@ -1,6 +1,8 @@
 /** Converts the records in control interface requests and responses. They use the same JSON format as the HTTP API. */
+
 import type { ConsumedMessage } from '../../client/consume/consumed-message.ts';
 import { headerEntries, type Message } from '../../client/messages.ts';
+import type { EmbeddedClient } from '../../embedded/embedded-client.ts';
 import { JsonText } from '../../services/http/json/json-text.ts';
 import type { JsonHeaders, JsonValue } from '../../services/http/json/json-values.ts';
 import { toJsonMessage, toMessage } from '../../services/http/messages/messages.ts';
@@ -41,13 +43,19 @@ export function readSchema(request: Fields, name: string) {
  * Calls `read` and formats the records as a response. The request's `format` is validated first, so that an invalid
  * format fails immediately instead of after waiting for records.
  */
-export async function recordsResponse(request: Fields, read: () => Promise<readonly ConsumedMessage[]>) {
+export async function recordsResponse(
+  target: Pick<EmbeddedClient, 'decodeToJson'>,
+  request: Fields,
+  read: () => Promise<readonly ConsumedMessage[]>,
+) {
   const format = request.has('format') ? request.oneOf('format', ['text', 'json', 'base64']) : 'text';
-  const records = (await read()).map((message) => {
-    const headers = headerEntries(message.headers).map(([key, value = null]) => ({ key, value }));
-    return new JsonText(toJsonMessage({ ...message, headers }, format));
-  });
-  return { records };
+  const decodes = request.has('decode') && request.boolean('decode');
+  const stored = (await read()).map((message) => ({
+    ...message,
+    headers: headerEntries(message.headers).map(([key, value = null]) => ({ key, value })),
+  }));
+  const messages = decodes ? await target.decodeToJson(stored) : stored;
+  return { records: messages.map((message) => new JsonText(toJsonMessage(message, format))) };
 }
 
 function isJsonValue(value: unknown): value is JsonValue {

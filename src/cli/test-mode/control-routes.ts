@@ -243,8 +243,7 @@ function topicRoutes(target: Target): Route[] {
     route('GET /topics', [], async () => ({ topics: await target.topics() })),
     route('POST /topics', ['name', 'numPartitions', 'replicationFactor', 'configs'], (request) => {
       const count = (name: string): number => request.integer(name, 1);
-      const configs = (name: string) =>
-        Object.fromEntries(Object.entries(request.object(name).values).map(([key, value]) => [key, String(value)]));
+      const configs = (name: string) => configsOf(request.object(name));
       const options = request.optional({ numPartitions: count, replicationFactor: count, configs });
       return target.createTopic(request.string('name'), options);
     }),
@@ -263,6 +262,14 @@ function topicRoutes(target: Target): Route[] {
   ];
 }
 
+function configsOf(configs: Fields): Record<string, string> {
+  const entries = Object.entries(configs.values).map(([key, value]) => {
+    const isRounded = Number.isInteger(value) && !Number.isSafeInteger(value);
+    return [key, isRounded ? configs.reject(key, 'a string if it is 2^53 or more') : String(value)];
+  });
+  return Object.fromEntries(entries);
+}
+
 function recordRoutes(target: Target): Route[] {
   return [
     route('POST /topics/{topic}/records', ['records', 'compression', 'keySchema', 'valueSchema'], async (request) => {
@@ -275,29 +282,29 @@ function recordRoutes(target: Target): Route[] {
       });
       return { records: await target.produce(request.string('topic'), messages, options) };
     }),
-    route('GET /topics/{topic}/records', ['format'], (request) =>
-      recordsResponse(request, () => target.records(request.string('topic'))),
+    route('GET /topics/{topic}/records', ['format', 'decode'], (request) =>
+      recordsResponse(target, request, () => target.records(request.string('topic'))),
     ),
-    route('POST /topics/{topic}/wait', ['count', 'timeoutMs', 'format'], (request) => {
+    route('POST /topics/{topic}/wait', ['count', 'timeoutMs', 'format', 'decode'], (request) => {
       const count = request.has('count') ? request.integer('count') : 1;
-      return recordsResponse(request, () =>
+      return recordsResponse(target, request, () =>
         waiting(request, (options) => target.waitForRecords(request.string('topic'), count, options)),
       );
     }),
     route(
       'POST /topics/{topic}/consume',
-      ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation', 'format'],
+      ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation', 'format', 'decode'],
       (request) => {
         const integer = (name: string): number => request.integer(name);
         const options = request.optional({
           partition: integer,
           offset: (name) =>
-            typeof request.values[name] === 'string' ? request.oneOf(name, ['earliest', 'latest']) : integer(name),
+            /^[a-z]/i.test(String(request.values[name])) ? request.oneOf(name, ['earliest', 'latest']) : integer(name),
           maxMessages: integer,
           maxWaitMs: integer,
           isolation: (name) => request.oneOf(name, ['read_committed', 'read_uncommitted']),
         });
-        return recordsResponse(request, () => target.consume(request.string('topic'), options));
+        return recordsResponse(target, request, () => target.consume(request.string('topic'), options));
       },
     ),
     route('POST /transactions', ['records', 'offsets', 'abort'], (request) => runTransaction(target, request)),

@@ -32,8 +32,10 @@ export class Fields {
     return isValid ? value : this.reject(name, `an integer of at least ${min}`);
   }
 
+  /** Reads a boolean field. `true` and `false` are accepted as strings too, for query parameters. */
   boolean(name: string): boolean {
     const value = this.values[name];
+    if (value === 'true' || value === 'false') return value === 'true';
     return typeof value === 'boolean' ? value : this.reject(name, 'true or false');
   }
 

@@ -25,6 +25,7 @@ export interface TestModeOptions
   readonly brokers?: number | undefined;
   readonly storage?: 'memory' | 'temporary' | undefined;
   readonly losesWrites?: boolean | undefined;
+  readonly kafkaVersion?: string | undefined;
   /** `host:port` of the control interface. */
   readonly control?: string | undefined;
   /** The ID of a process to watch: the broker stops when that process exits. 0 disables this. */
@@ -131,7 +132,8 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
   const logger = lazyLogger(() => jsonLogger('debug', stderr));
   for (const warning of warnings) logger.warn({}, warning);
 
-  const common = { configs: Object.fromEntries(given), init: options.init, env, logger, defersHttp: true };
+  const { init, kafkaVersion } = options;
+  const common = { configs: Object.fromEntries(given), init, kafkaVersion, env, logger, defersHttp: true };
   if (brokers === undefined) return launchBroker({ ...common, storage: storage ?? 'memory' });
   const { launchCluster } = await import('../../embedded/cluster/launch-cluster.ts');
   return launchCluster({ ...common, brokers, losesWrites });

@@ -19,7 +19,7 @@ export interface NewTopic {
   readonly numPartitions?: number;
   /** Default: `default.replication.factor`. */
   readonly replicationFactor?: number;
-  readonly configs?: Readonly<Record<string, string | number | boolean>>;
+  readonly configs?: Readonly<Record<string, string | number | bigint | boolean>>;
 }
 
 export interface CreateTopicsOptions {

@@ -3,5 +3,5 @@ import type { ImplementedKey, ImplementedTopicKey } from './catalogue/implemente
 
 type OtherBrokerKey = 'super.users' | 'allow.everyone.if.no.acl.found' | `${'listener.name' | 'rlmm.config'}.${string}`;
 
-export type BrokerConfigs = { readonly [Key in ImplementedKey | OtherBrokerKey]?: string | number | boolean };
-export type TopicConfigs = { readonly [Key in ImplementedTopicKey]?: string | number | boolean };
+export type BrokerConfigs = { readonly [Key in ImplementedKey | OtherBrokerKey]?: string | number | bigint | boolean };
+export type TopicConfigs = { readonly [Key in ImplementedTopicKey]?: string | number | bigint | boolean };

@@ -18,9 +18,11 @@ import type { ConnectedConsumers } from '../connected-consumers.ts';
 import type { EarlierTopics } from '../earlier-topics.ts';
 import type { FaultInjector } from '../faults/active-fault.ts';
 import { Faults } from '../faults/faults.ts';
+import type { Heartbeats } from '../heartbeats.ts';
 import { inOrder } from '../interceptors.ts';
 import { addressesOf, type LaunchedBroker, launch, type Settings } from '../launch.ts';
 import type { RequestClient } from '../link.ts';
+import type { KafkaRelease } from '../releases/kafka-release.ts';
 import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
 
 const CONTROLLER = 'CONTROLLER';
@@ -53,7 +55,9 @@ export interface ClusterParts {
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
   readonly consumers: ConnectedConsumers;
+  readonly heartbeats: Heartbeats;
   readonly diagnostics: TestDiagnostics;
+  readonly release: KafkaRelease | undefined;
   readonly losesWrites: boolean;
   /** Call this whenever a broker's state changes. */
   readonly changed: () => void;
@@ -207,7 +211,8 @@ export class ClusterNode implements ClusterBroker {
   }
 
   async #launch(ports: ReturnType<SimulatedMachine['boot']>, livenessClock: Clock): Promise<LaunchedBroker> {
-    const { clusterId, controllers, settings, logger, faults, earlierTopics, consumers, defersHttp } = this.#parts;
+    const { clusterId, controllers, settings, logger, faults, earlierTopics, consumers, heartbeats, defersHttp } =
+      this.#parts;
     const { nodeId } = this;
     const isController = controllers.includes(nodeId);
     const voters = controllers.map((id) => `${id}@${nameOf(id)}:${CONTROLLER_PORT}`);
@@ -237,8 +242,11 @@ export class ClusterNode implements ClusterBroker {
       executor: new InlineExecutor(ports),
       sandbox: new DefaultSandbox(logger),
       logger: logger.child({ broker: nodeId }),
-      intercept: inOrder([consumers, faults, this.faults, earlierTopics]),
+      intercept: inOrder([consumers, faults, this.faults, heartbeats, earlierTopics]),
+      memberGrace: heartbeats.grace,
       testDiagnostics: this.#parts.diagnostics,
+      faults: [faults, this.faults],
+      release: this.#parts.release,
       topics: [],
       advice: 'start it again',
     });

@@ -89,7 +89,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   private constructor(parts: EmbeddedClusterParts) {
-    super('samsa-embedded', parts.nodes[0]!.broker.settings);
+    super('samsa-embedded', parts.nodes[0]!.broker.settings, parts.release);
     this.#parts = parts;
     this.brokers = parts.nodes;
     this.faults = parts.faults;

@@ -14,8 +14,10 @@ import { ConnectedConsumers } from '../connected-consumers.ts';
 import { type ConsoleLike, loggerOf } from '../console-logger.ts';
 import { EarlierTopics } from '../earlier-topics.ts';
 import { Faults } from '../faults/faults.ts';
+import { Heartbeats } from '../heartbeats.ts';
 import { type InternalOptions, type Settings, schemaRegistrySettings } from '../launch.ts';
 import { loadInit } from '../load-init.ts';
+import { loadRelease } from '../releases/load-release.ts';
 import { newTopics, type StartTopics } from '../start-topics.ts';
 import { ClusterNetwork } from './cluster-network.ts';
 import { ClusterNode, type ClusterParts } from './cluster-node.ts';
@@ -45,6 +47,11 @@ export interface StartClusterOptions {
    * Default: false.
    */
   readonly losesWrites?: boolean;
+  /**
+   * The Apache Kafka release to act as, from `'3.6'` to `'4.4'`: clients get its APIs, features and config names.
+   * Default: the newest.
+   */
+  readonly kafkaVersion?: string | undefined;
   /** Whether each broker serves the schema registry on a free port; see `schemaRegistryUrl`. */
   readonly schemaRegistry?: boolean;
   /** `console`, NestJS's `Logger`, or a pino-like logger. Default: no logs. */
@@ -57,7 +64,8 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
   }
 
-  const topics = newTopics(options.topics ?? {});
+  const release = await loadRelease(options.kafkaVersion, configs);
+  const topics = newTopics(options.topics ?? {}, release);
   const init = await loadInit(options.init, options.env);
 
   const clock = new SystemClock();
@@ -74,8 +82,15 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     faults: new Faults({ clock: testClock, disk: () => null }),
     earlierTopics: new EarlierTopics(),
     consumers: new ConnectedConsumers(options.consumerClock ?? clock),
+    heartbeats: new Heartbeats(options.consumerClock ?? nodeClock),
     clock,
-    diagnostics: { trace: new TraceLog(), findings: new FindingLog(), created: new CreatedTopics() },
+    diagnostics: {
+      trace: new TraceLog(),
+      findings: new FindingLog(),
+      created: new CreatedTopics(),
+      needs: release?.needs,
+    },
+    release,
     nodeClock,
     testClock,
     defersHttp: options.defersHttp ?? false,

@@ -1,19 +1,36 @@
 /** The kinds of faults and the requests that they affect. */
+
 import { ErrorCode, type ErrorName } from '../../../protocol/errors.ts';
 import { isSamsaApi } from '../../../protocol/samsa/schema/define.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
 import { brokerHandlers } from '../../broker/handlers/table.ts';
 import { didYouMean } from '../../common/text/closest-name.ts';
+import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import type { ApiName } from './api-name.ts';
+
+/** The `api` that selects the HTTP requests of the schema registry. */
+export const REGISTRY = 'SchemaRegistry';
 
 const DISK_ERRORS = ['ENOSPC', 'EIO'] as const;
 const SWITCH_EFFECTS = ['barrier', 'disconnect', 'blackHole'];
 const SWITCHES = [...SWITCH_EFFECTS, 'after', 'hasRecords'];
-const EFFECTS = ['error', 'delayMs', ...SWITCH_EFFECTS, 'callback', 'refuseWrites'];
+const EFFECTS = ['error', 'status', 'delayMs', ...SWITCH_EFFECTS, 'callback', 'refuseWrites'];
 const NAMES = ['clientId', 'topic', 'group', 'transactionalId'] as const;
 /** The integer options and their minimums. */
 const INTEGERS = { partition: 0, nth: 1, count: 1, seed: 0 } as const;
 const KEYS = ['api', ...NAMES, ...Object.keys(INTEGERS), 'probability', 'after', 'hasRecords', 'optional', ...EFFECTS];
+const REGISTRY_KEYS = [
+  'api',
+  'nth',
+  'count',
+  'probability',
+  'seed',
+  'optional',
+  'status',
+  'delayMs',
+  ...SWITCH_EFFECTS,
+  'callback',
+];
 /** Options that have no meaning without another one. */
 const NEEDS = { partition: 'topic', seed: 'probability', hasRecords: 'after' } as const;
 
@@ -22,8 +39,8 @@ const NEEDS = { partition: 'topic', seed: 'probability', hasRecords: 'after' } a
  * @example const target: FaultTarget = { api: 'Produce', topic: 'orders', count: 2 };
  */
 export interface FaultTarget {
-  /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup` … */
-  readonly api?: ApiName;
+  /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup` … Only `SchemaRegistry` selects the registry's requests. */
+  readonly api?: ApiName | typeof REGISTRY;
   readonly clientId?: string;
   /** Matches requests for this topic. An `error` spares the request's other topics. */
   readonly topic?: string;
@@ -58,6 +75,8 @@ export interface FaultTarget {
 export type FaultEffect =
   /** Responds with this Kafka error. */
   | { readonly error: ErrorName }
+  /** Responds with this HTTP status code, from 400 to 599. Only for `api: 'SchemaRegistry'`. */
+  | { readonly status: number }
   /** Delays the request, measured on the broker's clock. Later requests on the same connection also wait. */
   | { readonly delayMs: number }
   /** Holds the request until the fault is removed. Later requests on the same connection also wait. */
@@ -117,8 +136,8 @@ export function check(fault: Fault): void {
 
   const { api } = fault;
   const apis = brokerHandlers.filter(({ request }) => !isSamsaApi(request)).map(({ request }) => apiName(request.name));
-  if (api !== undefined && !apis.includes(api)) {
-    const known = apis.sort();
+  if (api !== undefined && api !== REGISTRY && !apis.includes(api)) {
+    const known = [...apis, REGISTRY].sort();
     throw new TypeError(
       `there is no API ${api} to inject a fault into; valid APIs are ${known.join(', ')}.${didYouMean(api, known)}`,
     );
@@ -152,6 +171,17 @@ export function check(fault: Fault): void {
   }
 
   checkSelectors(fault);
+  checkRegistry(fault);
+}
+
+function checkRegistry(fault: Fault): void {
+  if (fault.api === REGISTRY) rejectUnknown('a fault of the schema registry', fault, REGISTRY_KEYS);
+  if (!('status' in fault)) return;
+  if (fault.api !== REGISTRY)
+    throw new TypeError(`a fault's status needs the api ${REGISTRY}; for Kafka APIs, use error`);
+  if (!(Number.isInteger(fault.status) && fault.status >= 400 && fault.status <= 599)) {
+    throw new TypeError(`a fault's status must be an integer from 400 to 599, not ${fault.status}`);
+  }
 }
 
 function checkSelectors(fault: FaultTarget): void {

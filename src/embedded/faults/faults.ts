@@ -13,10 +13,13 @@ import {
   check,
   type Fault,
   type FaultTarget,
+  REGISTRY,
   type RefusedWrites,
   withoutAbsent,
 } from './fault.ts';
 import { type Candidate, candidateOf } from './selection.ts';
+
+type Disconnectable = Pick<RequestContext, 'onDisconnect'>;
 
 export interface FaultsOptions {
   readonly clock: Clock;
@@ -108,6 +111,23 @@ export class Faults {
     return this.#held.get(context.session);
   }
 
+  /**
+   * Applies the faults that name the schema registry to one of its requests. Resolves to the status code with which it
+   * must fail, if any. Rejects with `CloseConnection` to drop it.
+   */
+  async interceptRegistry(connection: Disconnectable): Promise<number | undefined> {
+    const [first] = [...this.#active].filter((active) => active.fault.api === REGISTRY && active.takesMatch());
+    if (first === undefined) return undefined;
+
+    const { fault } = first;
+    const request = { api: REGISTRY, clientId: '' };
+    first.fire(request);
+    if ('status' in fault) return fault.status;
+    if (!isHolding(fault)) throw failureOf(fault);
+    await this.#hold(first, request, connection);
+    return undefined;
+  }
+
   /** Fails only the selected topic or partition of a request. */
   #failEntries(
     active: ActiveFault,
@@ -167,7 +187,7 @@ export class Faults {
   }
 
   /** Holds the request until the delay or callback ends, the fault releases it, or the client disconnects. */
-  #hold(active: ActiveFault, request: AffectedRequest, context: RequestContext): Promise<void> {
+  #hold(active: ActiveFault, request: AffectedRequest, context: Disconnectable): Promise<void> {
     const { fault } = active;
     return new Promise((resolve, reject) => {
       const held: HeldRequest = {

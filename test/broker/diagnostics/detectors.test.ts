@@ -248,8 +248,18 @@ const snappy = (committed: number): Changes => ({
   start: { member: membership({ client: { ...billing, family: 'kafkajs' }, end: 'left', endedMs: ago(20) }) },
 });
 
+const NEED: E.UnmetNeed = {
+  client: billing,
+  groupId: 'invoices',
+  version: '3.7',
+  lacks: [{ what: 'share groups', addedIn: '4.2' }],
+  isCertain: false,
+};
+
 const MISTAKES: [string, Changes, string][] = [
   ['a new group at the end', { committed: null, log: { reads: [read(atLatest)] } }, 'note starts-at-latest'],
+  ['a group protocol of a later release', { unmetNeeds: [{ ...NEED, isCertain: true }] }, 'warning needs-newer-kafka'],
+  ['a consumer that never joins an old release', { unmetNeeds: [NEED] }, 'note needs-newer-kafka'],
   ['timestamps in seconds', expired(1_790_000_000), 'warning expired-timestamp'],
   ['a replay of old events', expired(1_600_000_000_000), 'note expired-timestamp'],
   ['a crash in front of a snappy batch', snappy(2), 'note missing-codec'],

@@ -26,6 +26,7 @@ def start_broker(
     *,
     configs: Configs | None = None,
     init: str | os.PathLike[str] | None = None,
+    kafka_version: str | None = None,
     storage: Literal["memory", "temporary"] = "memory",
     timeout: Duration = DEFAULT_TIMEOUT_S,
 ) -> "Broker":
@@ -34,10 +35,11 @@ def start_broker(
     Args:
         configs: Broker configs, such as `{"num.partitions": 3}`.
         init: A YAML or JSON file that declares the topics, records and schemas to create at startup and on each reset.
+        kafka_version: The Apache Kafka release to act as, such as `"3.7"`. Default: the newest.
         storage: `temporary` stores the data in a temporary directory.
         timeout: The default timeout of the methods that wait.
     """
-    return Broker(Process([*_arguments(configs, init), "--storage", storage], timeout))
+    return Broker(Process([*_arguments(configs, init, kafka_version), "--storage", storage], timeout))
 
 
 def start_cluster(
@@ -45,12 +47,13 @@ def start_cluster(
     *,
     configs: Configs | None = None,
     init: str | os.PathLike[str] | None = None,
+    kafka_version: str | None = None,
     loses_writes: bool = False,
     timeout: Duration = DEFAULT_TIMEOUT_S,
 ) -> "Cluster":
     """Like `start_broker`, for a cluster. With `loses_writes`, a killed broker loses some of its unflushed writes."""
-    arguments = [*_arguments(configs, init), "--brokers", str(brokers), *(["--loses-writes"] if loses_writes else [])]
-    return Cluster(Process(arguments, timeout))
+    arguments = [*_arguments(configs, init, kafka_version), "--brokers", str(brokers)]
+    return Cluster(Process([*arguments, *(["--loses-writes"] if loses_writes else [])], timeout))
 
 
 @dataclass(frozen=True)
@@ -112,7 +115,7 @@ class Clock:
         return datetime.fromtimestamp(self._process.call("GET", "clock")["now"] / 1000, timezone.utc)
 
     def advance(self, duration: Duration) -> None:
-        """Moves time forward, and fires the timers that become due: retention, session timeouts and delays."""
+        """Moves time forward, and fires the timers that become due. Running consumers stay in their groups."""
         self._process.call("POST", "clock", "advance", ms=milliseconds(duration))
 
 
@@ -252,9 +255,12 @@ class Broker:
         yield transaction
         self._call("POST", "transactions", records=transaction._records, offsets=transaction._offsets, abort=abort)
 
-    def records(self, topic: str) -> list[Record]:
-        """All committed records, partition by partition. Empty if the topic does not exist."""
-        return decode_records(self._call("GET", "topics", topic, "records", format="base64"))
+    def records(self, topic: str, *, decode: bool = False) -> list[Record]:
+        """All committed records, partition by partition. Empty if the topic does not exist.
+
+        With `decode`, each Avro, Protobuf or JSON Schema key and value is replaced with its JSON, for `Record.json`.
+        """
+        return decode_records(self._call("GET", "topics", topic, "records", format="base64", decode=_flag(decode)))
 
     def consume(
         self,
@@ -265,32 +271,41 @@ class Broker:
         max_records: int = 500,
         max_wait: Duration = 0,
         isolation: Literal["read_committed", "read_uncommitted"] = "read_committed",
+        decode: bool = False,
     ) -> list[Record]:
         """Reads one partition from an offset. Waits up to `max_wait` for the first record."""
         limits = {"maxMessages": max_records, "maxWaitMs": milliseconds(max_wait)}
-        fields = {"partition": partition, "offset": offset, "isolation": isolation, **limits}
+        fields = {"partition": partition, "offset": offset, "isolation": isolation, "decode": decode, **limits}
         return decode_records(self._call("POST", "topics", topic, "consume", format="base64", **fields))
 
     def wait_for(
-        self, topic: str, where: Callable[[Record], object] | None = None, *, timeout: Duration | None = None
+        self,
+        topic: str,
+        where: Callable[[Record], object] | None = None,
+        *,
+        timeout: Duration | None = None,
+        decode: bool = False,
     ) -> Record:
         """Waits for a record, and returns the first in `records(topic)`, or the first for which `where` is true."""
         __tracebackhide__ = True
         deadline = time.monotonic() + self._process.timeout_ms(timeout) / 1000
-        records = self.wait_for_records(topic, timeout=timeout)
+        records = self.wait_for_records(topic, timeout=timeout, decode=decode)
         while (found := next(filter(where, records), None)) is None:
             try:
-                records = self.wait_for_records(topic, len(records) + 1, timeout=max(0, deadline - time.monotonic()))
+                left = max(0, deadline - time.monotonic())
+                records = self.wait_for_records(topic, len(records) + 1, timeout=left, decode=decode)
             except SamsaTimeoutError as late:
                 message = f"none of the {len(records)} records in {topic} matches; the last is {records[-1]}"
                 # The lines after the count are the findings.
                 raise SamsaTimeoutError("\n".join([message, *str(late).splitlines()[1:]]), late.error) from None
         return found
 
-    def wait_for_records(self, topic: str, count: int = 1, *, timeout: Duration | None = None) -> list[Record]:
+    def wait_for_records(
+        self, topic: str, count: int = 1, *, timeout: Duration | None = None, decode: bool = False
+    ) -> list[Record]:
         """Waits until the topic has at least `count` committed records, and returns all of them."""
         __tracebackhide__ = True
-        return decode_records(self._wait("topics", topic, count=count, format="base64", timeout=timeout))
+        return decode_records(self._wait("topics", topic, count=count, format="base64", decode=decode, timeout=timeout))
 
     def committed_offsets(self, group: str) -> Offsets:
         """The group's committed offsets by `(topic, partition)`. Empty if the group does not exist."""
@@ -438,8 +453,10 @@ class Cluster(Broker):
         self._call("POST", *(() if node is None else ("brokers", _node_id(node))), "heal")
 
 
-def _arguments(configs: Configs | None, init: str | os.PathLike[str] | None) -> list[str]:
+def _arguments(configs: Configs | None, init: str | os.PathLike[str] | None, kafka_version: str | None) -> list[str]:
     settings = [f"--set={key}={value}" for key, value in _texts(configs).items()]
+    if kafka_version is not None:
+        settings.append(f"--kafka-version={kafka_version}")
     return settings if init is None else [*settings, f"--init={os.fspath(init)}"]
 
 

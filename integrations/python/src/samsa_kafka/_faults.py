@@ -80,6 +80,7 @@ class Faults:
         after: bool = False,
         optional: bool = False,
         error: str | None = None,
+        status: int | None = None,
         delay: Duration | None = None,
         barrier: bool = False,
         callback: Callable[[], object] | None = None,
@@ -90,7 +91,7 @@ class Faults:
         """Applies one effect to the requests that match all selectors. The test fails if it never fires.
 
         Args:
-            api: Kafka's name for the API, such as `Produce`, `Fetch` or `JoinGroup`.
+            api: Kafka's name for the API, such as `Produce`, `Fetch` or `JoinGroup`; or `SchemaRegistry`.
             topic: A topic that the request names. An `error` spares the other topics in the same request.
             partition: A partition of `topic`.
             client_id: The client's `client.id`. The methods of `Broker` are affected only if this is `samsa-embedded`.
@@ -104,6 +105,7 @@ class Faults:
             after: Processes the request first, so that only its response is affected.
             optional: Lets the test pass even if the fault never fires.
             error: Responds with this Kafka error, such as `NOT_LEADER_OR_FOLLOWER`.
+            status: Responds with this HTTP status code. Only for the api `SchemaRegistry`.
             delay: Delays the request, on the broker's clock.
             barrier: Holds the request until the fault is released or removed.
             callback: Holds the request while this function runs, in another thread. If it raises, the test fails.
@@ -131,6 +133,7 @@ class Faults:
             after=after or None,
             optional=optional or None,
             error=error,
+            status=status,
             delayMs=None if delay is None else milliseconds(delay),
             barrier=barrier or callback is not None or None,
             disconnect=disconnect or None,

@@ -16,6 +16,7 @@ _BROKERS = pytest.StashKey[set[Broker]]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("samsa_init", "a file that declares the topics and records that each test starts with")
     parser.addini("samsa_configs", "broker configs, one key=value per line", type="linelist")
+    parser.addini("samsa_kafka_version", "the Apache Kafka release to act as, such as 3.7 (default: the newest)")
     parser.addini("samsa_brokers", "the number of brokers in samsa_cluster (default: 3)")
     parser.addini("samsa_timeout", f"the default timeout of waits, in seconds (default: {DEFAULT_TIMEOUT_S:g})")
 
@@ -94,5 +95,6 @@ def _options(config: pytest.Config) -> dict[str, Any]:
     return {
         "configs": configs,
         "init": (config.inipath.parent if config.inipath else config.rootpath) / init if init else None,
+        "kafka_version": config.getini("samsa_kafka_version") or None,
         "timeout": float(config.getini("samsa_timeout") or DEFAULT_TIMEOUT_S),
     }

@@ -7,6 +7,7 @@ import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { MemberGrace } from '../../../common/platform/member-grace.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { METADATA_VERSION } from '../../metadata/features.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
@@ -67,6 +68,7 @@ export interface GroupCoordinatorOptions {
   readonly clock: Clock;
   /** The clock used to decide whether offsets and groups have expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'>;
+  readonly grace?: MemberGrace | undefined;
   readonly timeBudget: TimeBudget;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
@@ -108,7 +110,7 @@ export class GroupCoordinator implements Coordinator {
   #isStopping = false;
 
   constructor(options: GroupCoordinatorOptions) {
-    const { writer, clock, expiryClock = clock, timeBudget, image, logger, random, config } = options;
+    const { writer, clock, expiryClock = clock, timeBudget, image, logger, random, config, grace } = options;
     this.#config = config;
     this.#numPartitions = options.numPartitions;
     this.#logger = logger;
@@ -129,7 +131,8 @@ export class GroupCoordinator implements Coordinator {
       timeBudget,
       image,
       logger,
-      buildShard: (ports) => new GroupShard(ports, { config, random, pace, expiryClock, counts: this.counts, usage }),
+      buildShard: (ports) =>
+        new GroupShard(ports, { config, random, pace, grace, expiryClock, counts: this.counts, usage }),
       appendLingerMs: config.appendLingerMs,
       writeTimeoutMs: config.offsetsCommitTimeoutMs,
       compression: config.compression,

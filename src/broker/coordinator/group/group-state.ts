@@ -2,6 +2,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { MemberGrace } from '../../../common/platform/member-grace.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { abridged } from '../../../common/text/wording.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
@@ -38,6 +39,7 @@ export interface GroupStateOptions {
   readonly config: GroupCoordinatorConfig;
   readonly random: Random;
   readonly pace: HeartbeatPace;
+  readonly grace?: MemberGrace | undefined;
   readonly counts: GroupCounts;
   readonly expiryClock: Pick<Clock, 'now'>;
   /** The usage of all of this broker's partitions. */
@@ -58,6 +60,7 @@ export class GroupState {
   readonly random: Random;
   readonly pace: HeartbeatPace;
   readonly counts: GroupCounts;
+  readonly grace: MemberGrace | undefined;
   readonly usage: GroupStateOptions['usage'];
   readonly groups: TimelineMap<string, SavedGroup>;
   readonly offsets: OffsetStore;
@@ -72,7 +75,10 @@ export class GroupState {
   /** The metadata offset of the most recent topic creation. */
   newTopicsOffset = -1;
 
-  constructor(ports: ShardPorts<GroupRecord>, { config, random, pace, counts, expiryClock, usage }: GroupStateOptions) {
+  constructor(
+    ports: ShardPorts<GroupRecord>,
+    { config, random, pace, grace, counts, expiryClock, usage }: GroupStateOptions,
+  ) {
     const { registry, timers, background, image, clock, logger } = ports;
     this.registry = registry;
     this.usage = usage;
@@ -85,11 +91,13 @@ export class GroupState {
     this.config = config;
     this.random = random;
     this.pace = pace;
+    this.grace = grace;
     this.counts = counts;
     this.groups = new TimelineMap(registry);
     this.offsets = new OffsetStore(registry);
     this.classic = new ClassicGroups({
       timers,
+      grace,
       clock,
       logger,
       random,

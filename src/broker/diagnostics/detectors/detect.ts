@@ -10,6 +10,7 @@ import { idleConsumers } from './idle-consumers.ts';
 import { keySplit } from './key-split.ts';
 import { missingCodec } from './missing-codec.ts';
 import { mixedSubscriptions } from './mixed-subscriptions.ts';
+import { needsNewerKafka } from './needs-newer-kafka.ts';
 import { neverCommits } from './never-commits.ts';
 import { openTransaction } from './open-transaction.ts';
 import { poisonPill } from './poison-pill.ts';
@@ -28,6 +29,7 @@ import { wrongListener } from './wrong-listener.ts';
 import { wrongTopic } from './wrong-topic.ts';
 
 const DETECTORS: readonly Detector[] = [
+  needsNewerKafka,
   wrongListener,
   unreachableAddress,
   wrongTopic,

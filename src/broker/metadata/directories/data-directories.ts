@@ -28,6 +28,8 @@ export interface DataDirectoriesOptions {
    * with a random ID.
    */
   readonly firstStart?: ((directory: NewDirectory) => Promise<FirstStart>) | undefined;
+  /** The feature levels of a new cluster. Default: the newest. */
+  readonly newClusterFeatures?: ReadonlyMap<string, number> | undefined;
   readonly controllerEndpoint: VoterEndpoint;
   readonly fs: FileSystem;
   readonly clock: Clock;
@@ -110,7 +112,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     const { voters: first } = await firstStart();
     const voters =
       first === 'self' ? [voterAt({ id: options.nodeId, directoryId }, options.controllerEndpoint)] : first;
-    await writeMetadata({ ...options, voters, bootstrap: bootstrapRecords() });
+    await writeMetadata({ ...options, voters, bootstrap: bootstrapRecords(options.newClusterFeatures) });
   }
 
   const finish = async (path: string): Promise<void> => {

@@ -33,7 +33,7 @@ const CODES: RestCodes = {
 
 /** Creates the schema registry app. It does not listen on a port; pass requests to its `routing` method instead. */
 export async function schemaRegistryApp(options: BaseAppOptions): Promise<FastifyInstance> {
-  const { context } = options;
+  const { context, interceptRegistry } = options;
   const app = newApp({ ...options, https: null });
   addRules(app, options);
 
@@ -45,6 +45,12 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   const registry = await context.schemaRegistry();
   await app.register(async (scope) => {
     respondToFailures(scope, context.logger, toError, TYPE);
+    if (interceptRegistry !== undefined) {
+      scope.addHook('preHandler', async ({ socket }) => {
+        const status = await interceptRegistry(socket);
+        if (status !== undefined) throw new RestError(status, `injected fault: status ${status}`);
+      });
+    }
     scope.all('/*', ({ method, url }) => {
       throw new RestError(404, `The schema registry has no route for ${method} ${url}`);
     });

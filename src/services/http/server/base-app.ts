@@ -17,7 +17,12 @@ import type { Https } from './https.ts';
 import { rejectUnknownHosts } from './origins.ts';
 import { isProbe } from './probes.ts';
 
+/** Runs before a request is handled, and may delay it. If it resolves to a status code, the request fails with that. */
+export type HttpInterceptor = (socket: FastifyRequest['socket']) => Promise<number | undefined>;
+
 export interface BaseAppOptions {
+  /** For fault injection in tests. */
+  readonly interceptRegistry?: HttpInterceptor | undefined;
   readonly context: HttpContext;
   readonly authentication: Authentication;
   readonly slots: Pick<ConnectionSlots, 'occupy' | 'isOverdue'>;

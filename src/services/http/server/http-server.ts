@@ -23,6 +23,7 @@ import type { BrokerRouteOptions } from '../routes/broker.ts';
 import { Admission, type Reservation } from './admission.ts';
 import { type AppOptions, httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
+import type { HttpInterceptor } from './base-app.ts';
 import { ConnectionSlots } from './connection-slots.ts';
 import { Connections, poolClientAt } from './connections.ts';
 import { closeSignalOf } from './lifecycle.ts';
@@ -39,6 +40,8 @@ export interface HttpServerOptions {
   readonly logger: Logger;
   readonly clock?: Clock;
   readonly tracing?: Tracing | undefined;
+  /** Called before each request to the schema registry, for fault injection in tests. */
+  readonly interceptRegistry?: HttpInterceptor | undefined;
 }
 
 /** How long a graceful shutdown waits for clients to read their responses. */
@@ -102,6 +105,7 @@ export class HttpServer {
     logger,
     clock = new SystemClock(),
     tracing,
+    interceptRegistry,
   }: HttpServerOptions): Promise<HttpServer> {
     const stopping = new AbortController();
     // Disable the listener leak warning, because every stream and WebSocket adds an abort listener.
@@ -161,7 +165,17 @@ export class HttpServer {
     const history = brokerOptions?.history;
     const unfollow = [reconfigureConnectionLimits(broker, slots)];
 
-    const appOptions = { context, broker, authentication, slots, metrics, tracing, brokerOptions, https };
+    const appOptions = {
+      context,
+      broker,
+      authentication,
+      slots,
+      metrics,
+      tracing,
+      brokerOptions,
+      https,
+      interceptRegistry,
+    };
     const { apps, otherPorts, schemaRegistryListeners } = await listenOnAll(endpoints, appOptions, {
       listeners,
       unfollow,

@@ -1,6 +1,7 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Clock } from '../../../../common/platform/clock.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
+import type { MemberGrace } from '../../../../common/platform/member-grace.ts';
 import type { Random } from '../../../../common/platform/random.ts';
 import type { Decision } from '../../runtime/decision.ts';
 import type { ShardTimers } from '../../runtime/shard-timers.ts';
@@ -15,6 +16,7 @@ export const NOTHING: GroupDecision = { records: [], response: undefined };
 
 export interface ClassicGroupsOptions {
   readonly timers: ShardTimers<GroupRecord>;
+  readonly grace?: MemberGrace | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
@@ -28,6 +30,7 @@ export interface ClassicGroupsOptions {
 
 /** The in-memory classic groups of one __consumer_offsets partition. */
 export class ClassicGroups {
+  readonly grace: MemberGrace | undefined;
   readonly timers: ShardTimers<GroupRecord>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -44,6 +47,7 @@ export class ClassicGroups {
 
   constructor(options: ClassicGroupsOptions) {
     this.timers = options.timers;
+    this.grace = options.grace;
     this.clock = options.clock;
     this.logger = options.logger;
     this.random = options.random;

@@ -23,7 +23,10 @@ export function restartSession(
   timeoutMs = sessionTimeoutMs,
 ): void {
   const { groupId } = group;
-  groups.timers.schedule(sessionTimer(groupId, memberId), timeoutMs, () => expireSession(groups, groupId, memberId));
+  const isHeld = groups.grace?.(groupId, timeoutMs, () => [memberId]);
+  groups.timers.scheduleUnless(isHeld, sessionTimer(groupId, memberId), timeoutMs, () =>
+    expireSession(groups, groupId, memberId),
+  );
 }
 
 /** Starts the session timer for a newly issued member ID. The member must join before it expires. */
@@ -97,7 +100,13 @@ export function completeJoinIfAllJoined(groups: ClassicGroups, group: ClassicGro
 }
 
 function scheduleJoin(groups: ClassicGroups, { groupId, rebalanceTimeoutMs }: ClassicGroup): void {
-  groups.timers.schedule(joinTimer(groupId), rebalanceTimeoutMs, () => {
+  const late = () =>
+    groups
+      .get(groupId)
+      ?.members()
+      .filter(({ awaitingJoin }) => awaitingJoin === null) ?? [];
+  const isHeld = groups.grace?.(groupId, rebalanceTimeoutMs, () => late().map(({ memberId }) => memberId));
+  groups.timers.scheduleUnless(isHeld, joinTimer(groupId), rebalanceTimeoutMs, () => {
     const group = groups.get(groupId);
     return group === undefined ? NOTHING : completeJoin(groups, group);
   });
@@ -168,7 +177,10 @@ function announceGeneration(groups: ClassicGroups, group: ClassicGroup): void {
     member.isNew = false;
     group.pendingSync.add(member.memberId);
   }
-  groups.timers.schedule(syncTimer(groupId), group.rebalanceTimeoutMs, () => expireSync(groups, groupId, generationId));
+  const isHeld = groups.grace?.(groupId, group.rebalanceTimeoutMs, () => group.pendingSync);
+  groups.timers.scheduleUnless(isHeld, syncTimer(groupId), group.rebalanceTimeoutMs, () =>
+    expireSync(groups, groupId, generationId),
+  );
 }
 
 /** Builds the JoinGroup response for a member. The leader's response also includes the metadata of all members. */

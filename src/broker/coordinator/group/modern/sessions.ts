@@ -77,7 +77,8 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
       state.logger.info({ groupId, memberId }, `removing member from group: ${reason}`);
       return { records: this.#rules.remove(state, group, [member]), response: undefined };
     };
-    state.timers.schedule(key, timeoutMs, end, RETRY_MS);
+    const isHeld = state.grace?.(groupId, timeoutMs, () => [memberId]);
+    state.timers.scheduleUnless(isHeld, key, timeoutMs, end, RETRY_MS);
   }
 }
 

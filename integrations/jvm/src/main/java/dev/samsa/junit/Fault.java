@@ -31,6 +31,11 @@ public final class Fault {
     return new Fault(Map.of("error", name));
   }
 
+  /** Makes the schema registry respond with an HTTP status code, such as 503. */
+  public static Fault registryStatus(int status) {
+    return new Fault(Map.of("status", status)).api("SchemaRegistry");
+  }
+
   /** Delays the request and all later ones on its connection, measured on the broker's clock. */
   public static Fault delay(Duration delay) {
     return new Fault(Map.of("delayMs", delay.toMillis()));
@@ -61,7 +66,7 @@ public final class Fault {
     return new Fault(Map.of("refuseWrites", errorCode));
   }
 
-  /** Selects a Kafka API, such as {@code Produce}, {@code Fetch} or {@code JoinGroup}. */
+  /** Selects a Kafka API, such as {@code Produce}, {@code Fetch} or {@code JoinGroup}; or {@code SchemaRegistry}. */
   public Fault api(String name) {
     return with("api", name);
   }

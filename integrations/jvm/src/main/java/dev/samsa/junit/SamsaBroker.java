@@ -108,8 +108,8 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
   }
 
   /**
-   * Advances the broker's clock, and fires the timers that become due: retention, session timeouts and delays. A reset
-   * returns the clock to real time.
+   * Advances the broker's clock, and fires the timers that become due: retention, delays, and the session timeouts of
+   * consumers that have stopped. A reset returns the clock to real time.
    */
   public Instant advanceClock(Duration duration) {
     return Instant.ofEpochMilli(process.post("/clock/advance", "ms", duration.toMillis()).number("now"));
@@ -132,7 +132,10 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
 
   /** Creates a topic. As in Kafka, a count of -1 selects the broker's default. */
   public void createTopic(String name, int partitions, int replicationFactor, Map<String, ?> configs) {
-    process.post("/topics", "name", name, "configs", configs, "numPartitions", partitions == -1 ? null : partitions,
+    // As a JSON number, a long could be rounded.
+    var texts = new LinkedHashMap<String, String>();
+    configs.forEach((key, value) -> texts.put(key, value == null ? null : value.toString()));
+    process.post("/topics", "name", name, "configs", texts, "numPartitions", partitions == -1 ? null : partitions,
         "replicationFactor", replicationFactor == -1 ? null : replicationFactor);
   }
 
@@ -193,6 +196,17 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
   /** Waits until a topic has at least {@code count} committed records, and returns all of them. */
   public List<KafkaRecord> waitForRecords(String topic, int count) {
     return process.await(pathOf(topic) + "/wait", waitTimeout, "count", count, "format", "base64")
+        .list("records", KafkaRecord::new);
+  }
+
+  /** Like {@link #records}, but each Avro, Protobuf or JSON Schema key and value is replaced with its JSON. */
+  public List<KafkaRecord> decodedRecords(String topic) {
+    return process.get(pathOf(topic) + "/records?format=base64&decode=true").list("records", KafkaRecord::new);
+  }
+
+  /** Like {@link #waitForRecords}, but returns {@link #decodedRecords}. */
+  public List<KafkaRecord> waitForDecodedRecords(String topic, int count) {
+    return process.await(pathOf(topic) + "/wait", waitTimeout, "count", count, "format", "base64", "decode", true)
         .list("records", KafkaRecord::new);
   }
 
@@ -509,6 +523,12 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
       return this;
     }
 
+    /** Acts as an Apache Kafka release, such as {@code 3.7}: clients get its APIs, features and config names. */
+    public Builder kafkaVersion(String version) {
+      flags.add("--kafka-version=" + version);
+      return this;
+    }
+
     /** Keeps a single broker's data in a temporary directory instead of memory. */
     public Builder temporaryStorage() {
       flags.add("--storage=temporary");
@@ -560,6 +580,8 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
         flags.add("--default=node.id=0");
       }
       init(resolve.apply(annotation.init()));
+      var version = resolve.apply(annotation.kafkaVersion());
+      if (!version.isBlank()) kafkaVersion(version);
       return annotation.brokers() == 0 ? start() : startCluster(annotation.brokers());
     }
 

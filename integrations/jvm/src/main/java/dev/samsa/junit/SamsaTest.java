@@ -35,6 +35,9 @@ public @interface SamsaTest {
   /** Starts a {@link SamsaCluster} of this size. By default there is a single broker, which cannot be killed. */
   int brokers() default 0;
 
+  /** The Apache Kafka release to act as, such as {@code 3.7}. By default, the newest. */
+  String kafkaVersion() default "";
+
   /** Topics that exist from the start and after each reset. */
   String[] topics() default {};
 

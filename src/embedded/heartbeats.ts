@@ -1,0 +1,58 @@
+import { JOIN_GROUP } from '../../protocol/schema/11-join-group.ts';
+import { SYNC_GROUP } from '../../protocol/schema/14-sync-group.ts';
+import { recent } from '../broker/diagnostics/collectors/recent.ts';
+import type { InterceptedRequest } from '../broker/dispatch/dispatcher.ts';
+import { type Connection, isLocal } from '../common/net/connection.ts';
+import type { Clock } from '../common/platform/clock.ts';
+import type { MemberGrace } from '../common/platform/member-grace.ts';
+import { HEARTBEAT_TIMEOUT_MS, MEMBER_APIS } from './connected-consumers.ts';
+
+const MAX_MEMBERS = 10_000;
+
+interface Member {
+  readonly connection: Pick<Connection, 'isClosed'>;
+  readonly seenAtMs: number;
+  /** The longest wait for one of its heartbeats so far. Undefined before the first. */
+  readonly intervalMs: number | undefined;
+}
+
+/** Tracks which group members are running in real time, so that `clock.advance` expires only the others. */
+export class Heartbeats {
+  readonly #clock: Clock;
+  readonly #members = recent<string, Member>(MAX_MEMBERS);
+
+  /** @param clock real time, since that is what clients run on */
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Place this after the faults, so that a heartbeat that they block does not count. See `Interceptor`. */
+  intercept({ observed }: InterceptedRequest): undefined {
+    const { connection } = observed;
+    // In-process clients run on the broker's clock.
+    if (isLocal(connection) || !MEMBER_APIS.some(([request]) => request === observed.api.request)) return;
+
+    const { groupId, memberId } = observed.summary();
+    const key = JSON.stringify([groupId, memberId]);
+    const last = this.#members.get(key);
+    const seenAtMs = this.#clock.monotonic();
+    const isHeartbeat = last !== undefined && !observed.is(JOIN_GROUP) && !observed.is(SYNC_GROUP);
+    const intervalMs = isHeartbeat ? Math.max(last.intervalMs ?? 0, seenAtMs - last.seenAtMs) : last?.intervalMs;
+    this.#members.set(key, { connection, seenAtMs, intervalMs });
+  }
+
+  readonly grace: MemberGrace = (groupId, timeoutMs, memberIds) => {
+    const endMs = this.#clock.monotonic() + timeoutMs;
+    return () =>
+      this.#clock.monotonic() < endMs && [...memberIds()].some((id) => this.#isRunning(groupId, id, timeoutMs));
+  };
+
+  /** Whether the member is connected, and has not missed a heartbeat. */
+  #isRunning(groupId: string, memberId: string, timeoutMs: number): boolean {
+    const member = this.#members.get(JSON.stringify([groupId, memberId]));
+    if (member === undefined || member.connection.isClosed) return false;
+    // Clients do not send their heartbeat interval, but are advised to keep it below a third of the session timeout.
+    const maxSilenceMs = member.intervalMs === undefined ? timeoutMs / 2 : 2 * member.intervalMs;
+    return this.#clock.monotonic() - member.seenAtMs < Math.max(maxSilenceMs, HEARTBEAT_TIMEOUT_MS);
+  }
+}
