@@ -311,6 +311,8 @@ export class LogShortener {
     const lastOffset = deletable.at(-1)!.baseOffset;
     const [keptOffset] = log.segments.higher(lastOffset)!;
     if (log.flusher.recoveryPoint < keptOffset) await log.flusher.flushLeaving(keptOffset);
+    // The snapshot of the last roll is about to become the only record of the producers in these segments.
+    await log.backgroundDone();
     await this.noteLocalStart(keptOffset);
     await log.manifest.save(deletable);
     // In a tiered log, a hole without a segment would stand for all offsets up to the first local one.

@@ -444,8 +444,8 @@ export class LogState {
   }
 
   get #lacksSnapshot(): boolean {
-    const { endOffset } = this.producers;
-    return endOffset > this.#logStartOffset && !this.snapshots.has(endOffset);
+    const { endOffset, size } = this.producers;
+    return (endOffset > this.#logStartOffset || size > 0) && !this.snapshots.has(endOffset);
   }
 
   async removeSnapshots(shouldRemove: (offset: number) => boolean): Promise<void> {

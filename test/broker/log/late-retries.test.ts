@@ -2,7 +2,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { Segment } from '../../../src/broker/log/segments/segment.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { append, type Bench, batch, DIRECTORY, marker, openLog, produced } from './fixture.ts';
+import { commit, start } from './restarts.ts';
 
 const IN_FLIGHT = [0, 1, 2, 3, 4];
 const OUT_OF_ORDER = { error: 'OUT_OF_ORDER_SEQUENCE_NUMBER' };
@@ -131,3 +133,31 @@ describe('a restarted log', () => {
     expect(await append(log, produced(7, 1, ['a']))).toMatchObject({ baseOffset: 1, isDuplicate: true });
   });
 });
+
+describe.each(['a clean shutdown', 'a crash'])(
+  'a log whose records were deleted recognizes a retry after %s',
+  (end) => {
+    it.each([
+      ['DeleteRecords has emptied it', {}, 4, false],
+      ['its segments have been removed', {}, 4, true],
+      ['it starts in the middle of a later segment', { segmentBytes: 2 * batch(['a']).length }, 3, true],
+    ])('if %s', async (_, config, logStartOffset, removesSegments) => {
+      const fs = new MemoryFileSystem();
+      const before = await start(fs, config);
+      await append(before.log, produced(7, 0, ['a']));
+      await commit(before.log, ['b', 'c', 'd']);
+      before.log.incrementLogStartOffset(logStartOffset);
+      await before.log.saveManifest();
+      if (removesSegments) await before.log.deleteOldSegments();
+      await before.log.flush();
+      if (end === 'a crash') fs.crash();
+      else await before.logs.close();
+
+      const { logs, log } = await start(fs, config);
+
+      expect(log.logStartOffset).toBe(logStartOffset);
+      expect(await append(log, produced(7, 0, ['a']))).toMatchObject({ baseOffset: 0, isDuplicate: true });
+      await logs.close();
+    });
+  },
+);

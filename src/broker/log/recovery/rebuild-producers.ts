@@ -33,9 +33,9 @@ export interface RebuildOptions {
 export async function rebuildProducers(options: RebuildOptions): Promise<void> {
   const { producers, storage, segments, snapshots, logStartOffset, offset, localStart, logger } = options;
   const [first] = segments.first()!;
-  // The batches between an earlier snapshot and the first local segment cannot be replayed.
+  // Batches below the log start offset or the first local segment are not replayed, because they may be incomplete.
   const usable = [...snapshots]
-    .filter((at) => at <= offset && at > logStartOffset && at >= first)
+    .filter((at) => at <= offset && at >= Math.min(logStartOffset, offset) && at >= first)
     .sort((a, b) => b - a);
 
   let from: number | undefined;
