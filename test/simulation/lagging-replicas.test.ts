@@ -2,10 +2,12 @@
 import { expect, it } from 'vitest';
 import { writeGroupOffsets } from '../../src/admin/copy/group-offsets.ts';
 import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
 import { createTopic } from '../../src/client/resources/topics.ts';
 import { TransactionalProducer } from '../../src/client/transactions/transactional-producer.ts';
 import { dump } from '../broker/log/compaction/fixture.ts';
 import * as api from '../support/apis.ts';
+import { reassign } from '../support/reassign.ts';
 import { imageOf } from './broker-cluster.ts';
 import { ObservedCluster } from './observed-cluster.ts';
 
@@ -48,6 +50,41 @@ it('tombstones and transaction markers outlast delete.retention.ms until every r
   expect(await stored(1)).toMatch(/deleted=null.*\[5:marker/);
   await overwriteOften();
   for (const id of [1, 2]) expect(await stored(id)).not.toMatch(/deleted|\[5:marker/);
+});
+
+it('a key stays deleted if its partition is reassigned away from a broker that is down, and back', async () => {
+  const world = await ObservedCluster.start([1, 2], {
+    'log.cleaner.enable': 'true',
+    'log.cleaner.backoff.ms': '100',
+    'log.cleanup.policy': 'compact',
+    'log.cleaner.delete.retention.ms': '1000',
+    'log.cleaner.min.cleanable.ratio': '0',
+    'log.roll.ms': '100',
+    'min.insync.replicas': '1',
+  });
+  const write = async (key: string, value: string | null) => {
+    await world.finish(new Producer(world.client).send('orders', [{ key, value }]));
+    await world.run(500);
+  };
+  const overwriteOften = async () => {
+    for (let round = 0; round < 8; round++) await write('other', String(round));
+  };
+  const assign = (replicas: number[]) =>
+    world.finish(reassign(world.client, 'orders', [{ partitionIndex: 0, replicas }]));
+  await write('deleted', 'old');
+  const machine = world.machines[1]!;
+  machine.kill();
+  await world.untilIsr(1);
+
+  await assign([1]);
+  await write('deleted', null);
+  await overwriteOften();
+  await assign([1, 2]);
+  world.start(machine);
+  await world.untilIsr(2);
+  await overwriteOften();
+
+  for (const id of [1, 2]) expect((await world.finish(dump(world.log(id)))).join()).not.toContain('deleted');
 });
 
 it("copied offsets are not lost at a coordinator that has yet to see their topic's re-creation", async () => {

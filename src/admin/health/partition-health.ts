@@ -199,7 +199,10 @@ function downBrokers(
   const isOne = down.length === 1;
   const subject = isOne ? `broker ${down[0]} is down` : `brokers ${list(down)} are down`;
   const hosted = `, and ${isOne ? 'has' : 'have'} ${count(replicas.length, 'replica')}: ${names([...new Set(replicas)])}`;
-  const advice = isOne ? 'Start it.' : 'Start them.';
+  const start = isOne ? 'Start it.' : 'Start them.';
+  // A broker without replicas looks harmless.
+  const advice =
+    replicas.length > 0 ? start : `${start} While any broker is down, Samsa's compaction keeps all tombstones.`;
   const commands: SuggestedCommand[] = [];
   if (controllers?.isActive === true) {
     // Apply the same preconditions as `planReplacement` and `planNodeRemoval`, so that the advice suggests only

@@ -122,8 +122,11 @@ function openLogs(
     isCordoned: (logDir) => view.isCordoned(logDir) || diskSpaces.get(logDir)?.isFull === true,
     cleaner: config.logCleanerEnable ? () => view.cleanerConfig() : null,
     isUnderReplicated: ({ topic, partition }) => {
-      const registration = metadata.image().topicsByName.get(topic)?.partitions.get(partition);
-      return registration === undefined || registration.isr.length < registration.replicas.length;
+      const { topicsByName, brokers } = metadata.image();
+      const registration = topicsByName.get(topic)?.partitions.get(partition);
+      if (registration === undefined || registration.isr.length < registration.replicas.length) return true;
+      // Any broker that is down may still have the log of a former replica, which a reassignment would use again.
+      return [...brokers.values()].some(({ fenced }) => fenced);
     },
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
     maxOpenFiles: config.samsaLogMaxOpenFiles,

@@ -161,7 +161,7 @@ export class LogCleaner {
     return filthiest;
   }
 
-  /** Whether a replica is out of sync, or was so recently that a power failure could undo its catching up. */
+  /** Whether a copy may be out of sync, or was so recently that a power failure could undo its catching up. */
   #isUnderReplicated(log: Log): boolean {
     const nowMs = this.#options.clock.monotonic();
     return nowMs < this.#trackRecovery(log, nowMs) + Math.min(log.config.deleteRetentionMs, WRITEBACK_MS);

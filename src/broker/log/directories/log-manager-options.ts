@@ -65,7 +65,7 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly maxOpenFiles?: number;
   /** Returns the `log.cleaner.*` settings, which default to Kafka's values. Pass `null` to disable compaction. */
   readonly cleaner?: (() => CleanerConfig) | null;
-  /** Whether a replica of the partition is out of sync, so that compaction must keep tombstones for it (ADR 0004). */
+  /** Whether a copy of the partition may be out of sync, so that compaction must keep tombstones for it (ADR 0004). */
   readonly isUnderReplicated?: (tp: TopicPartition) => boolean;
   /** Called when the oldest segments of an open log turn out to have been deleted by hand. */
   readonly onMissingHead?: (topicPartition: TopicPartition) => void;
