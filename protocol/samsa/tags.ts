@@ -9,6 +9,7 @@ export const TAGS = {
   // BrokerHeartbeat
   unreachableBrokers: 10_000,
   logEnds: 10_001,
+  missingHeads: 10_002,
   // ShareFetch
   prefetchRecords: 10_000,
   // ShareAcknowledge

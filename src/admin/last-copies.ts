@@ -1,6 +1,6 @@
 /**
- * Finds reassignments that would delete the last copy of a partition's oldest records. The controller would run them,
- * because a replica can be in sync without its oldest segments (ADR 0161).
+ * Finds reassignments that would delete the last copy of a partition's oldest records. Samsa's controller would keep
+ * them waiting, and Apache Kafka's would complete them (ADR 0161).
  */
 import type { Cluster } from '../client/cluster.ts';
 import { fromBrokers, readReport } from '../client/samsa/reports.ts';

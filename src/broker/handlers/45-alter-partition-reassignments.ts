@@ -12,8 +12,8 @@ export const alterPartitionReassignments = handler({
   pieces: [{ entries: ['topics', 'partitions'], responses: ['responses', 'partitions'] }],
 
   async handle({ topics, allowReplicationFactorChange }, _context, broker) {
-    const altered = await broker.controller.write((state, { config }) =>
-      decide(state, config, { topics, allowReplicationFactorChange }),
+    const altered = await broker.controller.write((state, { config, mayRemove }) =>
+      decide(state, config, { topics, allowReplicationFactorChange }, mayRemove),
     );
     return {
       allowReplicationFactorChange,

@@ -26,7 +26,9 @@ export const alterPartition = handler({
       })),
     };
 
-    const altered = await broker.controller.write((state, { config }) => decide(state, config, alterations));
+    const altered = await broker.controller.write((state, { config, mayRemove }) =>
+      decide(state, config, alterations, mayRemove),
+    );
     return {
       errorCode: ErrorCode.NONE,
       topics: altered.map(({ topicId, partitions }) => ({

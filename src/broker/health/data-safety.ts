@@ -87,7 +87,7 @@ export function missingHeadFindings(nodeId: number, logs: readonly Log[], nowMs:
       logs.filter(({ missingHead }) => missingHead !== undefined),
       'lacks the oldest segments, which other replicas may still have',
       'It copies them back once twice their size is free, all replicas are in sync, and there are more replicas than min.insync.replicas. ' +
-        'Until then, do not remove the other replicas. To drop the records instead, delete them.',
+        'Until then, a reassignment that would remove their last copy waits. To drop the records instead, delete them.',
     ),
     ...warning(
       logs.filter(({ deletedHead }) => deletedHead !== undefined && nowMs - deletedHead.sinceMs < DELETION_REPORTED_MS),

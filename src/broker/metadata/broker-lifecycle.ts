@@ -47,6 +47,8 @@ export interface BrokerIdentity {
   readonly logDirs: readonly string[];
   /** Returns the log end positions of the partitions that have no leader. They are sent with each heartbeat. */
   readonly logEnds?: () => readonly LogEnd[];
+  /** Returns the replicas that lack their oldest segments, which are also sent with each heartbeat. */
+  readonly missingHeads?: () => BrokerHeartbeatRequest['missingHeads'];
 }
 
 /** The timeout for a controlled shutdown, which matches the one in Kafka's `BrokerServer.shutdown`. */
@@ -72,6 +74,7 @@ export class BrokerLifecycle {
   #previousEpoch: number;
   #registration: BrokerRegistrationRequest | undefined;
   #logEnds: BrokerIdentity['logEnds'];
+  #missingHeads: BrokerIdentity['missingHeads'];
   #wantFence = (): boolean => true;
   #wantShutDown = false;
   #offlineDirectories: readonly string[] = [];
@@ -118,7 +121,7 @@ export class BrokerLifecycle {
    * Registers the broker as fenced, and resolves when the local metadata contains the registration. By then, the
    * partitions it used to lead either have new leaders or remain leaderless until `unfence`.
    */
-  async register({ endpoints, rack, logDirs, logEnds }: BrokerIdentity): Promise<void> {
+  async register({ endpoints, rack, logDirs, logEnds, missingHeads }: BrokerIdentity): Promise<void> {
     const { metadata, random } = this.#options;
     const { nodeId, clusterId, directoryIds } = metadata;
     const registration: BrokerRegistrationRequest = {
@@ -134,6 +137,7 @@ export class BrokerLifecycle {
     this.#epoch = await this.#register(registration);
     this.#registration = registration;
     this.#logEnds = logEnds;
+    this.#missingHeads = missingHeads;
     this.#beatLater();
     // Send a heartbeat immediately, because a new controller does not know which brokers are alive.
     metadata.onControllerChange(() => this.#beatLater(0));
@@ -325,6 +329,7 @@ export class BrokerLifecycle {
       cordonedDirectories: knowsCordons ? this.#cordonedDirectories() : null,
       unreachableBrokers: this.unreachableBrokers(),
       logEnds: this.#logEnds?.(),
+      missingHeads: this.#missingHeads?.(),
     };
   }
 

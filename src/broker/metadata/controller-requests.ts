@@ -1,5 +1,6 @@
 /** Request and response types for the methods in `controller.ts`. */
 import type { KafkaError } from '../../../protocol/errors.ts';
+import type { MissingHeadReport } from '../../../protocol/samsa/missing-heads.ts';
 import type { QuotaEntity } from './image/client-quotas.ts';
 import type { Endpoint, SupportedFeature } from './image/image.ts';
 import type { LogEnd } from './log-ends.ts';
@@ -141,6 +142,7 @@ export interface BrokerHeartbeatRequest {
    * such as an Apache Kafka broker.
    */
   readonly logEnds?: readonly LogEnd[] | undefined;
+  readonly missingHeads?: readonly MissingHeadReport[] | undefined;
 }
 
 export interface BrokerHeartbeatReply {

@@ -22,6 +22,7 @@ import {
 } from './control/decision.ts';
 import { type FeatureUpdates, updateFeatures } from './control/feature-control.ts';
 import { followingChanges } from './control/growing-topics.ts';
+import { LastCopies } from './control/last-copies.ts';
 import { electPreferredLeaders, electUncleanLeaders } from './control/leader-election.ts';
 import { fenceMirrorCoordinator } from './control/mirror-control.ts';
 import { expiredTokens } from './control/token-control.ts';
@@ -77,6 +78,7 @@ export class QuorumController implements Controller {
   #state: MetadataImage;
   readonly #sessions: BrokerSessions;
   readonly #recovery: UncleanRecovery;
+  readonly #lastCopies = new LastCopies();
   readonly #ports: DecisionPorts;
   readonly #tasks: BackgroundTasks;
   readonly #incarnationId: string;
@@ -100,7 +102,11 @@ export class QuorumController implements Controller {
       onDisconnect: (brokerId) => this.#checkProcess(brokerId),
     });
     this.#recovery = new UncleanRecovery(logger);
-    this.#ports = { ...options, chooseUncleanLeader: (...args) => this.#recovery.bestAvailable(...args) };
+    this.#ports = {
+      ...options,
+      chooseUncleanLeader: (...args) => this.#recovery.bestAvailable(...args),
+      mayRemove: this.#lastCopies.mayRemove,
+    };
     this.#tasks = new BackgroundTasks(clock, logger);
     this.#incarnationId = randomUuid(options.random);
   }
@@ -115,6 +121,7 @@ export class QuorumController implements Controller {
    */
   async activate(bootstrap: readonly Buffer[]): Promise<void> {
     this.#isActive = true;
+    this.#lastCopies.clear();
     this.#electionLog = new ElectionLog(this.#options.clock, this.#options.logger);
     this.#state = this.#loader.committedImage();
     if (this.#loader.isInTransaction) {
@@ -319,6 +326,7 @@ export class QuorumController implements Controller {
       // Append the heartbeat's records first. They may unfence the broker, which unclean recovery can then elect as a
       // leader.
       this.#append(records, NON_ATOMIC);
+      this.#append(this.#lastCopies.heartbeat(this.#state, this.#options.config, request), NON_ATOMIC);
       return { ...decision, records: this.#recovery.heartbeat(this.#state, this.#options.config, request) };
     });
     if (reported.length > 0 && this.#isActive) {

@@ -227,7 +227,11 @@ async function register({ unlessAborted }: OpenNode, parts: Parts, running: Runn
   const { config, life, logs, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
   running.add('registration', () => life.shutDown());
   const logEnds = () => leaderlessLogEnds(parts.metadata.appliedImage(), logs.all());
-  const identity = { endpoints, rack: config.brokerRack, logDirs, logEnds };
+  const missingHeads = () =>
+    [...logs.all()].flatMap(({ topicId, topicPartition: { partition }, missingHead }) =>
+      missingHead === undefined ? [] : { topicId, partition, firstOffset: missingHead.to },
+    );
+  const identity = { endpoints, rack: config.brokerRack, logDirs, logEnds, missingHeads };
   await unlessAborted(life.register(identity));
   await logs.recordBrokerEpoch(life.epoch);
 }

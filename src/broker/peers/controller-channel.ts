@@ -1,5 +1,6 @@
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { decodeResponse } from '../../../protocol/frames.ts';
+import { encodeMissingHeads } from '../../../protocol/samsa/missing-heads.ts';
 import { CREATE_TOPICS, type createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
 import { DESCRIBE_QUORUM } from '../../../protocol/schema/55-describe-quorum.ts';
 import { ALTER_PARTITION } from '../../../protocol/schema/56-alter-partition.ts';
@@ -244,8 +245,8 @@ export class ControllerChannel {
   }
 }
 
-function heartbeatBody({ cordonedDirectories, logEnds, ...heartbeat }: BrokerHeartbeatRequest) {
-  const unknownTaggedFields = logEnds && encodeLogEnds(logEnds);
+function heartbeatBody({ cordonedDirectories, logEnds, missingHeads = [], ...heartbeat }: BrokerHeartbeatRequest) {
+  const unknownTaggedFields = logEnds && [...encodeLogEnds(logEnds), ...encodeMissingHeads(missingHeads)];
   return { ...heartbeat, cordonedLogDirs: cordonedDirectories, unknownTaggedFields };
 }
 

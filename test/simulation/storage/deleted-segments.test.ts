@@ -251,6 +251,48 @@ describe('a reassignment of two replicas', () => {
     expect([world.replicas, await world.readable()]).toEqual([[leader, follower], from(0)]);
   });
 
+  it("waits if Kafka's API asks for that, until the other one has refetched them", async () => {
+    const { world, leader, follower, spare } = await twoReplicas();
+    const request = async (replicas: number[]) => {
+      await world.finish(reassign(world.newClient(), PLACE.topic, [{ partitionIndex: 0, replicas }]));
+      await world.run(SETTLE_MS);
+    };
+    await world.deleteWhileRunning(follower, 1);
+    await world.run(SETTLE_MS);
+
+    await request([follower]);
+    expect([world.replicas, await world.readable()]).toEqual([[follower, leader], from(0)]);
+
+    // One of these restarts replaces the controller, and each changes the ISR.
+    for (const id of world.ids) {
+      await world.finish(world.node(id).broker.stop());
+      world.machines[id - 1]!.kill();
+      world.calm();
+      await world.run(SETTLE_MS);
+    }
+    expect([world.replicas, await world.readable()]).toEqual([[follower, leader], from(0)]);
+
+    await request([follower, leader, spare]);
+    await world.run(SETTLE_MS);
+    await request([follower]);
+    expect([world.replicas, await world.readable()]).toEqual([[follower], from(0)]);
+  });
+
+  it('stops waiting once the oldest records are deleted', async () => {
+    const { world, follower } = await twoReplicas();
+    await world.deleteWhileRunning(follower, 1);
+    await world.run(SETTLE_MS);
+    await world.finish(reassign(world.newClient(), PLACE.topic, [{ partitionIndex: 0, replicas: [follower] }]));
+
+    for (const { broker } of world.nodes) {
+      const partition = broker.replicas.find(PLACE.topic, 0);
+      if (partition?.isLeader) partition.deleteRecordsBefore(1);
+    }
+    await world.run(SETTLE_MS);
+
+    expect([world.replicas, await world.readable()]).toEqual([[follower], from(1)]);
+  });
+
   it('does not replace that one while it is down', async () => {
     const { world, leader, follower, spare } = await twoReplicas();
     await world.deleteWhileRunning(follower, 1);

@@ -10,7 +10,7 @@ import type { MetadataRecord } from '../image/records.ts';
 import { mergeChange } from '../image/topics-builder.ts';
 import { checkBrokerEpoch } from './broker-control.ts';
 import { type Decision, NON_ATOMIC, RecordWriter } from './decision.ts';
-import { partitionChange } from './partition-change.ts';
+import { partitionChange, type RemovalCheck } from './partition-change.ts';
 import { hasDirectory, partitionSituation } from './partition-situation.ts';
 
 const ANY_EPOCH = -1;
@@ -53,6 +53,7 @@ export function alterPartitions(
   state: MetadataImage,
   config: ControllerConfig,
   { brokerId, brokerEpoch, topics }: PartitionAlterations,
+  mayRemove: RemovalCheck = () => true,
 ): Decision<AlteredTopic[]> {
   if (topics.length > 0) checkBrokerEpoch(state, brokerId, brokerEpoch);
 
@@ -71,6 +72,7 @@ export function alterPartitions(
 
       const change = partitionChange({
         ...partitionSituation(state, config, topic, partition),
+        mayRemove,
         targetIsr: alteration.newIsr.map((replica) => replica.brokerId),
         leaderRecoveryState: alteration.leaderRecoveryState,
       });

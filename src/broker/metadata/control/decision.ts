@@ -10,6 +10,7 @@ import type { ControllerConfig } from '../controller-config.ts';
 import { METADATA_VERSION, recordVersion } from '../features.ts';
 import type { MetadataImage, PartitionRegistration } from '../image/image.ts';
 import { type MetadataRecord, metadataRecord, type metadataRecords, type RecordType } from '../image/records.ts';
+import type { RemovalCheck } from './partition-change.ts';
 
 export interface Decision<T> {
   readonly records: readonly MetadataRecord[];
@@ -24,6 +25,7 @@ export interface DecisionPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly chooseUncleanLeader?: UncleanLeaderChoice;
+  readonly mayRemove?: RemovalCheck;
 }
 
 /** Returns the live replica with the most complete log, or undefined if the logs cannot be compared. */

@@ -17,6 +17,13 @@ type PartitionChange = Encodable<(typeof metadataRecords)['PartitionChangeRecord
  */
 export type Election = 'preferred' | 'online' | 'unclean';
 
+/** Whether the replicas that stay in sync have all the records of those that a reassignment removes. */
+export type RemovalCheck = (
+  place: { readonly topicId: string; readonly partition: number },
+  removed: readonly number[],
+  inSync: readonly number[],
+) => boolean;
+
 export interface PartitionSituation {
   readonly topicId: string;
   readonly partition: PartitionRegistration;
@@ -39,6 +46,8 @@ export interface PartitionSituation {
   readonly metadataVersion: number;
   /** The target assignment. Defaults to the current replicas. */
   readonly assignment?: Assignment;
+  /** If omitted, a reassignment that removes replicas does not complete with this change. */
+  readonly mayRemove?: RemovalCheck;
   /** Returns the log directory in which to place a new replica of the partition. */
   readonly defaultDirectory?: (replica: number) => string;
   /** The leader recovery state that the leader reports. If omitted, the state is left unchanged. */
@@ -57,7 +66,7 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
   const { partition, elrEnabled, metadataVersion } = situation;
 
   const wanted = situation.assignment ?? partition;
-  const completed = completedReassignment(wanted, situation.targetIsr);
+  const completed = completion(situation, wanted);
   const assignment = completed ?? wanted;
   const targetIsr = completed?.isr ?? situation.targetIsr;
 
@@ -101,6 +110,14 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
   };
   if (Object.keys(changes).length === 0) return undefined;
   return { partitionId: partition.partition, topicId: situation.topicId, ...changes };
+}
+
+function completion(situation: PartitionSituation, wanted: Assignment): ReturnType<typeof completedReassignment> {
+  const { topicId, partition, targetIsr, mayRemove } = situation;
+  const completed = completedReassignment(wanted, targetIsr);
+  if (completed === undefined || wanted.removingReplicas.length === 0) return completed;
+  const place = { topicId, partition: partition.partition };
+  return mayRemove?.(place, wanted.removingReplicas, completed.isr) === true ? completed : undefined;
 }
 
 function isLost({ replicas, directories }: PartitionRegistration, replica: number): boolean {

@@ -8,7 +8,7 @@ import type { MetadataRecord } from '../image/records.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 import { DirectoryPlacement } from './directory-placement.ts';
 import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
-import { type PartitionSituation, partitionChange } from './partition-change.ts';
+import { type PartitionSituation, partitionChange, type RemovalCheck } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
 import { isReassigning, reassignment, revertedReassignment } from './reassignment.ts';
 import { uncleanElectionEnabled } from './topic-configs.ts';
@@ -31,6 +31,7 @@ export function alterReassignments(
   state: MetadataImage,
   config: ControllerConfig,
   { topics, allowReplicationFactorChange }: Reassignments,
+  mayRemove: RemovalCheck = () => true,
 ): Decision<ReassignedTopic[]> {
   const records: MetadataRecord[] = [];
   const placement = new DirectoryPlacement(state);
@@ -47,7 +48,7 @@ export function alterReassignments(
             ? cancelled(state, config, topic, partition)
             : moved(
                 state,
-                partitionSituation(state, config, topic, partition, placement),
+                { ...partitionSituation(state, config, topic, partition, placement), mayRemove },
                 replicas,
                 allowReplicationFactorChange,
               ),

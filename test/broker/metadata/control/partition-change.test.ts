@@ -35,6 +35,7 @@ const four = registration({ replicas: [1, 2, 3, 4] });
 /** Returns the partition fields that change, or undefined if none do. */
 function change(partition: PartitionRegistration, more: Partial<PartitionSituation> = {}) {
   const made = partitionChange({
+    mayRemove: () => true,
     topicId: 'topic',
     partition,
     targetIsr: partition.isr,
