@@ -23,6 +23,11 @@ export function isMirroredProducerId(producerId: number): boolean {
   return producerId >= FIRST_MIRRORED_PRODUCER_ID;
 }
 
+/** Whether a controller may have allocated the ID to a producer. */
+export function isAllocatedProducerId(producerId: number): boolean {
+  return producerId >= 0 && producerId < FIRST_CONDITIONAL_PRODUCER_ID;
+}
+
 /** The producer ID that all writers use who saw a log end at `offset`. */
 export function conditionalProducerId(offset: number): number {
   return FIRST_CONDITIONAL_PRODUCER_ID + offset;

@@ -1,5 +1,5 @@
 /**
- * Backs the rules for kafkajs in docs/concepts/guarantees.md. Each way to lose an acknowledged record is a bug in
+ * Backs the rules for kafkajs in docs/concepts/guarantees.md. Each failure, duplicate and loss comes from a bug in
  * kafkajs 2.2.4: if a later version fails such a test, drop the rule.
  */
 import { Kafka, logLevel, type Message, Partitioners, type ProducerConfig, type Sender } from 'kafkajs';
@@ -54,14 +54,24 @@ async function failedProducer() {
   return producer;
 }
 
-describe('an idempotent kafkajs producer loses an acknowledged record', () => {
-  test('if sends overlap, even with maxInFlightRequests: 1', async () => {
+const OUT_OF_ORDER = 'out of order sequence number';
+
+/** Returns the values whose sends have succeeded. */
+async function sendAtOnce(sender: Sender, ...values: string[]): Promise<string[]> {
+  const results = await Promise.allSettled(values.map((value) => send(sender, keyed(value))));
+  return values.filter((_, at) => results[at]!.status === 'fulfilled');
+}
+
+describe('a kafkajs send that reuses the sequence numbers of other records fails', () => {
+  test('if sends overlap, and the producer can continue', async () => {
     const producer = await connect({ maxInFlightRequests: 1 });
     cluster.faults.inject({ ...STORED_BUT_FAILED, count: 1 });
 
-    await Promise.all([send(producer, keyed('tea')), send(producer, keyed('milk'))]);
+    const sent = await sendAtOnce(producer, 'tea', 'jam');
+    await send(producer, keyed('milk'));
 
-    expect(new Set(await stored()).size).toBe(1);
+    expect(sent).toHaveLength(1);
+    expect(await stored()).toEqual([...sent, 'milk']);
   });
 
   test('if sends overlap in a transaction', async () => {
@@ -69,22 +79,48 @@ describe('an idempotent kafkajs producer loses an acknowledged record', () => {
     const transaction = await producer.transaction();
     cluster.faults.inject({ ...STORED_BUT_FAILED, count: 1 });
 
-    await Promise.all([send(transaction, keyed('tea')), send(transaction, keyed('milk'))]);
-    await transaction.commit();
-
-    await eventually(async () => expect(await stored()).toHaveLength(2));
-    expect(new Set(await stored()).size).toBe(1);
+    expect(await sendAtOnce(transaction, 'tea', 'jam')).toHaveLength(1);
+    await transaction.abort();
   });
 
-  test('if records have neither a key nor a partition', async () => {
+  test('if a retry has moved a record without a key to another partition, and so duplicated it', async () => {
     const producer = await connect();
     cluster.faults.inject({ ...STORED_BUT_FAILED, count: 1 });
 
-    for (const value of ['tea', 'milk', 'sugar']) await send(producer, { value });
+    for (const value of ['tea', 'milk']) await send(producer, { value });
+    await expect(send(producer, { value: 'sugar' })).rejects.toThrow(OUT_OF_ORDER);
 
     expect((await stored()).sort()).toEqual(['milk', 'tea', 'tea']);
   });
 
+  test('after a failed send, until that one is repeated', async () => {
+    const producer = await failedProducer();
+    await producer.disconnect();
+    await producer.connect();
+
+    await expect(send(producer, keyed('jam'))).rejects.toThrow(OUT_OF_ORDER);
+    await send(producer, keyed('tea'));
+    await send(producer, keyed('jam'));
+
+    expect(await stored()).toEqual(['tea', 'jam']);
+  });
+
+  test('if it repeats a failed send of an aborted transaction', async () => {
+    const producer = await connect({ transactionalId: 'shop', retry: { retries: 1 } });
+    const aborted = await producer.transaction();
+    const fault = cluster.faults.inject(STORED_BUT_FAILED);
+    await expect(send(aborted, keyed('tea'))).rejects.toThrow('not the leader');
+    fault.remove();
+    await aborted.abort();
+
+    const next = await producer.transaction();
+
+    await expect(send(next, keyed('tea'))).rejects.toThrow(OUT_OF_ORDER);
+    await next.abort();
+  });
+});
+
+describe('a kafkajs producer loses an acknowledged record', () => {
   test.each([true, false])('if one send has several partitions (idempotent: %s)', async (idempotent) => {
     const leaders = await Promise.all(PARTITIONS.map((partition) => cluster.leaderOf(topic, partition)));
     expect(new Set(leaders).size).toBe(3);
@@ -103,24 +139,14 @@ describe('an idempotent kafkajs producer loses an acknowledged record', () => {
 
     expect((await stored()).sort()).toEqual(['to 1', 'to 2']);
   });
-
-  test('if it is used after a failed send', async () => {
-    const producer = await failedProducer();
-    await producer.disconnect();
-    await producer.connect();
-
-    await send(producer, keyed('milk'));
-
-    expect(await stored()).toEqual(['tea']);
-  });
 });
 
 test('after a failed send, a kafkajs producer is stuck on batches of another size', async () => {
   const producer = await failedProducer();
   const sendTwo = () => send(producer, keyed('milk'), keyed('sugar'));
 
-  await expect(sendTwo()).rejects.toThrow('out of order sequence number');
-  await expect(sendTwo()).rejects.toThrow('out of order sequence number');
+  await expect(sendTwo()).rejects.toThrow(OUT_OF_ORDER);
+  await expect(sendTwo()).rejects.toThrow(OUT_OF_ORDER);
 });
 
 describe('a kafkajs producer that awaits each send to one partition stores each record once', () => {

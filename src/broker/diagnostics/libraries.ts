@@ -137,7 +137,7 @@ const TERMS: Readonly<Record<Family, Terms>> = {
     withoutSasl: 'no sasl option',
     compression: 'compression',
     outOfSequence:
-      'Create a new producer whenever a send fails. Await each send() before the next, and give all its messages the same key or partition, or retries can lose records',
+      'Create a new producer whenever a send fails. To fail less often, await each send() before the next, and give all its messages the same key or partition',
   },
   python: {
     ...NEUTRAL,

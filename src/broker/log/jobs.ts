@@ -5,10 +5,18 @@ import { compressionJob } from '../../common/records/compression.ts';
 import { excerpt } from '../../common/records/excerpt.ts';
 import { InvalidRecordError, type RecordError } from './appends/invalid-record-error.ts';
 import { preparation } from './appends/preparation.ts';
+import { sameRecords } from './appends/same-records.ts';
 import { compactionJob } from './compaction/compaction-job.ts';
 import { timeLookup } from './time-lookup.ts';
 
-export const jobs = [compactionJob, preparation.job, timeLookup.job, excerpt.job, compressionJob] as const;
+export const jobs = [
+  compactionJob,
+  preparation.job,
+  timeLookup.job,
+  sameRecords.job,
+  excerpt.job,
+  compressionJob,
+] as const;
 
 interface ErrorMessage {
   readonly message: string;

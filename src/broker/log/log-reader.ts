@@ -1,13 +1,14 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { BatchView } from '../../../protocol/records/batch.ts';
+import { BatchView } from '../../../protocol/records/batch.ts';
 import { CorruptBatchError, isCorruption } from '../../../protocol/records/verified-batches.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
-import { isCheapToWalk, runInWorker, tryOnEventLoop } from '../../common/records/decompression.ts';
+import { type Decompression, isCheapToWalk, runInWorker, tryOnEventLoop } from '../../common/records/decompression.ts';
 import { AbortedSearch, LONG_READ_BYTES } from './aborted-list.ts';
+import { type Comparison, hasSameBytes, sameRecords } from './appends/same-records.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';
@@ -238,6 +239,26 @@ export class LogReader {
     });
   }
 
+  /** See `Log.compareWithStored`. */
+  async compareWithStored(sent: BatchView, baseOffset: number, requester: Requester): Promise<Comparison> {
+    const { logStartOffset, localStartOffset, tail } = this.#log;
+    const from = Math.max(baseOffset, logStartOffset, localStartOffset);
+    if (from > baseOffset + sent.lastOffsetDelta) return 'unknown';
+
+    const { records } = await this.read(from, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
+    try {
+      const stored = records[0] && new BatchView(records[0]);
+      if (stored?.baseOffset !== baseOffset || stored.producerId !== sent.producerId || !stored.isValid()) {
+        return 'unknown';
+      }
+      if (hasSameBytes(stored, sent)) return 'same';
+      const input = { records: Buffer.concat([stored.bytes(), sent.bytes()]) };
+      return await this.#decompressing(sameRecords, input, [stored, sent], requester);
+    } finally {
+      for (const buffer of records) tail.buffers.release(buffer);
+    }
+  }
+
   offsetForTimestamp(timestamp: number | bigint, requester: Requester): Promise<OffsetAtTimestamp | null> {
     return this.#orFail(this.#searchTimestamp(timestamp, requester));
   }
@@ -310,16 +331,26 @@ export class LogReader {
     minOffset: number,
     requester: Requester,
   ): Promise<FoundRecord | undefined> {
-    const { maxDecompressedMessageBytes: maxRecordBytes, maxDecompressedBatchBytes } = this.#log.config;
+    const { maxDecompressedMessageBytes: maxRecordBytes } = this.#log.config;
     const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
-    if (this.#executor === undefined || isCheapToWalk(batch)) {
-      return timeLookup.run(input, maxDecompressedBatchBytes).found;
-    }
+    const { found } = await this.#decompressing(timeLookup, input, [batch], requester);
+    return found;
+  }
+
+  /** Runs work on the records of `batches`, in a worker thread if they are large. */
+  async #decompressing<Input extends { readonly records: Uint8Array }, Output>(
+    work: Decompression<Input, Output>,
+    input: Input,
+    batches: readonly BatchView[],
+    requester: Requester,
+  ): Promise<Output> {
+    const { maxDecompressedBatchBytes } = this.#log.config;
+    if (this.#executor === undefined || batches.every(isCheapToWalk)) return work.run(input, maxDecompressedBatchBytes);
     try {
-      const result =
-        (await this.#timeBudget.call(requester.client, () => tryOnEventLoop(timeLookup, input))) ??
-        (await runInWorker(timeLookup, input, this.#executor, maxDecompressedBatchBytes, requester));
-      return result.found;
+      return (
+        (await this.#timeBudget.call(requester.client, () => tryOnEventLoop(work, input))) ??
+        (await runInWorker(work, input, this.#executor, maxDecompressedBatchBytes, requester))
+      );
     } finally {
       this.#checkReadable();
     }

@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { BatchView } from '../../../protocol/records/batch.ts';
 import type { MirrorOperation } from '../../../protocol/samsa/mirror.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
@@ -15,6 +16,7 @@ import {
 import { DiskWrites } from './appends/disk-writes.ts';
 import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
 import type { ProducerState } from './appends/producer-state.ts';
+import type { Comparison } from './appends/same-records.ts';
 import { BackgroundFlush } from './background-flush.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
 import type { EpochEntry } from './directories/checkpoint-file.ts';
@@ -371,6 +373,11 @@ export class Log {
   /** A synchronous version of `read`. Returns `undefined` if the read would need file I/O or would be rejected. */
   readNow(startOffset: number, options: ReadLimits): FetchData | undefined {
     return this.#reader.readNow(startOffset, options);
+  }
+
+  /** Compares the records of `sent` with those of the local batch whose sequence numbers it repeats. */
+  compareWithStored(sent: BatchView, baseOffset: number, requester: Requester): Promise<Comparison> {
+    return this.#reader.compareWithStored(sent, baseOffset, requester);
   }
 
   /** Finds the first record whose timestamp is at or after `timestamp`. Returns `null` if there is none. */

@@ -92,7 +92,7 @@ const CAUSES = {
   noGeneration:
     "A transaction is committed although its partition has gone to another member. Send the offsets with the consumer's group metadata, which lets the broker fence it. If the library cannot, use one transactional.id per input partition.",
   resend:
-    'The producer resends records without idempotence. Set enable.idempotence=true. In kafkajs, idempotent: true can lose records unless you also await each send() before the next, give all its messages the same key or partition, and replace the producer if a send fails.',
+    'The producer resends records without idempotence. Set enable.idempotence=true. In kafkajs, set idempotent: true, and give all messages of a send() the same key or partition.',
   commitOutside:
     'Offsets are committed outside the transaction. Add them to it with sendOffsetsToTransaction, and turn off auto-commit.',
   notFenced:

@@ -592,7 +592,7 @@ test.each<[Sender['family'], string]>([
 test('only a kafkajs producer that is out of sequence is told to await each send', () => {
   const adviceFor = (client: Sender) =>
     detected(failure('OUT_OF_ORDER_SEQUENCE_NUMBER', 40, 20, { client, api: 'Produce' }))[0]!.advice;
-  expect(adviceFor(kafkajs)).toContain('Await each send()');
+  expect(adviceFor(kafkajs)).toContain('await each send()');
   expect(adviceFor(shop)).not.toContain('send()');
 });
 

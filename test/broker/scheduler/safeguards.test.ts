@@ -198,6 +198,13 @@ test('a client cannot schedule an unlimited number of messages by sending batche
   };
   const later = { 'samsa-delay-ms': String(HOUR_MS) };
   expect([await send(0, {}), await send(30, {})]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
+  expect(await send(0, later)).toBe(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
+
+  // Without the stored records, the broker cannot tell these batches from retries.
+  const admin = await RawClient.connect(broker.port);
+  onTestFinished(() => admin.close());
+  const topics = [{ name: 'jobs', partitions: [{ partitionIndex: 0, offset: 60 }] }];
+  await admin.request(api.deleteRecords, 2, { topics, timeoutMs: NEVER_MS });
   expect([await send(0, later), await send(30, later)]).toEqual([ErrorCode.NONE, ErrorCode.POLICY_VIOLATION]);
   expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 30 });
 });

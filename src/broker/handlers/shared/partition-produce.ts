@@ -1,7 +1,8 @@
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../../protocol/records/layout.ts';
+import { isAllocatedProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { produceRequest, produceResponse } from '../../../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
 import {
@@ -17,6 +18,7 @@ import { checkTopicAccess, checkTopicAccessById } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { CloseConnection } from '../handler.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
+import { checkRetry } from './duplicate-batches.ts';
 import { leaderHint } from './leader-hint.ts';
 import {
   type Attempt,
@@ -91,6 +93,8 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
   readonly #topic: Topic;
   #partition: Partition | undefined;
   #reachedLog = false;
+  /** The batch that was passed to the log. Its memory belongs to the request. */
+  #records: Buffer | undefined;
   /** Set only for an idempotent producer's batches, unless they are urgent and thus have no order. */
   #attempt: Attempt | undefined;
   /** The partition leader, which notifies this object when the append is committed (acks=all). */
@@ -182,6 +186,7 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
   #append(partition: Partition, records: Buffer, rules?: TransactionRules): void {
     try {
       this.beginAppend(partition);
+      this.#records = records;
       partition.startAppend(records, 'client', this, rules);
     } catch (thrown) {
       this.refused(thrown);
@@ -205,6 +210,20 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
   }
 
   appended(info: AppendInfo): void {
+    const { context, sender } = this.produce;
+    // Brokers and conditional appends rely on the sequence numbers alone.
+    if (!info.isDuplicate || sender.isBroker || !isAllocatedProducerId(this.#attempt!.producerId)) {
+      this.#awaitCommit(info);
+      return;
+    }
+    const requester = { client: this.client, signal: context.discardSignal() };
+    checkRetry(this.#partition!, new BatchView(this.#records!), info, requester).then(
+      () => this.#awaitCommit(info),
+      (thrown) => this.refused(thrown),
+    );
+  }
+
+  #awaitCommit(info: AppendInfo): void {
     this.appendInfo = info;
     if (this.#leader === undefined) {
       this.committed();

@@ -100,7 +100,7 @@ export function checkFirstBatch(
 ): void {
   if (baseSequence === 0 || partition.leaderEpoch === 0) return;
   if (partition.log.producers.has(producerId)) return;
-  // Only librdkafka needs this, and a retry can make KafkaJS lose records.
+  // Only librdkafka needs this, and a retry can make KafkaJS duplicate records.
   if (!LIBRDKAFKA.test(session.softwareName)) return;
   const rejected: IntegerSet = unknownByLeader.get(partition.leader) ?? new IntegerSet();
   if (rejected.has(producerId) || rejected.size >= UNKNOWN_PRODUCERS_KEPT) return;

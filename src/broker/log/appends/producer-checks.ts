@@ -71,7 +71,10 @@ export class ProducerChecks {
     const isFromClient = source.origin === 'client';
     if (entry !== undefined) {
       const repeated = isFromClient ? findRepeated(entry, batch, offset) : undefined;
-      if (repeated !== undefined) return repeated;
+      if (repeated !== undefined) {
+        if (batch.isTransactional) this.#checkStillOpen(entry, repeated);
+        return repeated;
+      }
       if (batch.isControl) {
         this.#checkMarker(entry, batch, source.transactionVersion ?? 0, offset);
         return undefined;
@@ -94,6 +97,15 @@ export class ProducerChecks {
       );
     }
     return undefined;
+  }
+
+  /** A batch is no retry of one whose transaction has ended, and may have been aborted, even if their records are equal. */
+  #checkStillOpen({ producerId, currentTransactionFirstOffset }: ProducerEntry, original: ProducedBatch): void {
+    if (currentTransactionFirstOffset >= 0 && currentTransactionFirstOffset <= original.lastOffset) return;
+    throw new KafkaError(
+      'OUT_OF_ORDER_SEQUENCE_NUMBER',
+      `producer ${producerId} reused sequence ${original.lastSequence} of an earlier transaction in ${this.#name}; continue with a new producer`,
+    );
   }
 
   /**

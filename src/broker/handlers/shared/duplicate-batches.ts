@@ -1,0 +1,37 @@
+/**
+ * Checks that a batch which repeats the sequence numbers of a stored one is its retry. After a failure, kafkajs gives
+ * the same numbers to other records, which would be acknowledged without being stored (ADR 0112).
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { BatchView } from '../../../../protocol/records/batch.ts';
+import type { Requester } from '../../../common/platform/workers/executor.ts';
+import type { AppendInfo } from '../../log/log.ts';
+import type { Partition } from '../../replication/partition.ts';
+
+/**
+ * @param original the result of appending the stored batch
+ * @throws OUT_OF_ORDER_SEQUENCE_NUMBER, or a retriable error if the stored batch cannot be read
+ */
+export async function checkRetry(
+  partition: Partition,
+  batch: BatchView,
+  original: AppendInfo,
+  requester: Requester,
+): Promise<void> {
+  const { log, name, leaderEpoch } = partition;
+  const comparison = await log.compareWithStored(batch, original.baseOffset, requester).catch((cause: unknown) => {
+    // After any other error, a producer would give up on a batch that is probably stored, or renumber and duplicate it.
+    const message = `the batch at offset ${original.baseOffset} of ${name} could not be compared with its retry`;
+    throw new KafkaError('REQUEST_TIMED_OUT', message, { cause });
+  });
+  // Once the stored records have been deleted, only their latest timestamp is left to compare.
+  const isNewer = log.config.messageTimestampType === 'CreateTime' && batch.baseTimestamp > original.logAppendTimeMs;
+  if (comparison === 'same' || (comparison === 'unknown' && !isNewer)) return;
+
+  // A new leader may have replaced the stored batch during the comparison.
+  partition.checkLeader(leaderEpoch);
+  throw new KafkaError(
+    'OUT_OF_ORDER_SEQUENCE_NUMBER',
+    `producer ${batch.producerId} reused sequence ${batch.baseSequence} for other records than those at offset ${original.baseOffset} of ${name}; send them with a new producer`,
+  );
+}
