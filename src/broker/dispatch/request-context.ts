@@ -27,6 +27,7 @@ interface Peer {
 export type PrincipalOf = (connection: Connection) => Principal;
 
 const peers = new WeakMap<Connection, Peer>();
+let connections = 0;
 
 function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
   const known = peers.get(connection);
@@ -51,7 +52,13 @@ export function introduce(connection: Connection, principal: Principal, sasl: Cl
     principal,
     clientId: '',
     brokerClaim: null,
-    session: { softwareName: UNKNOWN, softwareVersion: UNKNOWN, sasl, isLocal: isLocal(connection) },
+    session: {
+      softwareName: UNKNOWN,
+      softwareVersion: UNKNOWN,
+      sasl,
+      isLocal: isLocal(connection),
+      connectionNumber: connections++,
+    },
   };
   peers.set(connection, peer);
   return peer;

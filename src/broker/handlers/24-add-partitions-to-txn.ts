@@ -18,6 +18,7 @@ import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
+import type { ConnectionUse } from './shared/producer-connections.ts';
 
 type Topics = Decoded<typeof addPartitionsToTxnRequest>['v3AndBelowTopics'];
 
@@ -41,7 +42,8 @@ export const addPartitionsToTxn = handler({
         verifyOnly: false,
         topics: request.v3AndBelowTopics,
       };
-      return { resultsByTopicV3AndBelow: await response(transaction, context, broker) };
+      const use = broker.producerConnections.use('coordinator', transaction, context.session);
+      return { resultsByTopicV3AndBelow: await response(transaction, context, broker, use) };
     }
     if (!mayActAsNode(broker, context)) throw clusterForbidden();
     const resultsByTransaction = await Promise.all(
@@ -66,6 +68,7 @@ async function response(
   { topics, verifyOnly, ...producer }: Transaction,
   context: RequestContext,
   broker: BrokerContext,
+  use: ConnectionUse = {},
 ) {
   const { apiVersion } = context;
   const partitions = topics.flatMap(({ name: topic, partitions }) =>
@@ -81,16 +84,21 @@ async function response(
     const errors = (await broker.transactions.verifyPartitions(request)).values();
     return results(topics, apiVersion, () => errors.next().value!);
   }
-  const error = await added(request, apiVersion, broker);
+  const error = await added(request, apiVersion, broker, use);
   return results(topics, apiVersion, () => error);
 }
 
-async function added(request: PartitionsRequest, apiVersion: number, broker: BrokerContext): Promise<ErrorName> {
+async function added(
+  request: PartitionsRequest,
+  apiVersion: number,
+  broker: BrokerContext,
+  use: ConnectionUse,
+): Promise<ErrorName> {
   try {
     // Brokers add partitions only on behalf of clients that use transaction.version 2, so a request from a broker
     // implies that version.
     const transactionVersion = apiVersion < FIRST_BROKER_VERSION ? 0 : 2;
-    await broker.transactions.addPartitions({ ...request, transactionVersion });
+    use.transactionStartMs = await broker.transactions.addPartitions({ ...request, transactionVersion });
     return 'NONE';
   } catch (failure) {
     return toKafkaError(failure).error;

@@ -20,8 +20,13 @@ export const addOffsetsToTxn = handler({
   async handle({ groupId, ...producer }, context, broker) {
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, producer.transactionalId);
     if (!mayDoToGroup(broker, context, AclOperation.READ, groupId)) throw groupForbidden(groupId);
+    const use = broker.producerConnections.use('coordinator', producer, context.session);
     const partitions = [{ topic: GROUP_METADATA_TOPIC, partition: broker.groups.partitionFor(groupId) }];
-    await broker.transactions.addPartitions({ ...producer, partitions, transactionVersion: 0 });
+    use.transactionStartMs = await broker.transactions.addPartitions({
+      ...producer,
+      partitions,
+      transactionVersion: 0,
+    });
     return { errorCode: ErrorCode.NONE };
   },
 

@@ -23,7 +23,10 @@ export const endTxn = handler({
   async handle(request, context, broker) {
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, request.transactionalId);
     const transactionVersion = context.apiVersion < FIRST_VERSION_WITH_EPOCH_BUMP ? 0 : 2;
-    const producer = await broker.transactions.endTransaction({ ...request, transactionVersion });
+    const use = transactionVersion === 0 ? broker.producerConnections.use('coordinator', request, context.session) : {};
+    const expectedStartMs = use.transactionStartMs;
+    use.transactionStartMs = undefined;
+    const producer = await broker.transactions.endTransaction({ ...request, transactionVersion, expectedStartMs });
     return { errorCode: ErrorCode.NONE, ...producer };
   },
 

@@ -32,6 +32,8 @@ export const txnOffsetCommit = handler({
     const { transactionalId, producerId, producerEpoch, groupId, memberId, groupInstanceId } = request;
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
     if (!mayDoToGroup(broker, context, AclOperation.READ, groupId)) throw groupForbidden(groupId);
+    const addsPartition = context.apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS;
+    if (!addsPartition) broker.producerConnections.use('offsets', request, context.session);
     const commit = (offsets: CommitRequest['offsets']) =>
       broker.groups.commitTransactionalOffsets({
         transactionalId,
@@ -42,7 +44,7 @@ export const txnOffsetCommit = handler({
         groupInstanceId,
         generationId: request.generationIdOrMemberEpoch,
         offsets,
-        addsPartition: context.apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS,
+        addsPartition,
       });
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const topics = await respondToCommits(request.topics, byId, context, broker, commit, errorFor);

@@ -42,6 +42,7 @@ import type { Quotas } from '../security/quotas/quotas.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 import type { RequestContext } from './request-context.ts';
 import type { clientDescription } from './shared/client-description.ts';
+import type { ProducerConnections } from './shared/producer-connections.ts';
 
 export interface ServedApi {
   readonly apiKey: number;
@@ -215,6 +216,7 @@ export interface BrokerContext extends ControllerContext {
   readonly messageScheduler: MessageScheduler;
   readonly schedulerClient: SchedulerClient;
   readonly transactionalWrites: TransactionalWrites;
+  readonly producerConnections: ProducerConnections;
   readonly fetchSessions: FetchSessionCache;
   readonly fetchMemory: FetchMemory;
   readonly parked: ParkedRequests;

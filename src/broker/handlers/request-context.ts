@@ -16,6 +16,8 @@ export interface ClientSession {
   readonly sasl: SaslSession | null;
   /** Whether the client runs inside this process, as the HTTP API does. */
   readonly isLocal: boolean;
+  /** Higher for a connection whose first request arrived later. */
+  readonly connectionNumber: number;
 }
 
 /** Matches the software names of librdkafka and its wrappers. */

@@ -13,6 +13,7 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { ConfigView } from '../effective-config/config-view.ts';
 import type { BrokerContext, ControllerContext, SharePositions, TopicCreation } from '../handlers/context.ts';
+import { ProducerConnections } from '../handlers/shared/producer-connections.ts';
 import { featuresFor } from '../handlers/shared/supported-features.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { emptyImage } from '../metadata/image/image.ts';
@@ -157,6 +158,7 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     ...parts,
     listenerType: 'broker',
     image: () => parts.metadata.image(),
+    producerConnections: new ProducerConnections(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),
     forward: (api, request, context) => channel.forward(api, request, context, context.discardSignal()),
   };

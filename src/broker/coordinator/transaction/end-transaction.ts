@@ -27,7 +27,8 @@ const NO_IDENTITY: ProducerIdentity = { producerId: NONE, producerEpoch: NONE };
 /**
  * Commits or aborts a transaction, and responds with the producer ID and epoch for the next one. Clients that do not
  * support `transaction.version` 2 receive −1 for both and keep their current values.
- * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, INVALID_TXN_STATE
+ * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, INVALID_TXN_STATE,
+ * COORDINATOR_NOT_AVAILABLE
  */
 export function endTransaction(
   known: Transaction | undefined,
@@ -48,10 +49,17 @@ function endWithSameEpoch(
   request: EndTransactionRequest,
   { nowMs }: DecisionContext,
 ): TransactionDecision<ProducerIdentity> {
-  const { transactionalId, committed } = request;
+  const { transactionalId, committed, expectedStartMs } = request;
   const transaction = checkedProducer(known, request);
   if (isEnding(transaction)) throw concurrentTransactions(transactionalId);
   if (transaction.state === 'ONGOING') {
+    // Another coordinator has ended the expected transaction. A producer that still awaits this response retries.
+    if (expectedStartMs !== undefined && expectedStartMs !== transaction.startMs) {
+      throw new KafkaError(
+        'COORDINATOR_NOT_AVAILABLE',
+        `the request may be for an earlier transaction of ${transactionalId}`,
+      );
+    }
     return { next: decided(transaction, committed, 0, NONE, nowMs), response: NO_IDENTITY };
   }
   if (transaction.state !== resultState(committed)) throw invalidState(request, transaction);

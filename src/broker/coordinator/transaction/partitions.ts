@@ -10,21 +10,25 @@ import {
 import type { AddPartitionsRequest, PartitionsRequest, TransactionalProducer } from './requests.ts';
 import { includesAll, isEnding, type Transaction, withPartitions } from './transaction.ts';
 
-/** @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS */
+/**
+ * Responds with the transaction's start time.
+ * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS
+ */
 export function addPartitions(
   known: Transaction | undefined,
   request: AddPartitionsRequest,
   { nowMs }: DecisionContext,
-): TransactionDecision<void> {
+): TransactionDecision<number> {
   const { transactionalId, partitions, transactionVersion } = request;
   // Check for a transaction that is still completing before validating the producer, because the producer may already
   // be using the ID and epoch that take effect once that transaction completes.
   if (known !== undefined && isEnding(known)) throw concurrentTransactions(transactionalId);
   const transaction = checkedProducer(known, request);
   if (transaction.state === 'ONGOING' && includesAll(transaction.partitions, partitions)) {
-    return { next: null, response: undefined };
+    return { next: null, response: transaction.startMs };
   }
-  return { next: withPartitions(transaction, partitions, transactionVersion, nowMs), response: undefined };
+  const next = withPartitions(transaction, partitions, transactionVersion, nowMs);
+  return { next, response: next.startMs };
 }
 
 /**

@@ -44,6 +44,8 @@ export interface EndTransactionRequest extends TransactionalProducer {
    * The client's transaction.version. It is 2 if the producer epoch is bumped after each transaction, and 0 otherwise.
    */
   readonly transactionVersion: number;
+  /** The start time of the transaction that the request's connection was last used for, if that is still open there. */
+  readonly expectedStartMs?: number | undefined;
 }
 
 /** Selects the transactions to list. An empty list in a field means that the field does not restrict the results. */

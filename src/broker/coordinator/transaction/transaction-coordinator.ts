@@ -148,8 +148,9 @@ export class TransactionCoordinator implements Coordinator {
   /**
    * Adds partitions to the transaction, starting it if necessary. If the previous transaction's markers are still in
    * flight, waits for up to `add.partitions.to.txn.retry.backoff.max.ms` and then rejects with CONCURRENT_TRANSACTIONS.
+   * Resolves with the transaction's start time.
    */
-  async addPartitions(request: AddPartitionsRequest): Promise<void> {
+  async addPartitions(request: AddPartitionsRequest): Promise<number> {
     requireId(request.transactionalId);
     return this.#decide('add-partitions', request.transactionalId, (transaction, context) =>
       addPartitions(transaction, request, context),

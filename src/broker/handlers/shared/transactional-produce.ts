@@ -32,12 +32,12 @@ export function isTransactional(records: Buffer | null): records is Buffer {
 
 /**
  * Validates any transactional records in a request.
- * @throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_PRODUCER_ID_MAPPING
+ * @throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_PRODUCER_ID_MAPPING, `CloseConnection`
  */
 export function checkTransaction(
   { transactionalId, topicData }: Decoded<typeof produceRequest>,
   context: RequestContext,
-  broker: Pick<BrokerContext, 'authorizer'>,
+  broker: Pick<BrokerContext, 'authorizer' | 'producerConnections'>,
 ): void {
   let first: BatchView | undefined;
   for (const { partitionData } of topicData) {
@@ -51,6 +51,10 @@ export function checkTransaction(
         }
         checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
         first = batch;
+        if (context.apiVersion < FIRST_VERSION_THAT_ADDS_PARTITIONS) {
+          const { producerId, producerEpoch } = batch;
+          broker.producerConnections.use('records', { transactionalId, producerId, producerEpoch }, context.session);
+        }
       } else if (batch.producerId !== first.producerId || batch.producerEpoch !== first.producerEpoch) {
         throw new KafkaError(
           'INVALID_PRODUCER_ID_MAPPING',

@@ -133,8 +133,8 @@ export class TransactionFixture {
     });
   }
 
-  add(producer: ProducerIdentity, partitions = ORDERS, transactionVersion = 2): Promise<void> {
-    return this.coordinator.addPartitions({ transactionalId: ID, ...producer, partitions, transactionVersion });
+  async add(producer: ProducerIdentity, partitions = ORDERS, transactionVersion = 2): Promise<void> {
+    await this.coordinator.addPartitions({ transactionalId: ID, ...producer, partitions, transactionVersion });
   }
 
   end(producer: ProducerIdentity, committed: boolean, transactionVersion = 2): Promise<ProducerIdentity> {
