@@ -4,6 +4,7 @@ import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
 import type { Settings } from '../../common/config/settings.ts';
+import { parseUntrustedJson } from '../../common/json/untrusted-json.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { abridged, shellCommand } from '../../common/text/wording.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
@@ -40,7 +41,7 @@ function textOf({ title, startedMs, request }: UnfinishedOperation): string {
 /** Returns null if there is no record, or if it is not one that `storeUnfinished` wrote. */
 export function unfinishedIn(settings: Settings): UnfinishedOperation | null {
   try {
-    const { title, startedMs, request } = JSON.parse(settings.text(KEY) ?? '{}');
+    const { title, startedMs, request } = Object(parseUntrustedJson(settings.text(KEY) ?? '{}'));
     if (typeof title !== 'string' || !Number.isSafeInteger(startedMs)) return null;
 
     const { method, path, body } = request ?? {};
