@@ -66,7 +66,7 @@ async function statusFor(url: string, options: PageOptions): Promise<number | un
 }
 
 test('a user signs in with a password, and cannot delete themselves', async () => {
-  const { broker, url } = await startHttps(['listener.name.https.sasl.enabled.mechanisms=SCRAM-SHA-512']);
+  const { broker, url } = await startHttps(['listener.name.http.sasl.enabled.mechanisms=SCRAM-SHA-512']);
   for (const name of ['alice', 'bob']) {
     await outputOf(samsaCommand('user', 'add', name, '--password', 'secret', '-b', broker.address));
   }
@@ -89,7 +89,7 @@ test('a user signs in with an OAuth token, which is added to each request as a p
   const key = signingKey('first');
   const keys = JSON.stringify({ keys: [{ kid: key.kid, ...key.publicKey.export({ format: 'jwk' }) }] });
   const { url } = await startHttps([
-    'listener.name.https.sasl.enabled.mechanisms=OAUTHBEARER',
+    'listener.name.http.sasl.enabled.mechanisms=OAUTHBEARER',
     `sasl.oauthbearer.jwks.endpoint.url=${pathToFileURL(fileWith(keys))}`,
     `sasl.oauthbearer.expected.issuer=${ISSUER}`,
     `sasl.oauthbearer.expected.audience=${AUDIENCE}`,
