@@ -87,18 +87,18 @@ export class InputDecoder {
     try {
       return this.#decoder.decode(bytes, { stream: !isLast });
     } catch (cause) {
-      throw invalidText(this.#name, cause);
+      throw invalidText(this.#name, 'it may be in another encoding, such as Windows-1252', cause);
     }
   }
 }
 
 /** Text has no zero bytes. UTF-16 without a BOM has one beside each letter, and would otherwise pass as UTF-8. */
 function checkedText(text: string, name: string): string {
-  if (text.includes('\0')) throw invalidText(name);
+  if (text.includes('\0')) throw invalidText(name, 'it has zero bytes, as UTF-16 without a byte order mark does');
   return text;
 }
 
-function invalidText(name: string, cause?: unknown): EncodingError {
-  const message = `${name} is not UTF-8, or UTF-16 with a byte order mark. Save it with the encoding UTF-8`;
+function invalidText(name: string, why: string, cause?: unknown): EncodingError {
+  const message = `${name} is not UTF-8 text: ${why}. Save it with the encoding UTF-8`;
   return new EncodingError(message, { cause });
 }

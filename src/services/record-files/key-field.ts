@@ -19,8 +19,8 @@ export function keyFromField(value: Buffer, field: string, asJson: boolean, wher
     throw new SyntaxError(`${where} has no key field, because its value is not valid JSON`, { cause });
   }
 
-  const path = root instanceof Map && root.has(field) ? [field] : field.split('.');
-  const key = path.reduce<JsonTree | undefined>((at, name) => (at instanceof Map ? at.get(name) : undefined), root);
+  const path = propertyOf(root, field) === undefined ? field.split('.') : [field];
+  const key = path.reduce<JsonTree | undefined>((at, name) => propertyOf(at, name), root);
   if (key === undefined) {
     const known = root instanceof Map ? `its fields are ${someOf(root.keys(), MAX_LISTED_FIELDS)}` : 'it is no object';
     throw new SyntaxError(`${where} has no field ${field} to use as the key; ${abridged(known)}`);
@@ -28,4 +28,13 @@ export function keyFromField(value: Buffer, field: string, asJson: boolean, wher
 
   if (key === null || key === '') return null;
   return Buffer.from(typeof key === 'string' && !asJson ? key : printJson(key));
+}
+
+/** The case of the name matters only if several properties differ in nothing else. */
+function propertyOf(tree: JsonTree | undefined, name: string): JsonTree | undefined {
+  if (!(tree instanceof Map)) return undefined;
+  if (tree.has(name)) return tree.get(name);
+
+  const similar = [...tree.keys()].filter((each) => each.toLowerCase() === name.toLowerCase());
+  return similar.length === 1 ? tree.get(similar[0]!) : undefined;
 }

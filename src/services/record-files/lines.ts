@@ -8,6 +8,7 @@ export interface NumberedLines {
 export interface LineOptions {
   /** Default: a line feed, with or without a carriage return before it. */
   readonly delimiter?: Buffer | undefined;
+  /** Whether the lines are text, in which a blank line means nothing. */
   readonly skipsBlank: boolean;
   /** Returns the maximum size of a line. It is called only for a line of more than `LONG_LINE_BYTES`. */
   readonly maxBytes: () => number | Promise<number>;
@@ -39,9 +40,9 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
     found.lines.push(line);
     found.numbers.push(number);
   };
-  const endLine = (): void => {
+  const endLine = (mayHaveCrlf: boolean): void => {
     const whole = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
-    const line = options.delimiter === undefined && whole.at(-1) === CARRIAGE_RETURN ? whole.subarray(0, -1) : whole;
+    const line = mayHaveCrlf && whole.at(-1) === CARRIAGE_RETURN ? whole.subarray(0, -1) : whole;
     if (!isTooLong && !(skipsBlank && line.every((byte) => BLANKS.includes(byte)))) add(line);
 
     number += 1;
@@ -71,7 +72,7 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
         break;
       }
 
-      endLine();
+      endLine(options.delimiter === undefined);
       start = at + delimiter.length;
     }
 
@@ -81,6 +82,11 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
 
   if (bytes + tail.length === 0) return;
   pieces.push(tail);
-  endLine();
+  const isOnlyTextLine = number === 1 && skipsBlank && options.delimiter === undefined;
+  if (isOnlyTextLine && pieces.some((piece) => piece.includes(CARRIAGE_RETURN))) {
+    throw new SyntaxError('line 1 ends in a carriage return without a line feed: save the file with LF or CRLF');
+  }
+
+  endLine(false);
   if (found.lines.length > 0) yield found;
 }

@@ -302,6 +302,10 @@ describe('startup', () => {
     expect(loadBrokerConfig({ files: [file(bytes)] }).config.nodeId).toBe(4);
   });
 
+  test('fails if a path in the config file is in quotes', () => {
+    expect(() => loadBrokerConfig({ files: [file('log.dirs="/data/kafka"')] })).toThrow('Remove the quotes');
+  });
+
   test('fails if the config file is UTF-16 without a byte order mark', () => {
     const path = file(Buffer.from(text, 'utf16le'));
     expect(() => loadBrokerConfig({ files: [path] })).toThrow(`${path} is not UTF-8`);

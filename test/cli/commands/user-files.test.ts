@@ -43,7 +43,7 @@ describe.each(SAVED_AS)('in %s with CRLF', (_, save) => {
     expect(await shown('bare')).toBe('=thé;=;=milk;');
     await samsa('produce keyed -K :', save('ada:thé\r\n\r\n'));
     await samsa('produce keyed --json', save('{"key":"bob","value":"é"}\r\n \r\n'));
-    await samsa('produce keyed --csv --key-field id', save('id;é\r\ncy;1\r\n'));
+    await samsa('produce keyed --csv --key-field ID', save('id;é\r\ncy;1\r\n'));
     expect(await shown('keyed')).toBe('ada=thé;bob=é;cy={"id":"cy","é":"1"};');
 
     await samsa('schema register s - --type json', save('{"enum": ["café"]}\r\n'));
@@ -95,6 +95,19 @@ test.each(['user add ada', 'schema register s - --type json', 'produce t --json'
     for (const kind of ['user', 'schema']) expect((await samsa(`${kind} list --json`)).stdout).not.toMatch(/\w/);
   },
 );
+
+test('produce --json explains a JSON array', async () => {
+  const { samsa } = await start();
+  expect((await samsa('produce t --json', '[\n{"value":"a"}\n]')).stderr).toContain('line 1 starts a JSON array');
+});
+
+test('the HTTP API takes a body in UTF-16', async () => {
+  const broker = await startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  onTestFinished(() => broker.close());
+  const body = Buffer.from('\ufeff{"topic":"t","value":"thé"}', 'utf16le');
+  await fetch(`${broker.httpUrl}/produce`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+  expect((await broker.records('t')).map(({ value }) => `${value}`)).toEqual(['thé']);
+});
 
 test('binary values stay bytes', async () => {
   const { broker, samsa } = await start();

@@ -36,3 +36,8 @@ test('a line at the limit is kept, and a longer one is replaced', async () => {
     '3 b',
   ]);
 });
+
+test('a carriage return without a line feed is refused in text, and kept in a bare value', async () => {
+  await expect(split(['a:1\rb:2\r'], { skipsBlank: true })).rejects.toThrow('save the file with LF or CRLF');
+  expect(await split(['a\rb\r'])).toEqual(['1 a\rb\r']);
+});

@@ -31,6 +31,12 @@ export function parsePropertiesFile(bytes: Buffer, file: string, verbatimKeys?: 
   for (const [key, value] of entries) {
     if (!PATH_KEY.test(key)) continue;
     const paths = splitList(value).map((path) => {
+      if (/^["']/.test(path) && !existsSync(path)) {
+        throw new ConfigError(
+          `${key} in ${file} starts with a quote, which would be part of the path. Remove the quotes.`,
+        );
+      }
+
       const asUtf8 = readAsUtf8(path);
       if (asUtf8 === path) return path;
       const chosen = existingOf(key, path, asUtf8);

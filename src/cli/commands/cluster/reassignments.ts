@@ -132,7 +132,9 @@ function parsePlan(text: string, file: string): Assignment[] {
   try {
     plan = JSON.parse(text);
   } catch (cause) {
-    throw new UsageError(`${file} is not JSON: expected ${form}`, { cause });
+    throw new UsageError(`${file} is not JSON: expected ${form}. ${cause instanceof Error ? cause.message : cause}`, {
+      cause,
+    });
   }
   const { version = 1, partitions } = plan ?? {};
   if (version === 1 && Array.isArray(partitions) && partitions.every(isAssignment)) return partitions;

@@ -41,6 +41,10 @@ export function parseJsonLine(line: Buffer, where: string): JsonLine {
   // kcat prints binary keys and values as they are, so its lines need not be UTF-8.
   const isBinary = !isUtf8(line) && line.includes('"tstype":');
   const text = isBinary ? decodeLatin1(line, where) : decodeText(line, where);
+  if (text.startsWith('[')) {
+    throw new SyntaxError(`${where} starts a JSON array; put one message on each line, as jq -c ".[]" does`);
+  }
+
   let value: unknown;
   try {
     value = MAY_HAVE_JSON_VALUE.test(text) ? runToEnd(parseKeepingText(text, isJsonValue)) : parseRecordJson(text);
@@ -48,9 +52,6 @@ export function parseJsonLine(line: Buffer, where: string): JsonLine {
     throw new SyntaxError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
   if (isKcatLine(value)) value = fromKcatLine(value, where, isBinary);
-  if (Array.isArray(value)) {
-    throw new SyntaxError(`${where} is a JSON array; put one message on each line, as jq -c ".[]" does`);
-  }
   if (isMessage(value)) {
     // Reject unknown properties. Otherwise a misspelled `value` property would leave the message without a value,
     // making it a tombstone.
