@@ -33,6 +33,7 @@ import {
   findDamage,
   invalidateOffset,
   isTornEnd,
+  mayBeUnwritten,
   takeOut,
 } from './recovery/damage.ts';
 import { type LogFault, type Remedy, remedyFor } from './recovery/decision.ts';
@@ -582,10 +583,15 @@ class LogLoader {
     const isFlushed = this.#isFlushed(lastOffset) || (fault === 'invalid batch' && offset < durableOffset);
     const isCommitted = offset <= committedOffset;
     const remedy = remedyFor(fault, { isFlushed, isCommitted, refusesHoles: refusesDamage });
-    if (remedy !== 'refuse') return remedy;
+    if (remedy === 'refuse') throw this.#refusal(fault, offset, where);
+    return remedy;
+  }
+
+  #refusal(fault: LogFault, offset: number, where: string): KafkaError {
+    const { committedOffset = -1 } = this.#options;
     const cause = fault.endsWith('tail') ? 'the cause is not an interrupted write' : 'valid records follow';
-    const why = isCommitted ? `records up to ${committedOffset} were committed` : cause;
-    throw new KafkaError('CORRUPT_MESSAGE', `the log is damaged at offset ${offset} (${where}), and ${why}`);
+    const why = offset <= committedOffset ? `records up to ${committedOffset} were committed` : cause;
+    return new KafkaError('CORRUPT_MESSAGE', `the log is damaged at offset ${offset} (${where}), and ${why}`);
   }
 
   async #recover(from: number): Promise<number> {
@@ -707,8 +713,14 @@ class LogLoader {
     const end = segment.sizeInBytes;
     const isTorn = found.length === 0 && (await isTornEnd(segment, at.position));
     const fault = found.length > 0 ? 'invalid batch' : isTorn ? 'torn tail' : 'invalid tail';
+    const where = `byte ${at.position} of ${segment.path('.log')}`;
 
-    if (this.#decide(fault, at.offset, `byte ${at.position} of ${segment.path('.log')}`) === 'hole') {
+    // The metadata log is flushed with every change, but its flushed offset is stored only every few seconds.
+    if (this.#options.refusesDamage === true && found.length > 0 && !(await mayBeUnwritten(segment, found[0]!))) {
+      throw this.#refusal(fault, at.offset, where);
+    }
+
+    if (this.#decide(fault, at.offset, where) === 'hole') {
       const parts = isDoubtful ? found.slice(0, 1) : found;
       for (const part of parts.length > 0 ? parts : [{ ...at, end }]) {
         const path = await salvage(segment, this.#storage, part);

@@ -347,6 +347,35 @@ describe('recovery', () => {
       expect((await reopen({ wasCleanlyClosed: true })).damagedFrom).toBeUndefined();
     });
 
+    describe('after a reboot, if refusesDamage is set and intact batches follow an unflushed one', () => {
+      async function reopenAfter(spoil: (bytes: Buffer, start: number, end: number) => unknown) {
+        const { log, fs, reopen } = await openLog();
+        const written = [batch(['first']), batch(['v'.repeat(2000)]), batch(['last'])];
+        const start = written[0]!.length;
+        const end = start + written[1]!.length;
+        for (const each of written) await append(log, each);
+        await log.abandon();
+        const bytes = await fs.readFile(LAST);
+        spoil(bytes, start, end);
+        await fs.writeFile(LAST, bytes);
+        return reopen({ refusesDamage: true });
+      }
+
+      it.each([8, 11, 16, 20, 30, 1000])('fails if a bit has flipped in byte %i of it', async (at) => {
+        const flip = (bytes: Buffer, start: number) => bytes.writeUInt8(bytes[start + at]! ^ 8, start + at);
+        await expect(reopenAfter(flip)).rejects.toThrow('damaged at offset 1');
+      });
+
+      it.each<[string, Parameters<typeof reopenAfter>[0]]>([
+        ['all', (bytes, start, end) => bytes.fill(0, start, end)],
+        ['the start', (bytes, start) => bytes.fill(0, start, 512)],
+        ['a sector', (bytes) => bytes.fill(0, 1024, 1536)],
+        ['the end', (bytes, _, end) => bytes.fill(0, 2048, end)],
+      ])('truncates the log if %s of it was never written', async (_, spoil) => {
+        expect((await reopenAfter(spoil)).logEndOffset).toBe(1);
+      });
+    });
+
     it('fails instead of repairing the log if refusesDamage is set', async () => {
       const { log, fs, reopen } = await openLog();
       for (const value of values('v', 3)) await append(log, batch([value]));

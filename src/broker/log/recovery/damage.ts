@@ -37,6 +37,9 @@ export interface DamageAt {
 const MAX_OFFSETS = 2 ** 31 - 1;
 /** An upper bound on the size of a batch. */
 const MAX_TORN_BYTES = 2 ** 30;
+const SECTOR_BYTES = 512;
+/** Intact metadata batches often end in three zeros. */
+const MIN_BLANK_END_BYTES = 4;
 
 /**
  * Finds the corrupt ranges, starting at the first invalid batch. Returns an empty list if no valid batch follows, in
@@ -97,6 +100,25 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   if (sizeInBytes <= left) return sizeInBytes < left && bytes.subarray(Math.max(sizeInBytes - 16, 0)).every(isUnused);
   bytes.writeInt32BE(left - LOG_OVERHEAD_BYTES, LENGTH);
   return frameFault(bytes, 0) !== undefined || !new BatchView(bytes).isValid();
+}
+
+/**
+ * Whether a power failure can explain the first batch of a corrupt range. A write that never reached the disk reads as
+ * zeros: at the start of the batch, in a whole sector, or at its end.
+ */
+export async function mayBeUnwritten(segment: Segment, { position, end, offset }: DamagedPart): Promise<boolean> {
+  const range = Buffer.allocUnsafe(end - position);
+  await segment.readInto(range, position);
+  if (range.length < BATCH_HEADER_BYTES) return true;
+  const { baseOffset, sizeInBytes } = new BatchView(range);
+  const bytes = sizeInBytes < BATCH_HEADER_BYTES ? range : range.subarray(0, sizeInBytes);
+  const isBlank = (part: Buffer): boolean => part.every((byte) => byte === 0);
+  const head = bytes.subarray(0, Math.min(LENGTH, SECTOR_BYTES - (position % SECTOR_BYTES)));
+  return (
+    (isBlank(head) && baseOffset !== offset) ||
+    bytes.includes(Buffer.alloc(SECTOR_BYTES)) ||
+    isBlank(bytes.subarray(-MIN_BLANK_END_BYTES))
+  );
 }
 
 /**
