@@ -188,6 +188,11 @@ export class RaftCore {
     return this.state.name === 'leader' || clock.monotonic() - this.#leaderContactMs <= config.fetchTimeoutMs;
   }
 
+  /** Whether this replica has led, or fetched from a leader, since it started. */
+  get hasHadLeader(): boolean {
+    return this.#leaderContactMs > Number.NEGATIVE_INFINITY;
+  }
+
   /** Whether some voters have not yet acknowledged this replica's resignation. */
   get isResigning(): boolean {
     const { state, voters, local } = this;

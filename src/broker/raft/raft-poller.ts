@@ -36,6 +36,9 @@ const EXPECTED: readonly ErrorName[] = [
 
 type Enqueue = (work: () => Promise<void> | void) => void;
 
+/** How often a restarted voter gives way. The voter that it waits for may be unable to win, as in a network partition. */
+const MAX_CONTESTED_PRE_VOTES = 3;
+
 /**
  * The actions that a replica initiates: state transitions on timeouts, requests to other replicas, and response
  * handling. `poll` runs after every task, and returns the time at which it must run again.
@@ -50,6 +53,8 @@ export class RaftPoller {
   readonly #fetcher: RaftFetcher;
   readonly #warnings: RepeatedWarnings;
   #hasExplained = false;
+  /** The first pre-votes of this replica that a voter has rejected. See `#givesWay`. */
+  readonly #contested = new Set<Votes>();
   #epoch = -1;
   #nextBootstrap = 0;
   #nextAskMs = 0;
@@ -201,7 +206,7 @@ export class RaftPoller {
 
   #pollProspective(state: Prospective): number {
     const core = this.#core;
-    if (state.votes.isGranted) {
+    if (state.votes.isGranted && !this.#givesWay(state)) {
       core.member.becomeCandidate();
       return this.poll();
     }
@@ -212,6 +217,18 @@ export class RaftPoller {
       return this.poll();
     }
     return Math.min(this.#askForVotes(state, true), state.deadlineMs);
+  }
+
+  /**
+   * Whether this replica lets another voter stand first, although a majority would elect it. After a restart, that
+   * majority may include a voter that was restored from an old copy of its disk. Only a voter with a longer log can tell,
+   * by rejecting the pre-vote (ADR 0086).
+   */
+  #givesWay({ votes, deadlineMs }: Prospective): boolean {
+    const { hasHadLeader, nowMs } = this.#core;
+    if (hasHadLeader || this.#contested.size > MAX_CONTESTED_PRE_VOTES) return false;
+    if (this.#contested.has(votes)) return true;
+    return nowMs < deadlineMs && votes.pending.some(({ voterId }) => !this.#down.has(voterId));
   }
 
   /** Logs why the first election is stalled. Logs only once, because the election is retried every second or two. */
@@ -285,6 +302,8 @@ export class RaftPoller {
     if (!isSame) return;
     // Treat a voter that does not support pre-votes as if it had granted the pre-vote (KIP-996).
     const isOlder = response.error === 'UNSUPPORTED_VERSION' && state.name === 'prospective';
+    const isContested = state.name === 'prospective' && response.error === 'NONE' && !response.voteGranted;
+    if (isContested && this.#contested.size <= MAX_CONTESTED_PRE_VOTES) this.#contested.add(state.votes);
     state.votes.record(id, isOlder || (response.error === 'NONE' && response.voteGranted));
   }
 

@@ -174,6 +174,35 @@ describe('a follower that is behind the leader’s log start offset', () => {
   });
 });
 
+describe('a restarted voter whose pre-vote a majority grants', () => {
+  /** Runs one pre-vote, which node 2 grants. Returns the node's state after node 3 has responded, if it does. */
+  async function preVote(node: ScriptedNode, isGrantedByThird?: boolean): Promise<string> {
+    for (let asked = 0; asked < 2; await node.advance(1)) {
+      for (const { to, api, resolve } of node.sent.splice(0)) {
+        const voteGranted = to === 2 || isGrantedByThird;
+        if (api === 'fetch') resolve(emptyFetch(view(-1, node.raft.epoch, 'NOT_LEADER_OR_FOLLOWER')));
+        else asked++;
+        if (api === 'vote' && voteGranted !== undefined) resolve({ ...view(-1, node.raft.epoch), voteGranted });
+      }
+    }
+    await node.advance(10);
+    return node.raft.state;
+  }
+
+  it('gives way three times to a voter that rejects it, and then stands', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    for (const _ of [1, 2, 3]) expect(await preVote(node, false)).toBe('prospective');
+    expect(await preVote(node, false)).toBe('candidate');
+  });
+
+  it('stands after the election timeout if a voter does not respond', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    expect(await preVote(node)).toBe('prospective');
+    await node.next('vote');
+    expect(node.raft.state).toBe('candidate');
+  });
+});
+
 describe('a leader', () => {
   async function leading(): Promise<ScriptedNode> {
     const node = await start({ snapshotId: SNAPSHOT });

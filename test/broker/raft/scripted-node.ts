@@ -156,7 +156,7 @@ export class ScriptedNode {
   async lead(): Promise<void> {
     const { raft } = this;
     // Grant the pre-vote first, and then the actual vote.
-    for (let round = 0; round < 2; round++) await this.respond('vote', { ...view(-1, raft.epoch), voteGranted: true });
+    while (raft.state !== 'leader') await this.respond('vote', { ...view(-1, raft.epoch), voteGranted: true });
     await this.fetch(2);
   }
 
