@@ -1,5 +1,7 @@
-/** Tests members of a controller quorum that restart with an empty disk (ADR 0086) or an incomplete metadata log. */
+/** Tests members of a controller quorum that restart with an empty disk (ADR 0086), an old one or an incomplete metadata log. */
 import { describe, expect, it } from 'vitest';
+import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import * as api from '../support/apis.ts';
 import { NewNodes } from './new-nodes.ts';
 import { batchEnds, offline } from './storage/damage.ts';
@@ -32,6 +34,33 @@ class Voters extends NewNodes {
     await nodes.create('orders');
     nodes.node(1).kill();
     nodes.loseDisk(nodes.node(2));
+    nodes.brokers.clear();
+    return nodes;
+  }
+
+  /** Like `afterLoss`, but node 2 is restored from a copy that predates `orders`, and no node is running. */
+  static async afterRestore(seed: number): Promise<Voters> {
+    const nodes = Voters.bootStatic(seed);
+    await nodes.form(IDS);
+    await nodes.run(1000);
+    const copy = new MemoryFileSystem({ tracksDurability: true });
+    copy.forkFrom(nodes.node(2).disk);
+    await nodes.run(1000);
+    nodes.node(3).kill();
+    await nodes.run(2 * ELECTIONS_MS);
+    await nodes.create('orders', 2);
+    await nodes.run(1000);
+    await nodes.time.finish(
+      nodes.brokers
+        .get(1)!
+        .localClient()
+        .produce('orders', [{ value: 'pay 100' }]),
+      SOON_MS,
+    );
+    await nodes.run(ELECTIONS_MS);
+    for (const id of [1, 2]) nodes.node(id).kill();
+    nodes.node(2).disk.forkFrom(copy);
+    nodes.node(2).disk.remount();
     nodes.brokers.clear();
     return nodes;
   }
@@ -112,6 +141,28 @@ describe('a static voter that lost its disk', () => {
     nodes.lostDirectory = /delete (\S+), and start it again/.exec(nodes.lines.join('\n'))![1];
     nodes.restart(2);
     await nodes.form([2, 3]);
+  });
+});
+
+describe('a voter that was restored from an old copy of its disk', () => {
+  it.each([1, 2, 3, 4])('erases no topic if the voter that has it is running (seed %i)', async (seed) => {
+    await (await Voters.afterRestore(seed)).expectTopicEverywhere();
+  });
+
+  it('otherwise turns health red on the broker that has the records, which names their directory', async () => {
+    const nodes = await Voters.afterRestore(5);
+    for (const id of [2, 3]) nodes.start(nodes.node(id));
+    await nodes.form([2, 3]);
+    nodes.calm();
+    await nodes.form(IDS);
+    await nodes.until('node 1 serves', () => nodes.brokers.has(1), SOON_MS);
+    expect(nodes.brokers.get(1)!.problems()).toEqual([expect.stringContaining('lacks the topic of 1 log')]);
+    const { findings } = await nodes.time.finish(
+      clusterHealth(nodes.brokers.get(1)!.localClient().cluster, 5000),
+      SOON_MS,
+    );
+    const text = expect.stringMatching(/^broker 1 has records .* in \/data\/orders-0\.\w+-stray$/);
+    expect(findings).toContainEqual(expect.objectContaining({ status: 'problem', text }));
   });
 });
 

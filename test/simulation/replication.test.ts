@@ -280,7 +280,8 @@ it.each([
   world.start(absent.machine);
   await world.until('it is unfenced', () => world.allKnow(IDS), SOON_MS);
   const directories = absent.machine.disk.startup.list('/data').map(({ name }) => name);
-  expect(directories.filter((name) => /^orders-\d+$/.test(name))).toEqual([]);
+  expect(directories.filter((name) => /^orders-\d+($|.*-stray)/.test(name))).toEqual([]);
+  expect(absent.broker.problems()).toEqual([]);
 });
 
 it('num.replica.fetchers can be changed during replication', { tags: 'long' }, async () => {

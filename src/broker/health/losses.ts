@@ -5,6 +5,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { logsWithLostRecords } from './data-safety.ts';
 import { type FaultSources, type Loss, partitionFaults } from './partition-faults.ts';
+import { logsOfLostTopics } from './stray-logs.ts';
 
 /** The broker's side of `samsa cluster accept-loss` (ADR 0043). */
 export class Losses {
@@ -40,6 +41,11 @@ export class Losses {
       ),
       ...logsWithLostRecords({ logs }).flatMap((log) => saved(log.topicPartition, log.discarded.lostFiles)),
       ...saved(NO_PARTITION, logs.orphanedFiles()),
+      ...logsOfLostTopics(logs).map((path) => ({
+        topicPartition: NO_PARTITION,
+        effect: `deletes ${path}`,
+        accept: () => logs.removeStray(path),
+      })),
     ];
   }
 }

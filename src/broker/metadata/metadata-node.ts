@@ -28,6 +28,7 @@ import type { MetadataLoader } from './metadata-loader.ts';
 import { QuorumController } from './quorum-controller.ts';
 import { QuorumListener } from './quorum-listener.ts';
 import { defaultSnapshotConfig, type SnapshotConfig, SnapshotGenerator } from './snapshot-generator.ts';
+import { TopicDeletions } from './topic-deletions.ts';
 
 export interface MetadataNodeOptions {
   readonly nodeId: number;
@@ -89,6 +90,7 @@ interface Parts {
   readonly listener: QuorumListener;
   readonly controller: QuorumController;
   readonly generator: SnapshotGenerator;
+  readonly deletions: TopicDeletions;
   readonly closeNetwork: () => void;
 }
 
@@ -135,6 +137,7 @@ export class MetadataNode {
   readonly #listener: QuorumListener;
   readonly #loader: MetadataLoader;
   readonly #generator: SnapshotGenerator;
+  readonly #deletions: TopicDeletions;
   readonly #closeNetwork: () => void;
 
   private constructor(nodeId: number, parts: Parts) {
@@ -147,6 +150,7 @@ export class MetadataNode {
     this.#listener = parts.listener;
     this.#loader = parts.listener.loader;
     this.#generator = parts.generator;
+    this.#deletions = parts.deletions;
     this.#closeNetwork = parts.closeNetwork;
   }
 
@@ -196,6 +200,7 @@ export class MetadataNode {
       listener,
       controller,
       generator,
+      deletions: new TopicDeletions(log),
       previousBrokerEpoch: previousEpoch,
       closeNetwork: () => quorum?.network.close(),
     });
@@ -259,6 +264,11 @@ export class MetadataNode {
    */
   uncleanEpoch(topicId: string, partition: number): number | undefined {
     return this.#loader.uncleanEpoch(topicId, partition, this.nodeId);
+  }
+
+  /** Whether the metadata log still shows that a topic was deleted. The first call reads the whole log. */
+  wasDeleted(topicId: string): Promise<boolean> {
+    return this.#deletions.has(topicId, this.image().offset + 1);
   }
 
   /** The latest image that this node's listeners have handled. */

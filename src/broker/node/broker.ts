@@ -19,6 +19,7 @@ import { brokerDiskProblems, stallProblems } from '../health/disk-problems.ts';
 import { partitionProblems } from '../health/partition-faults.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
 import { whyNotReady } from '../health/readiness.ts';
+import { strayProblems } from '../health/stray-logs.ts';
 import { tierProblems } from '../health/tier-problems.ts';
 import { unusableConfigProblems } from '../health/unusable-configs.ts';
 import { resetMetadata, restoreLeaderEpochs } from '../metadata/control/reset-control.ts';
@@ -195,6 +196,7 @@ export class Broker {
       ...partitionProblems(parts),
       ...tierProblems(parts.tier, this.replicas),
       ...dataSafetyProblems(parts),
+      ...strayProblems(parts.logs),
       ...parts.transactionWatch.problems(),
       ...node.parts.certificates.problems(),
       ...unusableConfigProblems(parts),

@@ -3,6 +3,7 @@
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { dataSafetyFindings, missingHeadFindings } from '../health/data-safety.ts';
+import { strayFindings } from '../health/stray-logs.ts';
 import { LogManager, type LogManagerOptions } from '../log/directories/log-manager.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { LogDirs } from '../peers/log-dirs.ts';
@@ -138,6 +139,7 @@ function openLogs(
     flushedMetadataOffset: () => metadata.quorum.flushedOffset,
     topicId: (name) => metadata.image().topicsByName.get(name)?.id,
     topicName: (topicId) => metadata.image().topicsById.get(topicId)?.name,
+    wasDeleted: (topicId) => metadata.wasDeleted(topicId),
     assignedLogs: (directoryId) =>
       [...metadata.image().topicsById.values()].flatMap(({ name: topic, id: topicId, partitions }) =>
         [...partitions.values()].flatMap(({ partition, directories }) =>
@@ -156,6 +158,7 @@ function openLogs(
 function reportDataSafety({ config, reports, clock, expiryClock }: BrokerPorts, logs: LogManager): void {
   reports.provide('dataSafety', () => [
     ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
+    ...strayFindings(config.nodeId, logs),
     ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
   ]);
   reports.provide('missingHeads', () =>

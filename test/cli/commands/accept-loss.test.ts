@@ -1,7 +1,7 @@
 /** What operators do to the partition directories of a stopped broker, and how they get the partitions back. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { isWindows } from '../../support/platform.ts';
 import { startTestBroker, type TestBroker } from '../../support/test-broker.ts';
@@ -170,6 +170,36 @@ it('accepting a loss deletes the saved records that health reports', async () =>
   await accept(samsa);
   expect(saved.filter((path) => fs.existsSync(path))).toEqual([]);
   expect(await read(samsa)).toEqual(VALUES);
+});
+
+describe('a log that was set aside', () => {
+  it('is red if its topic is unknown, also after a restart, until the loss is accepted', async () => {
+    const { start, data, log } = await stopped();
+    for (const name of ['lost-0', 'empty-0']) {
+      fs.cpSync(name === 'lost-0' ? log : join(data, 'orders-1'), join(data, name), { recursive: true });
+      fs.writeFileSync(join(data, name, 'partition.metadata'), 'version: 0\ntopic_id: bG9zdC10b3BpYy1pZC0xMg');
+    }
+    await (await start()).broker.stop();
+    const samsa = await start();
+    expect(samsa.broker.problems()).toEqual([expect.stringContaining('lacks the topic of 1 log')]);
+    const stray = join(data, fs.readdirSync(data).find((name) => name.startsWith('lost-0'))!);
+    expect(await cli(samsa.port, ['cluster'])).toMatchObject({ code: 1, stdout: expect.stringContaining(stray) });
+    await accept(samsa);
+    expect(fs.existsSync(stray)).toBe(false);
+    expect(await read(samsa)).toEqual(VALUES);
+  });
+
+  it('is a warning if its partition is served from another log', async () => {
+    const { start, log } = await stopped();
+    const stray = `${log}.${'0'.repeat(32)}-stray`;
+    fs.cpSync(log, stray, { recursive: true });
+    const samsa = await start();
+    await expectGreen(samsa);
+    expect(await cli(samsa.port, ['cluster'])).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(basename(stray)),
+    });
+  });
 });
 
 it('a foreign directory in the place of a new partition is red', async () => {

@@ -2,9 +2,11 @@
  * Runs the storage workload on three brokers with two disks each. Machines crash, flushes fail, and segment files are
  * lost or damaged. No loss is excused, so unless the brokers are durable, one disk per round may lose unflushed data.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { topicIdIn } from '../../../src/broker/log/directories/found-logs.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
@@ -240,6 +242,20 @@ class StorageCluster extends BrokerCluster {
     if (orphans.length > 0) await this.run(11_000);
   }
 
+  /**
+   * A broker that was down reports the log of a deleted topic if its metadata log no longer goes back to the deletion.
+   * This deletes such logs, as an operator would.
+   */
+  async dismissDeletedTopics({ machine: { disk } }: Node, ledger: Ledger): Promise<void> {
+    if (baseOffsetsIn(disk, `${LOG_DIRS[0]}/__cluster_metadata-0`)[0] === 0) return;
+    const existing = [...ledger.topics.values()].flatMap(({ state, topicId }) => (state === 'exists' ? topicId : []));
+    const strays = LOG_DIRS.flatMap((logDir) =>
+      disk.startup.list(logDir).map(({ name }) => `${logDir}/${name}`),
+    ).filter((path) => path.endsWith('-stray') && !existing.includes(topicIdIn(disk, path).topicId));
+    for (const path of strays) await this.finish(disk.remove(path));
+    if (strays.length > 0) await this.run(11_000);
+  }
+
   /** Checks that every replica of an uncompacted topic has all offsets, so that none depends on the leader's copy. */
   async checkReplicas(ledger: Ledger): Promise<void> {
     for (const { id, broker } of this.nodes) {
@@ -283,6 +299,7 @@ export async function runStorageCluster(seed: number, rounds = 4): Promise<Fault
     await world.settled('the check ends', new Checker(world, ledger, world.newClient()).check(), CALM_MS);
     await world.recover();
     for (const node of world.nodes) await world.dismissDivergedRecords(node);
+    for (const node of world.nodes) await world.dismissDeletedTopics(node, ledger);
     await world.checkReplicas(ledger);
   };
   for (let round = 0; round < rounds; round++) {

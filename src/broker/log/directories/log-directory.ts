@@ -37,6 +37,12 @@ export interface StrayDirectory {
   readonly directory: string;
 }
 
+export interface StrayLog {
+  readonly directory: string;
+  /** Whether the metadata has neither its topic nor that topic's deletion, so that this may be the only copy. */
+  readonly isTopicLost: boolean;
+}
+
 interface Edit {
   /** The changes to apply, keyed by partition directory name. A value of `undefined` removes the entry. */
   readonly entries: Map<string, OffsetEntry | undefined>;
@@ -69,6 +75,8 @@ export class LogDirectory {
   readonly futures: FutureDirectory[] = [];
   /** The logs that an earlier startup renamed to `-stray` and took out of service. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
+  /** The `-stray` logs that have records, by path. */
+  readonly straysWithRecords = new Map<string, StrayLog>();
   /**
    * The paths of corrupt journals, and of the lost records of logs that were deleted or moved away.
    * Only the operator deletes them.
@@ -301,9 +309,11 @@ export class LogDirectory {
     this.shutdownBatch = undefined;
   }
 
-  /** Removes the paths of files that no longer exist from `orphanedFiles`. */
+  /** Removes the paths of files that no longer exist from `orphanedFiles` and `straysWithRecords`. */
   async forgetDeletedFiles(): Promise<void> {
-    for (const path of this.orphanedFiles) if (!(await this.#fs.exists(path))) this.orphanedFiles.delete(path);
+    for (const paths of [this.orphanedFiles, this.straysWithRecords]) {
+      for (const path of paths.keys()) if (!(await this.#fs.exists(path))) paths.delete(path);
+    }
   }
 
   /**

@@ -21,7 +21,7 @@ import { topicIdIn } from './found-logs.ts';
 import type { FutureLogs } from './future-logs.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { FutureDirectory, LogDirectory, StrayDirectory } from './log-directory.ts';
-import { contentOf, removeLogFiles } from './log-files.ts';
+import { contentOf, hasRecords, removeLogFiles } from './log-files.ts';
 import type { LogManagerOptions } from './log-manager-options.ts';
 import type { LogRemover } from './log-remover.ts';
 
@@ -31,7 +31,7 @@ export interface UnreadableLog extends LogLocation {
 }
 
 export interface LogDiscoveryOptions
-  extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory' | 'assignedLogs'> {
+  extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'wasDeleted' | 'assignedDirectory' | 'assignedLogs'> {
   readonly directories: LogDirectories;
   /** The map to which the loaded logs are added, keyed by partition name. */
   readonly logs: Map<string, HeldLog>;
@@ -151,7 +151,8 @@ export class LogDiscovery {
 
     const held = { log, home };
     if (this.#isStray(topicId)) {
-      await this.#setAside(held, 'the topic ID is not in the cluster metadata');
+      if (await this.#isLost(topicId)) await this.#setAside(held, 'the topic ID is not in the cluster metadata', true);
+      else await this.#removeDeleted(held);
       return;
     }
 
@@ -214,6 +215,9 @@ export class LogDiscovery {
       await this.#loadOne(topicPartition, home, true);
       return;
     }
+    if (hasRecords(fs, directory)) {
+      home.straysWithRecords.set(directory, { directory, isTopicLost: await this.#isLost(topicId) });
+    }
     logger.warn(
       { directory },
       'a log was set aside and is not used; see "Logs set aside" in docs/guides/operating/troubleshooting.md before you delete it',
@@ -229,10 +233,22 @@ export class LogDiscovery {
     return topicId !== ZERO_UUID && topicName !== undefined && topicName(topicId) === undefined;
   }
 
-  async #setAside(held: HeldLog, why: string): Promise<void> {
+  /** Whether the metadata has neither the topic nor its deletion. */
+  async #isLost(topicId: string): Promise<boolean> {
+    return this.#isStray(topicId) && (await this.#options.wasDeleted?.(topicId)) !== true;
+  }
+
+  async #removeDeleted(held: HeldLog): Promise<void> {
     const { remover, logger } = this.#options;
     const log = partitionName(held.log.topicPartition);
-    const directory = await remover.setAside(held);
+    logger.info({ log }, 'removing the log of a topic that was deleted while this broker was down');
+    await remover.remove(held);
+  }
+
+  async #setAside(held: HeldLog, why: string, isTopicLost = false): Promise<void> {
+    const { remover, logger } = this.#options;
+    const log = partitionName(held.log.topicPartition);
+    const directory = await remover.setAside(held, isTopicLost);
     logger.warn({ log, directory }, `${why}; setting the log aside with all its records`);
   }
 

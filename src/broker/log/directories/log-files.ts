@@ -65,6 +65,13 @@ export function classify(entries: readonly DirectoryEntry[]) {
   return { own, lost, removable };
 }
 
+/** Whether the directory has a segment that is not empty. */
+export function hasRecords({ startup }: FileSystem, directory: string): boolean {
+  return startup
+    .list(directory)
+    .some(({ name }) => name.endsWith('.log') && startup.stat(`${directory}/${name}`).size > 0);
+}
+
 /**
  * Deletes a log's files, and also its directory unless it contains other files. Salvage files stay if they may be
  * the only copy of acknowledged records. Their paths are added to `orphanedFiles`.

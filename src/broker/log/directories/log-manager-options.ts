@@ -39,6 +39,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly flushedMetadataOffset?: () => number;
   /** Resolves a topic ID to its name. At startup, a log with an unknown topic ID is set aside as `-stray`. */
   readonly topicName?: (topicId: string) => string | undefined;
+  /** Whether an unknown topic is known to have been deleted. Its logs are then removed instead. */
+  readonly wasDeleted?: (topicId: string) => Promise<boolean>;
   /** Resolves a topic name to its ID. Used to repair a corrupt `partition.metadata`. */
   readonly topicId?: (name: string) => string | undefined;
   /** The ID of the directory that the metadata assigns to the partition. */

@@ -18,8 +18,9 @@ import { closeLogs } from './close-logs.ts';
 import { METADATA_PARTITION } from './file-names.ts';
 import { FutureLogs } from './future-logs.ts';
 import { LogDirectories } from './log-directories.ts';
-import type { LogDirectory } from './log-directory.ts';
+import type { LogDirectory, StrayLog } from './log-directory.ts';
 import { LogDiscovery, type UnreadableLog } from './log-discovery.ts';
+import { removeLogFiles } from './log-files.ts';
 import { defaultIntervals, type LogManagerOptions } from './log-manager-options.ts';
 import { LogRemover } from './log-remover.ts';
 import { NameQueue } from './name-queue.ts';
@@ -219,6 +220,21 @@ export class LogManager {
   async removeSaved(path: string): Promise<void> {
     await this.#fs.remove(path);
     await this.#checkSavedFiles();
+  }
+
+  /** The logs that were set aside with records. */
+  strayLogs(): StrayLog[] {
+    return this.#directories.all.flatMap((home) => [...home.straysWithRecords.values()]);
+  }
+
+  /** Deletes one of the `strayLogs`. */
+  async removeStray(directory: string): Promise<void> {
+    const home = this.#directories.all.find(({ straysWithRecords }) => straysWithRecords.has(directory));
+    if (home === undefined) return;
+    // If its rename was refused, a new log may have taken its place.
+    const isInUse = [...this.all()].some((log) => log.directory === directory);
+    if (!isInUse) await removeLogFiles(this.#fs, directory, home.orphanedFiles, this.#logger);
+    home.straysWithRecords.delete(directory);
   }
 
   directoryId(tp: TopicPartition): string | undefined {

@@ -153,7 +153,14 @@ export class LogRemover {
   /**
    * Sets aside a log that does not belong to this broker, and returns its new path. It is never removed automatically.
    */
-  async setAside({ log, home }: HeldLog): Promise<string> {
+  async setAside(held: HeldLog, isTopicLost = false): Promise<string> {
+    const hasRecords = held.log.sizeInBytes > 0;
+    const directory = await this.#renameToStray(held);
+    if (hasRecords) held.home.straysWithRecords.set(directory, { directory, isTopicLost });
+    return directory;
+  }
+
+  async #renameToStray({ log, home }: HeldLog): Promise<string> {
     const directory = this.#nameFor(log.topicPartition, home, '-stray');
     // If the log is restored later, a clean shutdown in between must also hold for it.
     if (!log.isClosed) await log.flush();
@@ -180,6 +187,7 @@ export class LogRemover {
   async setUnreadAside({ topicPartition, home }: LogLocation): Promise<void> {
     const directory = this.#nameFor(topicPartition, home, '-stray');
     await this.move(pathOf(topicPartition, home), directory, { topicPartition, home });
+    home.straysWithRecords.set(directory, { directory, isTopicLost: false });
     this.#options.logger.warn({ directory }, 'set aside an unreadable log');
   }
 
