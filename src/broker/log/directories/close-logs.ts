@@ -5,7 +5,8 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { HeldLog } from '../log-opener.ts';
 import type { LogDirectory } from './log-directory.ts';
 
-const PARALLELISM = 8;
+/** On macOS, the logs that close together share their flushes. */
+const PARALLELISM = 64;
 /**
  * If fewer logs than this were modified, their files are flushed individually. Flushing the whole file system is
  * avoided in that case, because it also waits for other programs' writes.

@@ -8,7 +8,8 @@ import { loadKoffi } from '../native.ts';
 
 export type SyncFileSystem = (descriptor: number) => Promise<void>;
 
-type SyncFs = { async(descriptor: number, done: (error: unknown, result: number) => void): void };
+/** A C function that takes a descriptor, and returns 0 on success. */
+export type NativeFlush = { async(descriptor: number, done: (error: unknown, result: number) => void): void };
 
 /**
  * The file systems on which `syncfs` is reliable: ext2 to ext4, XFS, Btrfs and tmpfs (linux/magic.h). Others, such as
@@ -28,17 +29,22 @@ export async function loadSyncFileSystem(directory: string): Promise<SyncFileSys
   if (!SUPPORTED.has(type)) return undefined;
   try {
     const koffi = loadKoffi();
-    const syncfs: SyncFs = koffi.load(null).func('int syncfs(int)');
-    return (descriptor) =>
-      new Promise((resolve, reject) => {
-        syncfs.async(descriptor, (error, result) => {
-          if (result === 0) resolve();
-          else reject(Object.assign(new Error('EIO: the disk cannot be flushed', { cause: error }), { code: 'EIO' }));
-        });
-      });
+    const syncfs: NativeFlush = koffi.load(null).func('int syncfs(int)');
+    return promisifyFlush(syncfs);
   } catch {
     return undefined;
   }
+}
+
+/** Runs the call in the thread pool. */
+export function promisifyFlush(flush: NativeFlush): (descriptor: number) => Promise<void> {
+  return (descriptor) =>
+    new Promise((resolve, reject) => {
+      flush.async(descriptor, (error, result) => {
+        if (result === 0) resolve();
+        else reject(Object.assign(new Error('EIO: the disk cannot be flushed', { cause: error }), { code: 'EIO' }));
+      });
+    });
 }
 
 function reportsErrors(version: string): boolean {

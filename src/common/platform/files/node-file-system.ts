@@ -24,6 +24,7 @@ import type {
 import { loadMapFile, type MapFile } from './mapped-memory.ts';
 import { type Device, PageCache } from './page-cache.ts';
 import { PortableFileSystem, type SharingWaits } from './portable-file-system.ts';
+import { type Flush, plainFlush, sharedFlush } from './shared-flush.ts';
 
 /** The maximum number of buffers for one writev (IOV_MAX on Linux and macOS). */
 const MAX_BUFFERS_PER_WRITE = 1024;
@@ -66,9 +67,12 @@ function isPermissionDenied(error: unknown): boolean {
  * garbage.
  */
 export class NodeFileSystem extends PortableFileSystem {
-  /** @param usesMaps whether to memory-map sealed files on platforms that support it */
-  constructor({ usesMaps = true } = {}) {
-    super(new SystemCalls(usesMaps), SYSTEM_WAITS);
+  /**
+   * @param usesMaps whether to memory-map sealed files on platforms that support it
+   * @param flush makes the file or directory of a descriptor durable
+   */
+  constructor({ usesMaps = true, flush = systemFlush() } = {}) {
+    super(new SystemCalls(usesMaps, flush), SYSTEM_WAITS);
   }
 }
 
@@ -82,8 +86,10 @@ class SystemCalls implements FileSystem {
   readonly #usesMaps: boolean;
   readonly #descriptors = new DescriptorWait();
   readonly #blockBytes = new Map<string, number>();
+  readonly #flush: Flush;
 
-  constructor(usesMaps: boolean) {
+  constructor(usesMaps: boolean, flush: Flush) {
+    this.#flush = flush;
     this.#usesMaps = usesMaps;
   }
 
@@ -103,7 +109,7 @@ class SystemCalls implements FileSystem {
 
   async #openFile(path: string, flags: number, syncsWrites = false): Promise<NodeFile> {
     const descriptor = await this.#descriptors.run(() => openDescriptor(path, flags));
-    return new NodeFile(path, descriptor, this.#pageCache, syncsWrites);
+    return new NodeFile(path, descriptor, this.#pageCache, this.#flush, syncsWrites);
   }
 
   readFile(path: string): Promise<Buffer> {
@@ -149,9 +155,16 @@ class SystemCalls implements FileSystem {
    * modified the file.
    */
   async #write(path: string, data: Buffer | string, flush: boolean, flag: string | number = 'w'): Promise<void> {
-    await this.#descriptors
-      .run(() => promises.writeFile(path, data, { flush, flag, mode: FILE_MODE }))
-      .catch((error) => rethrowWithPath(path, error));
+    const write = async (): Promise<void> => {
+      const file = await promises.open(path, flag, FILE_MODE);
+      try {
+        await file.writeFile(data);
+        if (flush) await this.#flush(file.fd);
+      } finally {
+        await file.close();
+      }
+    };
+    await this.#descriptors.run(write).catch((error) => rethrowWithPath(path, error));
   }
 
   async replaceFile(path: string, data: Buffer | string): Promise<void> {
@@ -318,10 +331,12 @@ class NodeFile implements File {
   readonly #pageCache: PageCache;
   /** The device that holds the file; null while the lookup is in progress. */
   #device: Device | null | undefined;
+  readonly #flush: Flush;
   readonly #syncsWrites: boolean;
   #isClosed = false;
 
-  constructor(path: string, descriptor: number, pageCache: PageCache, syncsWrites: boolean) {
+  constructor(path: string, descriptor: number, pageCache: PageCache, flush: Flush, syncsWrites: boolean) {
+    this.#flush = flush;
     this.#syncsWrites = syncsWrites;
     this.path = path;
     this.#descriptor = descriptor;
@@ -430,7 +445,7 @@ class NodeFile implements File {
   }
 
   sync(): Promise<void> {
-    return sync(this.descriptor).catch((error) => rethrowWithPath(this.path, error));
+    return this.#flush(this.descriptor).catch((error) => rethrowWithPath(this.path, error));
   }
 
   async close(): Promise<void> {
@@ -476,6 +491,10 @@ function closeDescriptor(descriptor: number): Promise<void> {
   return new Promise((resolve, reject) => {
     fs.close(descriptor, (error) => (error === null || error === undefined ? resolve() : reject(error)));
   });
+}
+
+function systemFlush(): Flush {
+  return process.platform === 'darwin' ? sharedFlush({ plain: plainFlush(sync), full: sync }) : sync;
 }
 
 function sync(descriptor: number): Promise<void> {
