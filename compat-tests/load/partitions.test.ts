@@ -20,17 +20,18 @@ import { limits, partitions } from './many-partitions.ts';
 
 const partitionsATopic = 500;
 const idleLimitMb = 400;
+const maxOpenFiles = 4096;
 /**
  * The file descriptor limit is `samsa.log.max.open.files` plus an allowance for sockets, the metadata log and Node's
  * own descriptors.
  */
-const descriptorLimit = 4_096 + 100;
+const descriptorLimit = maxOpenFiles + 100;
 /** How long to wait after startup before measuring the idle broker's memory usage. */
 const settleMs = 3_000;
 
 const topics = Array.from({ length: Math.ceil(partitions / partitionsATopic) }, () => fresh('partitions'));
 
-const broker = await useBroker(limits);
+const broker = await useBroker({ ...limits, settings: [`samsa.log.max.open.files=${maxOpenFiles}`] });
 
 step(`the broker has at most ${descriptorLimit} open file descriptors after producing`, async () => {
   const createdMs = await timed(createAll);

@@ -173,3 +173,32 @@ it('a log renamed for deletion leaves no file open, even if its indexes cannot b
   await expect(log.closeMovedAway()).rejects.toMatchObject({ code: 'ENOSPC' });
   expect(openFiles.count).toBe(0);
 });
+
+describe('a file that is closed to stay under the limit', () => {
+  async function twoLogs() {
+    const fs = new MemoryFileSystem({ tracksDurability: true });
+    const openFiles = new OpenFiles(1);
+    await fs.makeDirectory('/data/first-0');
+    const { log: first } = await openLog({}, { fs, openFiles, directory: '/data/first-0' });
+    const { log: second } = await openLog({}, { fs, openFiles });
+    await append(first, batch(['a']));
+    return { fs, first, second };
+  }
+
+  it('is flushed first, and a failure of that flush takes its own log offline', async () => {
+    const { fs, first, second } = await twoLogs();
+    fs.inject({ operation: 'sync', path: /first-0.*\.log$/, code: 'EIO', times: 1 });
+    await append(second, batch(['b']));
+    await expect(first.flush()).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    expect([first.isOffline, second.isOffline]).toEqual([true, false]);
+  });
+
+  it('is not flushed if it has not changed', async () => {
+    const { fs, first, second } = await twoLogs();
+    await first.flush();
+    fs.inject({ operation: 'sync', path: /first-0.*\.log$/, code: 'EIO', times: 1 });
+    await append(second, batch(['b']));
+    await append(first, batch(['c']));
+    expect(first.logEndOffset).toBe(2);
+  });
+});

@@ -11,9 +11,9 @@ interface Handle {
 }
 
 /**
- * Limits the number of open `.log` files across all logs, so that 10,000 partitions do not need 10,000 descriptors.
- * Files are opened on demand. At the limit, a file that was not used recently is closed (second-chance eviction). If
- * all files are in use, the next open waits.
+ * Limits the number of open `.log` files across all logs, so that they cannot use up the descriptors.
+ * Files are opened on demand. At the limit, a file that was not used recently is flushed and closed (second-chance
+ * eviction). If all files are in use, the next open waits.
  */
 export class OpenFiles {
   readonly #maxFiles: number;
@@ -81,7 +81,9 @@ export class OpenFiles {
   async closeIdle(): Promise<boolean> {
     const idle = this.#idlest();
     if (idle === undefined) return false;
-    await idle.owner.close();
+    await this.#evict(idle);
+    this.#count--;
+    this.#wakeOne();
     return true;
   }
 
@@ -89,16 +91,18 @@ export class OpenFiles {
   async #acquireSlot(): Promise<void> {
     while (this.#count >= this.#maxFiles) {
       const idle = this.#idlest();
-      if (idle !== undefined) {
-        idle.owner.forget(idle);
-        idle.isDoomed = true;
-        this.#handles.delete(idle);
-        await closeFile(idle);
-        return;
-      }
+      if (idle !== undefined) return this.#evict(idle);
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
     this.#count++;
+  }
+
+  /** Flushes and closes an idle file. Its slot stays taken. */
+  async #evict(idle: Handle): Promise<void> {
+    idle.isDoomed = true;
+    this.#handles.delete(idle);
+    await idle.owner.evict(idle);
+    await closeFile(idle);
   }
 
   #idlest(): Handle | undefined {
@@ -125,7 +129,7 @@ export class OpenFiles {
   }
 }
 
-/** Closes a file, ignoring errors. If a write has failed, the next flush of the file reports the failure to its log. */
+/** Closes a file, ignoring errors. Only a flush shows reliably whether a write has failed. */
 function closeFile({ file }: Handle): Promise<void> {
   return file.close().catch(() => {});
 }
@@ -138,6 +142,10 @@ export class SharedFile {
   #opening: Promise<Handle> | undefined;
   /** The number of callers that are waiting for the file to be opened. */
   #claims = 0;
+  /** Whether the file has changed since its last flush began. */
+  #isDirty = false;
+  /** The flush of the last eviction. If it has failed, so does every later use. */
+  #evicted: Promise<void> | undefined;
 
   constructor(files: OpenFiles, open: () => Promise<File>) {
     this.#files = files;
@@ -161,16 +169,36 @@ export class SharedFile {
     }
   }
 
+  /** Call this after each change, before the file can be evicted. */
+  markDirty(): void {
+    this.#isDirty = true;
+  }
+
+  sync(): Promise<void> {
+    return this.use((file) => {
+      this.#isDirty = false;
+      return file.sync();
+    });
+  }
+
+  /** @internal Flushes a changed file, because Linux may forget a failed write once the file is closed. Never rejects. */
+  async evict(handle: Handle): Promise<void> {
+    this.#forget(handle);
+    if (!this.#isDirty) return;
+    this.#isDirty = false;
+    this.#evicted = handle.file.sync();
+    await this.#evicted.catch(() => {});
+  }
+
   /** Closes the file once its current users finish. The next use reopens it. */
   async close(): Promise<void> {
     const handle = this.#handle ?? (await this.#opening?.catch(() => undefined));
     if (handle === undefined) return;
-    this.forget(handle);
+    this.#forget(handle);
     await this.#files.discard(handle);
   }
 
-  /** @internal */
-  forget(handle: Handle): void {
+  #forget(handle: Handle): void {
     if (this.#handle === handle) this.#handle = undefined;
   }
 
@@ -186,6 +214,7 @@ export class SharedFile {
 
   async #start(): Promise<Handle> {
     try {
+      if (this.#evicted !== undefined) await this.#evicted;
       return await this.#files.open(this, this.#open, (handle) => {
         const claims = this.#claims;
         this.#claims = 0;

@@ -205,11 +205,12 @@ export class Segment {
   /** Writes synchronously, blocking the event loop. If the file is not open, writes nothing and returns false. */
   writeSync(buffers: readonly Buffer[], position: number): boolean {
     const file = this.#file.current;
+    this.#file.markDirty();
     return file !== undefined && file.writeSync(buffers, position) !== 'suspended';
   }
 
   write(buffers: readonly Buffer[], position: number): Promise<void> {
-    return this.use((file) => file.write(buffers, position));
+    return this.use((file) => file.write(buffers, position).finally(() => this.#file.markDirty()));
   }
 
   /** Makes the staged batches visible to readers, once they are written. */
@@ -510,7 +511,7 @@ export class Segment {
   async sync(): Promise<void> {
     if (!this.#isMade) return;
     await this.#files
-      .unlessGone(() => this.use((file) => file.sync()))
+      .unlessGone(() => this.#file.sync())
       .catch((error: unknown) => {
         // A file that was deleted by hand needs no flush.
         if (!(error instanceof KafkaError)) throw error;
