@@ -318,18 +318,18 @@ const faults: Suites = {
     short: '--kills 10 --histories 0',
   },
   'faults-single': {
-    does: 'the fault suite on one node, without power cuts and bit rot',
+    does: 'the fault suite on one node that does not flush, without power cuts and bit rot',
     tier: 'nightly',
     ...nemesis,
-    short: '--nodes 1 --steps 4',
-    full: '--nodes 1',
+    short: '--nodes 1 --no-durable --steps 4',
+    full: '--nodes 1 --no-durable',
   },
   'faults-durable': {
-    does: 'the fault suite with 100 power cuts of one durable node',
+    does: 'the fault suite with 100 power cuts of one node with default settings',
     tier: 'gate',
     ...nemesis,
-    short: '--nodes 1 --durable --faults power-cut --steps 2',
-    full: '--nodes 1 --durable --faults power-cut --steps 100',
+    short: '--nodes 1 --faults power-cut --steps 2',
+    full: '--nodes 1 --faults power-cut --steps 100',
   },
   'faults-failed-flush': {
     does: 'a log is moved to a real ext4 file system on which a flush fails',
@@ -346,18 +346,18 @@ const faults: Suites = {
     short: '--short',
     isAlone: true,
   },
-  'faults-durable-cluster': {
-    does: 'the fault suite on three durable nodes, which may all lose power at once',
+  'faults-no-flush': {
+    does: 'the fault suite on three nodes that do not flush, of which one at a time may lose power',
     tier: 'nightly',
     ...nemesis,
-    short: '--durable --steps 4',
-    full: '--durable',
+    short: '--no-durable --steps 4',
+    full: '--no-durable',
   },
   'faults-loss': {
     does: 'the fault suite detects the records that a node loses in power cuts if it is not durable',
     tier: 'nightly',
     ...nemesis,
-    full: '--nodes 1 --faults power-cut --steps 2 --expect-loss',
+    full: '--nodes 1 --no-durable --faults power-cut --steps 2 --expect-loss',
   },
   'faults-kafka': {
     does: 'the fault suite on Apache Kafka, as the control',

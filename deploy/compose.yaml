@@ -14,8 +14,6 @@ services:
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTAINERS:PLAINTEXT,HOST:PLAINTEXT
       KAFKA_INTER_BROKER_LISTENER_NAME: CONTAINERS
       SAMSA_HTTP_LISTENERS: http://0.0.0.0:8082
-      # The same as --durable: acknowledged records survive a power failure.
-      KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: '1'
     volumes: ['broker:/var/lib/samsa']
     healthcheck: &ready
       test: [CMD, samsa-ready]
@@ -39,7 +37,6 @@ services:
         username="admin" password="admin-secret" user_admin="admin-secret" user_alice="alice-secret";
       KAFKA_LISTENER_NAME_HOST_PLAIN_SASL_JAAS_CONFIG: *users
       SAMSA_HTTP_LISTENERS: http://0.0.0.0:8082
-      KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: '1'
     volumes: ['with-logins:/var/lib/samsa']
     healthcheck: *ready
     stop_grace_period: 330s

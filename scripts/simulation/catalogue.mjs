@@ -11,7 +11,7 @@ export const simulations = {
   cluster: { does: 'clients, crashes, power failures and broken links', seeds: 5000, short: '--seeds 40' },
   flushes: { does: 'the same with frequent background flushes', seeds: 1000, short: '--seeds 20' },
   durable: {
-    does: 'the same with --durable and more power failures; no loss is excused',
+    does: 'the same with durable brokers and more power failures; no loss is excused',
     seeds: 1000,
     short: '--seeds 20',
   },

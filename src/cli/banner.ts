@@ -3,12 +3,15 @@ import { resolve } from 'node:path';
 import { styleText } from 'node:util';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import { isDurableBroker } from '../common/config/durability.ts';
 import { runnable } from '../common/text/advice.ts';
 
 /**
  * The log level used in a terminal. It is only a default, so `--set samsa.log.level=info` restores the INFO log lines.
  */
 export const TERMINAL_LOG_LEVEL = 'samsa.log.level=warn';
+
+export const NOT_FLUSHING = 'a power failure can lose acknowledged records';
 
 export interface Terminal {
   readonly isTTY?: boolean;
@@ -60,6 +63,7 @@ function rowsOf({ config, addresses, httpUrl, joinAddress, env }: StartupInfo): 
     ['Kafka', addresses.join()],
     [hasConsole ? 'Console' : 'HTTP API', httpUrl ?? 'off (enable it with --http-port PORT)'],
     ['Data', data],
+    ['Flushing', isDurableBroker(config.settings.originals) ? undefined : `off: ${NOT_FLUSHING}`],
     ['Join with', joinAddress && `--join ${joinAddress}`],
     ['Try', runnable('samsa topic create orders', { env, address: addresses[0] })],
   ];

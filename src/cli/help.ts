@@ -33,7 +33,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   start: [
     'samsa start --port 19092 --http-port 8082',
-    'samsa start server.properties --durable --set log.retention.ms=7d',
+    'samsa start server.properties --set log.retention.ms=7d',
     'samsa start --brokers 3 --data-dir ./cluster',
     'samsa start --join kafka1.example.com',
     'samsa start --test --init samsa.yaml',

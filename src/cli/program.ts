@@ -33,6 +33,7 @@ const PLAIN_OR_START =
   'you pass --http-port or set http.listeners.';
 
 const DURABLE = 'log.flush.interval.messages=1';
+const NOT_DURABLE = 'samsa.durable=false';
 
 const FILE_HELP = "a configuration file in Kafka's format";
 const SET_HELP = 'a configuration value; overrides the file and the environment';
@@ -130,7 +131,8 @@ function addStartCommand(program: CommandType): void {
     .option(...FROM_ENV)
     .option('--init <file>', 'create the topics, schemas, users, ACLs and records of a YAML or JSON file, if missing')
     .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
-    .option('--durable', `acknowledge records only once they would survive a power failure (${DURABLE})`)
+    .option('--durable', `flush before acknowledging, whatever else the broker is configured with (${DURABLE})`)
+    .option('--no-durable', `acknowledge records before they are flushed, as Apache Kafka does (${NOT_DURABLE})`)
     .optionsGroup('Cluster options:')
     .addOption(new Option('--brokers <n>', 'run a cluster of n brokers on this machine').argParser(brokerCount))
     .addOption(machineOption('--host <name>', "this machine's host name or address, as advertised to other machines"))
@@ -156,7 +158,7 @@ function addStartCommand(program: CommandType): void {
 }
 
 async function runStartCommand(file: string | undefined, options: StartArguments, command: CommandType): Promise<void> {
-  if (options.durable === true) options.set = collect(DURABLE, options.set);
+  if (options.durable !== undefined) options.set = collect(options.durable ? DURABLE : NOT_DURABLE, options.set);
   // A closed terminal or a full disk must not crash the broker.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 

@@ -7,6 +7,7 @@ import { type ConfigSources, loadBrokerConfig } from '../broker/config/load-brok
 import { rootLogLevel } from '../broker/config/log-level.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import { ConfigError, InitError } from '../common/config/config-error.ts';
+import { isDurableBroker } from '../common/config/durability.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';
 import { ignoreInGit } from '../common/platform/files/git-ignore.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
@@ -16,7 +17,7 @@ import { openTelemetry } from '../common/platform/open-telemetry.ts';
 import { loadInit } from '../embedded/load-init.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';
 import type { Init } from '../services/init/init.ts';
-import { printBanner, printShutdown, TERMINAL_LOG_LEVEL, type Terminal } from './banner.ts';
+import { NOT_FLUSHING, printBanner, printShutdown, TERMINAL_LOG_LEVEL, type Terminal } from './banner.ts';
 import { consoleHint } from './console-hint.ts';
 import { ExitCode } from './exit-code.ts';
 import { directoryOf, EVERY_ADDRESS, MACHINE_FILE } from './nodes/node-settings.ts';
@@ -106,6 +107,9 @@ export async function start(options: StartOptions): Promise<number> {
     const readyMs = Math.round(performance.now() - options.startedMs);
     const listeners = listenerNames(broker);
     logger.info({ readyMs, listeners }, `ready after ${(readyMs / 1000).toFixed(2)} s on ${listeners.join(', ')}`);
+    if (config.roles.broker && !isDurableBroker(config.settings.originals)) {
+      logger.info({}, `records are acknowledged before they are flushed, so ${NOT_FLUSHING}`);
+    }
     const hint = options.isSupervised === true ? undefined : consoleHint(config);
     if (hint !== undefined) logger.info({}, hint);
     let failure: Error | undefined;

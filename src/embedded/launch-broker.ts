@@ -21,7 +21,14 @@ import { EmbeddedBroker } from './embedded-broker.ts';
 import { Faults } from './faults/faults.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { inOrder } from './interceptors.ts';
-import { type InternalOptions, type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
+import {
+  type InternalOptions,
+  type LaunchedBroker,
+  launch,
+  type Settings,
+  schemaRegistrySettings,
+  THROWAWAY_DATA,
+} from './launch.ts';
 import { provideAsyncDispose } from './lifetime.ts';
 import { loadInit } from './load-init.ts';
 import { loadRelease } from './releases/load-release.ts';
@@ -34,7 +41,7 @@ import { newTopics, type StartTopics } from './start-topics.ts';
 export interface StartBrokerOptions {
   /**
    * Where to store data: in memory (default), in a temporary directory that is removed on close, or in a permanent
-   * directory.
+   * directory. Only there are records flushed before they are acknowledged.
    */
   readonly storage?: 'memory' | 'temporary' | { readonly directory: string };
   /** A port on 127.0.0.1, unless `configs` has `listeners`. Default: 0, which picks a free port. */
@@ -74,6 +81,7 @@ const EMBEDDED_CONFIGS = {
  * partitions would be slow.
  */
 const MEMORY_CONFIGS = {
+  ...THROWAWAY_DATA,
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
@@ -199,7 +207,7 @@ async function setUpStorage(storage: NonNullable<StartBrokerOptions['storage']>)
   }
   if (storage === 'temporary') {
     const { path, remove } = await temporaryDirectory('samsa-');
-    return { isInMemory: false, directory: path, configs: {}, ports: () => ({}), cleanUp: remove };
+    return { isInMemory: false, directory: path, configs: THROWAWAY_DATA, ports: () => ({}), cleanUp: remove };
   }
   if (typeof storage.directory !== 'string') {
     throw new TypeError(`storage must be 'memory', 'temporary' or { directory }, not ${storage}`);

@@ -20,6 +20,9 @@ import { createMissingTopics } from './start-topics.ts';
 
 export type Settings = Readonly<Record<string, string | number | bigint | boolean>>;
 
+/** Brokers whose data ends with the test do not flush it. */
+export const THROWAWAY_DATA = { 'samsa.durable': 'false' } as const;
+
 /** Options that only `samsa start --test` and tests set. */
 export interface InternalOptions {
   /**

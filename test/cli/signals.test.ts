@@ -45,12 +45,16 @@ async function startedBy(run: (command: string[], home: string) => ChildProcess)
   return { child, exited, home, port, wasClean: () => existsSync(join(home, 'data', '.kafka_cleanshutdown')) };
 }
 
-test('--durable sets log.flush.interval.messages=1, even without a subcommand', async () => {
+test.each([
+  [[], 'broker 1 flushes records before it acknowledges them'],
+  [['--durable', '--set', 'log.flush.interval.ms=1000'], 'broker 1 flushes records before it acknowledges them'],
+  [['--no-durable'], 'restart it without samsa.durable=false'],
+])('the options %j decide whether a broker flushes, even without a subcommand', async (options, expected) => {
   const { port } = await startedBy(([node, main, _start, ...args]) =>
-    spawn(node!, [main!, '--durable', '--set', 'http.listeners=', ...args], { stdio: 'ignore' }),
+    spawn(node!, [main!, ...options, '--set', 'http.listeners=', ...args], { stdio: 'ignore' }),
   );
   const { stdout } = await cli(port, ['doctor']);
-  expect(stdout).toContain('broker 1 flushes records before it acknowledges them');
+  expect(stdout).toContain(expected);
 });
 
 /** Writes to /dev/full fail as they do on a full disk. */

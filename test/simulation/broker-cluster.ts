@@ -217,6 +217,8 @@ function nodeConfig(id: number, voters: readonly number[], more: Readonly<Record
     'controller.listener.names': LISTENER,
     'controller.quorum.bootstrap.servers': voters.map((each) => `node${each}:${CONTROLLER_PORT}`).join(),
     'log.dirs': LOG_DIR,
+    // Without flushes, a power failure loses more. The simulations of durable brokers turn them on.
+    'samsa.durable': 'false',
     ...more,
   };
   const set = Object.entries(settings).map(([key, value]) => `${key}=${value}`);

@@ -1,4 +1,4 @@
-/** Tests a broker with `log.flush.interval.messages=1`, which is the setting that `samsa start --durable` applies. */
+/** Tests that a broker with default settings is durable. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryFile } from '../../src/common/platform/files/memory-file.ts';
 import { batch } from '../broker/log/fixture.ts';
@@ -12,7 +12,7 @@ it.each([
   ['large', 20_000],
 ])('a Produce request with %s batches for 50 partitions causes only one or two flushes', async (_, valueBytes) => {
   const world = new OneBroker(1);
-  await world.boot(brokerConfig({ 'log.flush.interval.messages': '1' }));
+  await world.boot(brokerConfig());
   // Make the disk large enough that it does not limit the size of the journal.
   world.machine.disk.capacityBytes = 100 * 1024 ** 3;
   await world.createTopics([{ name: 'orders', numPartitions: PARTITIONS }]);
@@ -25,7 +25,7 @@ it.each([
     const { responses } = await world.finish(link.send(api.produce, request));
     expect(responses[0]!.partitionResponses.map(({ errorCode }) => errorCode)).toEqual(Array(PARTITIONS).fill(0));
   };
-  // Produce once before counting flushes, because the first append to a segment also flushes the newly created files.
+  // Produce once before counting flushes, because the first append to a log also flushes its topic ID.
   await produce();
   const flush = vi.spyOn(MemoryFile.prototype, 'flush');
   onTestFinished(() => flush.mockRestore());

@@ -4,7 +4,7 @@
  *
  *   --kind KIND      `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
  *   --nodes N        3, or 1
- *   --durable        flushes before acknowledging, so any number of nodes may lose power
+ *   --no-durable     Samsa does not flush, like Apache Kafka, so only one node may lose power at a time
  *   --faults NAME,…  by default all that the setup promises to survive
  *   --minutes N      starts no new step this long after the first (5)
  *   --steps N        runs this many steps instead
@@ -54,7 +54,7 @@ const KNOWN_ON_KAFKA = /^(moved write|duplicate|duplicate copy|reordering): libr
 const options = suiteOptions({
   kind: { type: 'string', default: 'samsa' },
   nodes: { type: 'string', default: '3' },
-  durable: { type: 'boolean', default: false },
+  'no-durable': { type: 'boolean', default: false },
   faults: { type: 'string' },
   minutes: { type: 'string', default: '5' },
   steps: { type: 'string' },
@@ -63,10 +63,11 @@ const options = suiteOptions({
 });
 const size = Number(options.nodes);
 const kinds = kindsOf(options.kind, size);
+const isDurable = !options['no-durable'] && kinds.every((kind) => kind === 'samsa');
 const survivable =
   size > 1
     ? [...TRANSIENT, ...DESTRUCTIVE]
-    : ['kill', 'pause', 'clock', 'full-disk', ...(options.durable ? ['power-cut'] : [])];
+    : ['kill', 'pause', 'clock', 'full-disk', ...(isDurable ? ['power-cut'] : [])];
 const faults = (options.faults?.split(',') ?? survivable).map(
   (name) => [...TRANSIENT, ...DESTRUCTIVE].find((fault) => fault === name) ?? assert.fail(`unknown fault ${name}`),
 );
@@ -91,7 +92,7 @@ const brokerSettings = [
     `group.consumer.${min}session.timeout.ms=6000`,
     `group.consumer.${min}heartbeat.interval.ms=500`,
   ]),
-  ...(options.durable ? ['log.flush.interval.messages=1'] : []),
+  ...(options['no-durable'] ? ['samsa.durable=false'] : []),
 ];
 const topicConfigs = [
   // Retention is seven days, so an eight-day forward clock jump exceeds it. The timestamp tolerance is large so that
@@ -125,7 +126,7 @@ beforeAll(() => {
     network: { ...network, command: (id, command) => network.command(id, machineOf(id).clock.command(command)) },
     dataOf: (id) => join(machineOf(id).disk.path, 'data'),
   });
-  nemesis = new Nemesis({ nodes: cluster.nodes, network, machineOf, random, isDurable: options.durable });
+  nemesis = new Nemesis({ nodes: cluster.nodes, network, machineOf, random, isDurable });
 });
 afterAll(() => cluster.end());
 

@@ -95,7 +95,7 @@ async function startSite({ size = 3, isDurable = true, megabytesPerSecond = 125 
       ]),
       `min.insync.replicas=${minInSync}`,
       `transaction.state.log.min.isr=${minInSync}`,
-      ...(isDurable ? ['log.flush.interval.messages=1'] : []),
+      ...(isDurable ? [] : ['samsa.durable=false']),
     ],
     dataOf: (id) => join(volumes[id - 1]!.path, 'data'),
   });

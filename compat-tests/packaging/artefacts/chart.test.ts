@@ -22,8 +22,8 @@ test('chart: passes helm lint and rejects invalid values', () => {
   assert.doesNotMatch(render(out, {}), /controller\.quorum\.voters/);
   assert.match(render(out, { quorum: 'static' }), /^ +controller\.quorum\.voters=0@orders-samsa-0\./m);
   assert.doesNotMatch(render(out, { quorum: 'static' }), /controller\.quorum\.(bootstrap|auto)/);
-  assert.match(render(out, alone), /^ +log\.flush\.interval\.messages=1$/m);
-  assert.doesNotMatch(render(out, { durable: false }), /log\.flush/);
+  assert.doesNotMatch(render(out, alone), /log\.flush|samsa\.durable/);
+  assert.match(render(out, { durable: false }), /^ +samsa\.durable=false$/m);
   const alerts = readFileSync(folder('..', 'deploy', 'chart', 'alerts.yaml'), 'utf8');
   assert.deepEqual(
     objectsOf(render(out, everything)).find((each) => each.kind === 'PrometheusRule')?.spec,

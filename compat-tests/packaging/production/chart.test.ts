@@ -134,7 +134,6 @@ test('grows from one broker to three, and stays durable', async () => {
   await chart.samsa('consume orders --group billing -o earliest --count 1');
   await chart.apply({ replicas: 3 });
   assert.match(await chart.samsa('cluster'), /3 controllers in sync/);
-  assert.match(await chart.samsa('config get topic orders flush.messages'), /^flush.messages=1 /);
   await chart.samsa('topic create new');
   assert.match(await chart.samsa('config get topic new min.insync.replicas'), /=2 /);
   assert.match(await chart.samsa('topic describe new'), /\d,\d,\d/);

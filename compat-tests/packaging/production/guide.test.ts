@@ -100,7 +100,7 @@ step('an application can use its topic, and nothing else', async () => {
   await run('Add users');
   assert.match(await run('Connect an application'), /^hello$/m);
   await assert.rejects(shell('samsa topic delete orders --yes --command-config billing.properties'), /AUTHORIZATION/);
-  assert.match(await shell('samsa config get topic orders flush.messages min.insync.replicas'), /=1 .*=2 /s);
+  assert.match(await shell('samsa config get topic orders min.insync.replicas'), /=2 /);
   traffic = await startTraffic({
     brokers: NODES.map((host) => `${host}:9092`),
     ssl: { ca: file('ca.pem') },

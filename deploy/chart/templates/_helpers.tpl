@@ -83,8 +83,8 @@ controller.listener.names=CONTROLLER
 inter.broker.listener.name=BROKERS
 listener.security.protocol.map=CLIENTS:{{ ternary "SASL_SSL" $protocol .Values.sasl.enabled }},BROKERS:{{ $protocol }},CONTROLLER:{{ $protocol }}
 default.replication.factor={{ min 3 .Values.replicas }}
-{{- if .Values.durable }}
-log.flush.interval.messages=1
+{{- if not .Values.durable }}
+samsa.durable=false
 {{- end }}
 {{- if .Values.sasl.enabled }}
 listener.name.clients.sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256

@@ -3,28 +3,36 @@
  * failure.
  */
 
+import { ConfigSource } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { configsOfBrokers } from '../../client/samsa/reports.ts';
-
-const FLUSH_MESSAGES = 'log.flush.interval.messages';
+import { configsOfBrokers, isSamsaCluster } from '../../client/samsa/reports.ts';
+import { BROKER_FLUSH_KEYS, DURABLE, isDurableBroker } from '../../common/config/durability.ts';
 
 /**
  * Returns the durability findings for a single-broker cluster. Returns none if the user is not authorized to describe
  * broker configs.
  */
 export async function durabilityFindings(cluster: Cluster, brokerId: number, timeoutMs: number): Promise<Finding[]> {
-  const [configs] = await configsOfBrokers(cluster, [brokerId], [FLUSH_MESSAGES], timeoutMs);
-  const config = configs?.find(({ name }) => name === FLUSH_MESSAGES);
-  if (config === undefined) return [];
-  if (config.value === '1') {
+  const [configs = []] = await configsOfBrokers(cluster, [brokerId], [DURABLE, ...BROKER_FLUSH_KEYS], timeoutMs);
+  if (configs.length === 0) return [];
+
+  const explicit = new Map<string, string>();
+  for (const { name, value, configSource } of configs) {
+    if (value !== null && configSource !== ConfigSource.DEFAULT_CONFIG) explicit.set(name, value);
+  }
+  const isSamsa = await isSamsaCluster(cluster);
+  if (!isSamsa) explicit.set(DURABLE, 'false');
+  if (isDurableBroker(explicit)) {
     return [{ status: 'ok', text: `broker ${brokerId} flushes records before it acknowledges them` }];
   }
   return [
     {
       status: 'warning',
       text: `broker ${brokerId} is the only broker and does not flush records before it acknowledges them, so a power failure can lose them`,
-      advice: `In production, restart it with --durable, or set ${FLUSH_MESSAGES}=1.`,
+      advice: isSamsa
+        ? `In production, restart it without ${[...explicit].map((entry) => entry.join('=')).join(' and ')}, or with --durable.`
+        : 'In production, set log.flush.interval.messages=1.',
     },
   ];
 }

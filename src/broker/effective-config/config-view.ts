@@ -142,10 +142,12 @@ export class ConfigView {
     if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
     const overrides = this.#image()?.configs(ConfigResourceType.TOPIC, topic) ?? NO_OVERRIDES;
     const { byOverrides } = this.#logConfigs;
-    const config = getOrInsert(byOverrides, overrides, () => logConfigFor(current, overrides));
+    // Clients cache a schema ID forever, so a power failure must not make the registry issue it again.
+    const own = topic === current.schemaRegistryTopic ? new Map([['flush.messages', '1'], ...overrides]) : overrides;
+    const config = getOrInsert(byOverrides, own, () => logConfigFor(current, own));
     // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
     if (config.tiering === null || !staysLocal(topic)) return config;
-    return logConfigFor(current, new Map([...overrides, [REMOTE_STORAGE_ENABLE, 'false']]));
+    return logConfigFor(current, new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]));
   }
 
   /**

@@ -35,18 +35,17 @@ export function growingTopics(config: BrokerConfig): GrowingTopic[] {
     .filter(({ isReplicationSet }) => !isReplicationSet)
     .map(({ name, replicationFactor, configs }) => {
       const minIsr = configs.find((entry) => entry.name === 'min.insync.replicas');
-      const minInsyncReplicas = minIsr === undefined ? (safeMinInsyncReplicas(config) ?? null) : Number(minIsr.value);
+      const minInsyncReplicas = minIsr === undefined ? null : Number(minIsr.value);
       return { name, replicationFactor, minInsyncReplicas };
     });
 }
 
 /**
- * Returns the default `min.insync.replicas` for topics with three or more replicas, in a cluster that was started with
- * `--host` or `--join`. Returns undefined if `min.insync.replicas` is set explicitly, or if the cluster was started in
- * another way and so keeps Kafka's default.
+ * Returns the default `min.insync.replicas` for topics with three or more replicas, or undefined if the node's
+ * configuration replaces that default.
  */
 export function safeMinInsyncReplicas(config: BrokerConfig): number | undefined {
-  return config.samsaAutoVoters && config.original('min.insync.replicas') === undefined ? 2 : undefined;
+  return config.samsaSafeMinInsyncReplicas && config.original('min.insync.replicas') === undefined ? 2 : undefined;
 }
 
 export function offsetsTopic(config: BrokerConfig): CoordinatorTopic {

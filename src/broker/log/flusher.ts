@@ -5,6 +5,7 @@ import { Mutex } from '../../common/async/mutex.ts';
 import type { ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { isOutOfSpace } from './directories/disk-space.ts';
+import type { Journal } from './journal/journal.ts';
 import { JournaledSegment } from './journal/journaled-segment.ts';
 import { LeaderEpochCheckpoint } from './leader-epoch-checkpoint.ts';
 import type { LogConfig } from './log-config.ts';
@@ -36,7 +37,7 @@ interface FlushedLog {
  * Flushes a log, and is the only owner of what is durable up to where:
  *
  * - Records below the *recovery point* are flushed in their segments. Later ones may be durable in the journal.
- * - The names of the log's files, its topic ID and its leader epochs are flushed along with the records.
+ * - The recovery point passes a record only once the name of its segment is flushed too.
  * - A sealed segment's index files are flushed after its roll, and the checkpointed recovery point waits for them.
  */
 export class Flusher {
@@ -69,6 +70,7 @@ export class Flusher {
     this.#epochCheckpoint = new LeaderEpochCheckpoint(loaded.epochs, loaded.storage, loaded.areEpochsDirty);
     this.#recoveryPoint = loaded.recoveryPoint;
     this.#lastFlushMs = options.clock.now();
+    options.journal?.noteNewLog();
   }
 
   // What is durable
@@ -311,33 +313,46 @@ export class Flusher {
   persistStaged(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
     const { nextOffset, config } = this.#log;
     if (nextOffset - this.#recoveryPoint < config.flushMessages) return writing;
-    const journaled = config.flushMessages === 1 ? this.#journaled : undefined;
-    return journaled?.append(buffers, writing) ?? this.#flushStaged(writing);
+    const journal = config.flushMessages === 1 ? this.#options.journal : undefined;
+    if (journal === undefined) return this.#flushStaged(writing);
+    if (this.#journaled === undefined) return this.#joinJournal(journal, buffers, writing);
+    return this.#journaled.append(buffers, writing) ?? this.#flushStaged(writing);
+  }
+
+  /** Flushes the segment itself, which also covers its earlier appends. */
+  async #flushStaged(writing: Promise<void> | undefined): Promise<void> {
+    await writing;
+    await this.withLock('flush', () => this.#flushNow(this.#log.nextOffset));
+    this.#journaled?.markFlushed();
+  }
+
+  /** Makes the first append to the active segment durable, and prepares the journal for the later ones. */
+  async #joinJournal(journal: Journal, buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> {
+    const { active: segment, metadataFile, storage } = this.#log;
+    await writing;
+    await Promise.all([journal.open(), metadataFile.sync()]);
+
+    const key = {
+      topicId: metadataFile.topicId,
+      directory: basename(storage.directory),
+      baseOffset: segment.baseOffset,
+    };
+    const journaled: JournaledSegment = new JournaledSegment(journal, segment, key, () =>
+      this.#lock.run(async () => {
+        if (this.#journaled === journaled) await this.#syncForJournal(segment);
+      }),
+    );
+    this.#journaled = journaled;
+    await ((this.#isReplayable ? journaled.append(buffers, undefined) : undefined) ?? this.#flushStaged(undefined));
   }
 
   /**
-   * Flushes the segment directly. A segment can use the journal only after one such flush, because journal replay
-   * requires the segment's earlier bytes, its directory entry and the topic ID to be on disk.
+   * Whether replay could restore an append to the active segment. It needs the segment's name and earlier records on
+   * disk, except in a new log, whose files it can create.
    */
-  async #flushStaged(writing: Promise<void> | undefined): Promise<void> {
-    const log = this.#log;
-    await writing;
-    const journal = log.config.flushMessages === 1 ? this.#options.journal : undefined;
-    await journal?.open();
-    await this.withLock('flush', () => this.#flushNow(log.nextOffset));
-    if (journal === undefined) return;
-    const segment = log.active;
-    const { topicId } = log.metadataFile;
-    const key = { topicId, directory: basename(log.storage.directory), baseOffset: segment.baseOffset };
-    const journaled: JournaledSegment =
-      this.#journaled ??
-      new JournaledSegment(journal, segment, key, () =>
-        this.#lock.run(async () => {
-          if (this.#journaled === journaled) await this.#syncForJournal(segment);
-        }),
-      );
-    journaled.markFlushed();
-    this.#journaled = journaled;
+  get #isReplayable(): boolean {
+    const { active, logEndOffset } = this.#log;
+    return logEndOffset === 0 || (active.sizeInBytes > 0 && this.#recoveryPoint >= logEndOffset);
   }
 
   /**
@@ -348,9 +363,13 @@ export class Flusher {
     const log = this.#log;
     if (log.hasFailed && !log.hasFailedAlone) throw log.refusal();
     const end = log.logEndOffset;
-    await segment.sync().catch((error: unknown) => {
+    try {
+      await segment.sync();
+      // If the partition was removed by hand, flushing its directory would take the whole log directory offline.
+      if (this.#recoveryPoint === 0 && (await log.storage.fs.exists(log.storage.directory))) await this.#syncNames();
+    } catch (error) {
       throw log.fail(error, 'flush');
-    });
+    }
     // Advance the recovery point. Recovery treats a corrupt batch above that point as a lost write and truncates the
     // log there.
     this.#advanceTo(end);

@@ -201,16 +201,22 @@ export class LogOpener {
   }
 
   /**
-   * Returns the journal of a log directory. Its file is not created until the first append to a log with
-   * `flush.messages=1`.
+   * Returns the journal of a log directory. Its file is not created until the first append to a durable log.
    */
   journalOf(home: LogDirectory): Journal {
-    const { fs, random, diskSpaces, onStorageFailure } = this.#options;
+    const { fs, random, diskSpaces, largeAppendBytes, onStorageFailure } = this.#options;
     const onFailure = (cause: unknown): void => {
       const message = `cannot write to the journal of ${home.path}, or free space in it: ${cause instanceof Error ? cause.message : cause}`;
       onStorageFailure(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
     };
-    const options = { directory: home.path, fs, random, diskSpace: diskSpaces?.get(home.path), onFailure };
+    const options = {
+      directory: home.path,
+      fs,
+      random,
+      diskSpace: diskSpaces?.get(home.path),
+      largeAppendBytes,
+      onFailure,
+    };
     return getOrInsert(this.#journals, home, () => new Journal(options));
   }
 }

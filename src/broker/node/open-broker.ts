@@ -28,6 +28,7 @@ import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
+import { LostOffsets } from '../peers/lost-offsets.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
 import { TopicCreation } from '../peers/topic-creation.ts';
 import { TransactionWatch } from '../peers/transaction-watch.ts';
@@ -152,6 +153,11 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   ports.reports.provide('transactions', () => transactionWatch.findings());
   running.add('transaction checks', () => transactionWatch.stop());
 
+  const logConfig = (topic: string) => view.logConfig(topic);
+  const lostOffsets = new LostOffsets({ ...peers, ...coordinating, image, clock, logger, logConfig });
+  ports.reports.provide('dataSafety', () => [...storage.logFindings(), ...lostOffsets.findings()]);
+  running.add('checks of committed offsets', () => lostOffsets.stop());
+
   return {
     ...node.parts,
     ...member,
@@ -171,6 +177,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     scrub,
     losses,
     transactionWatch,
+    lostOffsets,
     authorizer: node.authorizer(image),
     checkListenerConfigs: (changes: ListenerConfigChanges) =>
       reconfigurables.validateReconfiguration(view.settingsAfter(changes)),
@@ -273,6 +280,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
     parts.brokerClient.disconnectFromEnded(delta.brokers);
     parts.topics.deleted.topicsChanged(delta.topics.values(), image);
     await brokerMetadata.apply(image, delta);
+    parts.lostOffsets.metadataChanged(delta);
     followMetadata(parts.tier, delta, ports);
     parts.notifyChange();
   });

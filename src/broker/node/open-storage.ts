@@ -1,5 +1,6 @@
 /** Opens the broker's logs and creates the replica manager. */
 
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { dataSafetyFindings, missingHeadFindings } from '../health/data-safety.ts';
@@ -20,6 +21,8 @@ export interface Storage {
   readonly logDirs: LogDirs;
   /** The usable entries of `log.dirs`. */
   readonly onlineDirs: readonly string[];
+  /** The findings about records that this broker's logs may have lost. */
+  readonly logFindings: () => Finding[];
 }
 
 /** Opens the logs in all directories except the `failed` ones. The metadata is applied to the replicas later. */
@@ -48,7 +51,7 @@ export async function openStorage(
     logs.followedMetadata(metadata.appliedImage().offset);
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
-  reportDataSafety(ports, logs);
+  reportMissingHeads(ports, logs);
 
   // Only after log recovery is it known whether this broker has lost records.
   life.recovered({
@@ -77,7 +80,7 @@ export async function openStorage(
   const moves = createLogDirMoves(ports, logs, replicas, logDirs);
   running.add('moves between log directories', () => moves.stop());
 
-  return { logs, replicas, moves, logDirs, onlineDirs };
+  return { logs, replicas, moves, logDirs, onlineDirs, logFindings: () => logFindings(ports, logs) };
 }
 
 function createLogDirs(
@@ -130,6 +133,7 @@ function openLogs(
       return [...brokers.values()].some(({ fenced }) => fenced);
     },
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
+    largeAppendBytes: config.samsaLogJournalMaxAppendBytes,
     maxOpenFiles: config.samsaLogMaxOpenFiles,
     recoveryParallelism: config.numRecoveryThreadsPerDataDir * config.logDirs.length,
     retentionCheckIntervalMs: config.logRetentionCheckIntervalMs,
@@ -155,12 +159,15 @@ function openLogs(
   });
 }
 
-function reportDataSafety({ config, reports, clock, expiryClock }: BrokerPorts, logs: LogManager): void {
-  reports.provide('dataSafety', () => [
+function logFindings({ config, clock, expiryClock }: BrokerPorts, logs: LogManager): Finding[] {
+  return [
     ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
     ...strayFindings(config.nodeId, logs),
     ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
-  ]);
+  ];
+}
+
+function reportMissingHeads({ reports }: BrokerPorts, logs: LogManager): void {
   reports.provide('missingHeads', () =>
     [...logs.all()].flatMap(({ topicPartition, missingHead }) =>
       missingHead === undefined ? [] : { ...topicPartition, firstOffset: missingHead.to },

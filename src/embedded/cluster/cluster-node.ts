@@ -20,7 +20,7 @@ import type { FaultInjector } from '../faults/active-fault.ts';
 import { Faults } from '../faults/faults.ts';
 import type { Heartbeats } from '../heartbeats.ts';
 import { inOrder } from '../interceptors.ts';
-import { addressesOf, type LaunchedBroker, launch, type Settings } from '../launch.ts';
+import { addressesOf, type LaunchedBroker, launch, type Settings, THROWAWAY_DATA } from '../launch.ts';
 import type { RequestClient } from '../link.ts';
 import type { KafkaRelease } from '../releases/kafka-release.ts';
 import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
@@ -224,6 +224,7 @@ export class ClusterNode implements ClusterBroker {
 
     return launch({
       settings: {
+        ...THROWAWAY_DATA,
         ...settings,
         'node.id': nodeId,
         listeners: [listeners, ...inside].join(),

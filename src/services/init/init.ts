@@ -15,6 +15,7 @@ import { InitError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { superUsersOf } from '../../common/config/super-users.ts';
 import { SystemTopics } from '../../common/config/system-topics.ts';
+import { SAFE_MIN_ISR } from '../../common/config/topic-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
@@ -230,8 +231,11 @@ class InitRun {
     for (const config of this.#declared.configs) {
       const { name, value } = config;
       await this.#step(config, async () => {
-        const found = (await describeConfigs(cluster, resource)).find((each) => each.name === name);
-        if (found !== undefined && (found.isSensitive || isSameValue(found.value, value))) return;
+        const stored = await describeConfigs(cluster, resource);
+        const found = stored.find((each) => each.name === name);
+        // A stored 1 counts as chosen only once it has been set explicitly.
+        const isUnchosen = name === MIN_ISR && value === '1' && !stored.some((each) => each.name === SAFE_MIN_ISR);
+        if (found !== undefined && !isUnchosen && (found.isSensitive || isSameValue(found.value, value))) return;
         if (found === undefined || (name === MIN_ISR && found.value === initialMinIsr)) {
           await alterConfigs(cluster, resource, [{ name, value, configOperation: AlterConfigOp.SET }]);
         } else this.#warnKept(config, `the cluster already has ${name}=${found.value}`);

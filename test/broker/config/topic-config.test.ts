@@ -11,8 +11,22 @@ function broker(...set: string[]) {
 }
 
 describe('logConfigFor', () => {
-  test("returns Kafka's defaults when nothing is set", () => {
-    expect(logConfigFor(broker(), none)).toEqual(defaultLogConfig);
+  test("returns Kafka's defaults when nothing is set, except that every append is flushed", () => {
+    expect(logConfigFor(broker(), none)).toEqual({ ...defaultLogConfig, flushMessages: 1 });
+    expect(logConfigFor(broker('samsa.durable=false'), none)).toEqual(defaultLogConfig);
+  });
+
+  test.each([
+    [['log.flush.interval.messages=500'], {}, 500],
+    [['log.flush.interval.ms=1000'], {}, 2 ** 63],
+    [['log.flush.offset.checkpoint.interval.ms=1000'], {}, 1],
+    [['samsa.durable=false', 'log.flush.interval.messages=1'], {}, 1],
+    [[], { 'flush.messages': '7' }, 7],
+    [[], { 'flush.ms': '1000' }, 2 ** 63],
+    [['log.flush.interval.messages=1'], { 'flush.ms': '1000' }, 1],
+    [['samsa.durable=false'], { 'flush.messages': '1' }, 1],
+  ])("gives the explicit flush configs %j and %j Kafka's meaning", (set, overrides, expected) => {
+    expect(logConfigFor(broker(...set), new Map(Object.entries(overrides))).flushMessages).toBe(expected);
   });
 
   test.each([

@@ -86,12 +86,16 @@ class Machine {
   }
 }
 
-/**
- * Appends the values one batch at a time. The first append to a segment flushes the segment itself; later appends are
- * made durable through the journal.
- */
+/** Appends the values one batch at a time. */
 async function write(log: Log, ...all: string[]): Promise<void> {
   for (const value of all) await append(log, batch([value]));
+}
+
+/** Like `write`, but only the later values depend on the journal. */
+async function flushFirst(log: Log, first: string, ...later: string[]): Promise<void> {
+  await write(log, first);
+  await log.flush();
+  await write(log, ...later);
 }
 
 describe('after a power failure with flush.messages=1, the log', () => {
@@ -99,7 +103,7 @@ describe('after a power failure with flush.messages=1, the log', () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'c');
     const found = await machine.reboot(async () => {
-      expect([...batches(await machine.fs.readFile(SEGMENT))]).toHaveLength(1);
+      expect([...batches(await machine.fs.readFile(SEGMENT))]).toHaveLength(0);
     });
     expect(found).toEqual(['a', 'b', 'c']);
     expect(await machine.fs.exists(JOURNAL)).toBe(false);
@@ -129,10 +133,10 @@ describe('after a power failure with flush.messages=1, the log', () => {
     const held = machine.fs.hold('sync', /\.log$/);
     const writing = write(log, ...values('v', 100));
     await held;
-    while (log.logEndOffset < 65) await machine.clock.advance(1);
+    while (log.logEndOffset < 64) await machine.clock.advance(1);
     for (let turn = 0; turn < 10; turn++) await machine.clock.advance(1);
     // The journal has 64 pages.
-    expect(log.logEndOffset).toBe(65);
+    expect(log.logEndOffset).toBe(64);
     machine.fs.release();
     await writing;
     expect(await machine.reboot()).toEqual(['first', ...values('v', 100)]);
@@ -144,6 +148,25 @@ describe('after a power failure with flush.messages=1, the log', () => {
     await write(await machine.start(), ...written);
     expect(await machine.reboot()).toEqual(written);
   });
+
+  it('has small and large batches that alternate, although only the small ones are in the journal', async () => {
+    const machine = new Machine();
+    machine.fs.capacityBytes = 100 * 1024 ** 3;
+    const written = ['small', 'large'.repeat(30_000), 'small', 'small', 'large'.repeat(30_000), 'small'];
+    await write(await machine.start(), ...written);
+    expect(await machine.find('large')).toBe(-1);
+    expect(await machine.reboot()).toEqual(written);
+  });
+
+  it.each([[[SEGMENT]], [[SEGMENT, '/data/orders-0/partition.metadata']]])(
+    'has its first records and its topic ID, even if the names %j had not reached the disk',
+    async (paths) => {
+      const machine = new Machine();
+      await write(await machine.start(), 'a', 'b');
+      const found = await machine.reboot(() => Promise.all(paths.map((path) => machine.fs.remove(path))));
+      expect([found, machine.logs.get(TP)!.topicId, machine.findings]).toEqual([['a', 'b'], TOPIC_ID, []]);
+    },
+  );
 
   it('still has the records that were appended before flush.messages was set, provided that a later record was acknowledged', async () => {
     const machine = new Machine();
@@ -236,22 +259,26 @@ describe('after a power failure with flush.messages=1, the log', () => {
 
 describe('an append with flush.messages=1', () => {
   it.each([
-    ['the segment', 'sync', /\.log$/, []],
-    ['the journal', 'write', /journal$/, ['a']],
-  ] as const)('is not visible or replicated while %s is being flushed', async (_, operation, path, earlier) => {
-    const machine = new Machine();
-    const log = await machine.start();
-    await write(log, ...earlier);
-    const held = machine.fs.hold(operation, path);
-    const appended = log.appendAsFollower(batch(['b'], { baseOffset: earlier.length }));
-    await held;
-    log.updateHighWatermark(100);
-    expect([log.logEndOffset, log.highWatermark]).toEqual([earlier.length, earlier.length]);
-    expect(await valuesIn(log)).toEqual(earlier);
-    machine.fs.release();
-    await appended;
-    expect(await valuesIn(log)).toEqual([...earlier, 'b']);
-  });
+    ['the segment', 'sync', /\.log$/, ['a'], 0],
+    ['the journal, for a new log,', 'write', /journal$/, [], 1024],
+    ['the journal', 'write', /journal$/, ['a'], 1024],
+  ] as const)(
+    'is not visible or replicated while %s is being flushed',
+    async (_, operation, path, earlier, largeAppendBytes) => {
+      const machine = new Machine();
+      const log = await machine.start({ largeAppendBytes });
+      await write(log, ...earlier);
+      const held = machine.fs.hold(operation, path);
+      const appended = log.appendAsFollower(batch(['b'], { baseOffset: earlier.length }));
+      await held;
+      log.updateHighWatermark(100);
+      expect([log.logEndOffset, log.highWatermark]).toEqual([earlier.length, earlier.length]);
+      expect(await valuesIn(log)).toEqual(earlier);
+      machine.fs.release();
+      await appended;
+      expect(await valuesIn(log)).toEqual([...earlier, 'b']);
+    },
+  );
 
   it('does not use the journal once flush.messages has been raised above 1', async () => {
     const machine = new Machine();
@@ -420,7 +447,7 @@ describe('journal replay', () => {
   it('keeps the journal file if a block has a corrupt table of entries', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'rotten', 'after');
-    expect(await machine.reboot(() => machine.overwrite(JOURNAL, 3 * PAGE, Buffer.alloc(8)))).toEqual(['a', 'b']);
+    expect(await machine.reboot(() => machine.overwrite(JOURNAL, 4 * PAGE, Buffer.alloc(8)))).toEqual(['a', 'b']);
     expect(await machine.fs.exists(`${JOURNAL}.damaged`)).toBe(true);
   });
 
@@ -453,8 +480,8 @@ describe('journal replay', () => {
     const { fs } = machine;
     await write(await machine.start(), 'a', 'b', 'c');
     await machine.reboot(() => fs.rename('/data/orders-0', '/moved'));
-    const kept = '/data/00000000000000000001.log.salvage';
-    expect([...batches(await fs.readFile(kept))].map(({ baseOffset }) => baseOffset)).toEqual([1, 2]);
+    const kept = '/data/00000000000000000000.log.salvage';
+    expect([...batches(await fs.readFile(kept))].map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 2]);
     expect(machine.lines.join()).toContain(`samsa dump-log --print-data-log ${kept}`);
     expect(machine.findings).toEqual([expect.stringContaining(`samsa dump-log --print-data-log ${kept}`)]);
     expect(machine.problems).toEqual([expect.stringContaining('.log.salvage')]);
@@ -482,12 +509,54 @@ describe('journal replay', () => {
     async (_, change, expected) => {
       const machine = new Machine({ segmentMs: 1000 });
       const { fs } = machine;
-      await write(await machine.start(), 'a', 'b', 'c');
-      await machine.reboot(() => fs.rename(JOURNAL, '/ignored'));
-      await change(machine.logs.get(TP)!, machine);
+      await flushFirst(await machine.start(), 'a', 'b', 'c');
+      fs.crash();
+      await fs.rename(JOURNAL, '/ignored');
+      await change(await machine.start({ largeAppendBytes: 0 }), machine);
       expect(await machine.reboot(() => fs.rename('/ignored', JOURNAL))).toEqual(expected);
-      const lost = await fs.readFile('/data/orders-0/00000000000000000001.log.salvage');
-      expect([...batches(lost)].map(({ baseOffset }) => baseOffset)).toEqual([1, 2]);
+      const [lost] = machine.logs.get(TP)!.discarded.lostFiles;
+      expect(String(await fs.readFile(lost!))).toMatch(/b.*c/s);
     },
   );
+});
+
+describe('after a kill and a run of Apache Kafka that was killed too, the journal', () => {
+  /** Leaves the files as Kafka would if it had given the log this content. */
+  async function runKafka({ fs }: Machine, content: Buffer): Promise<void> {
+    await fs.writeFile(SEGMENT, content, { sync: true });
+    await fs.replaceFile('/data/replication-offset-checkpoint', '0\n1\norders 0 1\n');
+  }
+
+  it.each([
+    ['a batch that spans the position of an entry', ['x'.repeat(500)]],
+    ['a batch of zeros there', ['\0'.repeat(500)]],
+    ['a truncation', ['a']],
+  ])('does not undo %s', async (_, ofKafka) => {
+    for (const losesPower of [false, true]) {
+      const machine = new Machine();
+      // The first batch is large, so the journal's entries start in the middle of the segment.
+      const log = await machine.start({ largeAppendBytes: 200 });
+      await write(log, 'a'.repeat(200), 'b', 'c');
+      const content =
+        ofKafka[0] === 'a'
+          ? (await machine.fs.readFile(SEGMENT)).subarray(0, log.sizeInBytes - 2 * batch(['b']).length)
+          : batch(ofKafka);
+      const expected = Buffer.from(content);
+      if (losesPower) machine.fs.crash();
+      await runKafka(machine, content);
+      await machine.start();
+      expect((await machine.fs.readFile(SEGMENT)).equals(expected)).toBe(true);
+      // Without a power failure, Kafka had all records, so whatever is missing was removed on purpose.
+      expect(machine.problems.length).toBe(losesPower ? 1 : 0);
+    }
+  });
+});
+
+it('after a kill, a partition that was moved to another log directory by hand has its records, and no loss is reported', async () => {
+  const machine = new Machine();
+  const dirs = ['/data', '/other'];
+  await write(await machine.start({ dirs }), 'a', 'b');
+  await machine.fs.rename('/data/orders-0', '/other/orders-0');
+  expect(await valuesIn(await machine.start({ dirs }))).toEqual(['a', 'b']);
+  expect([machine.findings, await machine.fs.exists('/data/orders-0')]).toEqual([[], false]);
 });

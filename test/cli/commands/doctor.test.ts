@@ -57,7 +57,9 @@ describe('samsa doctor', () => {
   });
 
   test.each([
-    [{}, 'warning', /^broker 1 is the only broker and does not flush .* power failure/],
+    [{}, 'ok', /^broker 1 flushes records before it acknowledges them/],
+    [{ 'samsa.durable': 'false' }, 'warning', /^broker 1 is the only broker and does not flush .* power failure/],
+    [{ 'log.flush.interval.ms': '1000' }, 'warning', /^broker 1 is the only broker and does not flush/],
     [{ 'log.flush.interval.messages': '1' }, 'ok', /^broker 1 flushes records before it acknowledges them/],
   ])(
     'reports whether a single broker with the settings %o protects its records against a power failure',

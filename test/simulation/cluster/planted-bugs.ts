@@ -3,11 +3,13 @@
  * detect it.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { AppendPipeline } from '../../../src/broker/coordinator/runtime/append-pipeline.ts';
 import { ShardRunner } from '../../../src/broker/coordinator/runtime/shard-runner.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import { Journal } from '../../../src/broker/log/journal/journal.ts';
 import { Log } from '../../../src/broker/log/log.ts';
+import { Segment } from '../../../src/broker/log/segments/segment.ts';
 import { StallHandover } from '../../../src/broker/metadata/stall-handover.ts';
 import { Follower } from '../../../src/broker/replication/follower.ts';
 import { FollowerProgress } from '../../../src/broker/replication/follower-progress.ts';
@@ -17,7 +19,7 @@ import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { runPowerCuts } from '../transactions/run-transactions.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { UNCLEAN_TOPIC } from './loss-watch.ts';
-import { runCluster, runDurableCluster, runUncleanCluster } from './run-cluster.ts';
+import { LARGE_APPEND_BYTES, runCluster, runDurableCluster, runUncleanCluster } from './run-cluster.ts';
 import { runPlannedOperations } from './run-planned.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
@@ -32,6 +34,19 @@ function acknowledgeBeforeJournalFlush(): () => void {
         const flushed = append.call(this, segment, position, copies);
         flushed?.catch(() => {});
         return flushed && Promise.resolve();
+      },
+  );
+}
+
+/** Skips the flush of a segment whose append is in progress, which is how a large append becomes durable. */
+function skipFlushOfLargeAppend(): () => void {
+  return replace(
+    Segment.prototype,
+    'sync',
+    (sync) =>
+      async function (this: Segment) {
+        const isLarge = this.stagedBytes - this.sizeInBytes >= LARGE_APPEND_BYTES;
+        if (!isLarge || this.path('.log').includes(METADATA_TOPIC)) await sync.call(this);
       },
   );
 }
@@ -72,6 +87,12 @@ export const plantedBugs = {
     run: runDurableCluster,
     violation: /lost commit: .* although all brokers are durable/,
     plant: () => replace(Journal.prototype, 'append', () => () => Promise.resolve()),
+  },
+
+  'durable brokers do not flush the segment of a large append': {
+    run: runDurableCluster,
+    violation: /lost commit: .* although all brokers are durable/,
+    plant: skipFlushOfLargeAppend,
   },
 
   /** With this bug, the leader wrongly assumes that its followers have all of its records. */

@@ -26,6 +26,8 @@ import { checkDisks, checkFollowers } from './replica-watch.ts';
 import { MIN_ISR, TroubledCluster } from './troubled-cluster.ts';
 
 const REPLICAS = 3;
+/** Low enough that one log gets both appends that go to the journal, and appends that flush their segment. */
+export const LARGE_APPEND_BYTES = 100;
 /** The timeouts are shorter than the defaults, so that even a short simulation includes many elections. */
 export const SETTINGS = {
   'broker.heartbeat.interval.ms': '300',
@@ -42,6 +44,7 @@ export const SETTINGS = {
   'transaction.state.log.num.partitions': '2',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
   'log.roll.ms': '1000',
+  'samsa.log.journal.max.append.bytes': String(LARGE_APPEND_BYTES),
   // Disable compaction. Each broker compacts its logs independently, so the replicas would otherwise not be
   // byte-identical.
   'log.cleaner.enable': 'false',
@@ -116,7 +119,7 @@ export interface Variant {
 const PLAIN: Variant = { settings: SETTINGS };
 
 const DURABLE: Variant = {
-  settings: { ...SETTINGS, 'log.flush.interval.messages': '1' },
+  settings: { ...SETTINGS, 'samsa.durable': 'true' },
   isDurable: true,
   // Cut the power to all machines at once, because replication would otherwise mask a missing flush.
   trouble(world) {
@@ -124,7 +127,7 @@ const DURABLE: Variant = {
   },
 };
 
-/** Runs the simulation with brokers that are configured as if started with `--durable`. */
+/** Runs the simulation with durable brokers, which are the default outside simulations. */
 export function runDurableCluster(seed: number, troubleMs = TROUBLE_MS): Promise<ClusterRun> {
   return runCluster(seed, troubleMs, DURABLE);
 }

@@ -100,7 +100,7 @@ export class Checker {
     for (const place of places) {
       const name = partitionName(place);
       const allowed = this.#excuses.lostUnflushed === true ? [-1, ...place.everCommitted] : place.commits;
-      for (const offset of [found.get(name)?.offset ?? -1, asked.get(name)?.offset ?? -1]) {
+      for (const offset of [found, asked].map((commits) => Number(commits.get(name)?.metadata || -1))) {
         if (!allowed.includes(offset)) {
           throw new Violation(`wrong committed offset: ${name} has ${offset}, expected one of ${allowed}`);
         }

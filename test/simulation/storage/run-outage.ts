@@ -38,7 +38,7 @@ class Outage extends BrokerCluster {
   #client!: Cluster;
 
   async begin(isDurable: boolean, hasElr: boolean): Promise<void> {
-    const durable = isDurable && { 'log.flush.interval.messages': '1' };
+    const durable = { 'samsa.durable': String(isDurable) };
     await this.boot(IDS, [1], { ...SETTINGS, 'log.dirs': LOG_DIRS.join(), 'samsa.diagnostics': 'off', ...durable });
     this.#client = this.newClient(CLIENT);
     const link = await this.finish(this.#client.broker(1));

@@ -33,6 +33,8 @@ const STORAGE_SETTINGS = {
   'log.dirs': LOG_DIRS.join(),
   // Diagnostics write no files, and cost a tenth of a run.
   'samsa.diagnostics': 'off',
+  // A batch of one record goes to the journal, and most larger ones flush their segment.
+  'samsa.log.journal.max.append.bytes': '100',
   'log.cleaner.backoff.ms': '150',
   'log.cleaner.dedupe.buffer.size': '1100000',
   'log.cleaner.io.buffer.size': '4096',
@@ -70,7 +72,7 @@ export function featuresOf(seed: number): Features {
 export function settingsFor({ isDurable, hasCopies }: Features): Record<string, string> {
   return {
     ...STORAGE_SETTINGS,
-    ...(isDurable && { 'log.flush.interval.messages': '1' }),
+    'samsa.durable': String(isDurable),
     ...(hasCopies && TIER_SETTINGS),
   };
 }
@@ -181,7 +183,10 @@ export class Workload {
       this.#world.knowsOtherTopic(topic, topicId);
     if (mayBeLost) place.commits.push(-1);
     const topicIds = new Map(isById ? [[topic, topicId]] : []);
-    await commitOffsets(this.#client(), GROUP, [{ topic, partition, offset }], { topicIds });
+    // The metadata identifies the commit, because an offset beyond the log end is rewound after an unclean election.
+    await commitOffsets(this.#client(), GROUP, [{ topic, partition, offset: 0, metadata: String(offset) }], {
+      topicIds,
+    });
     place.commits = mayBeLost ? [offset, -1] : [offset];
   }
 

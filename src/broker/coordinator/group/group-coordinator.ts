@@ -42,6 +42,7 @@ import { HeartbeatPace } from './modern/heartbeat-pace.ts';
 import { commitOffsets, commitTransactionalOffsets } from './offsets/commit-offsets.ts';
 import { deleteOffsets, deleteOffsetsOfTopics } from './offsets/delete-offsets.ts';
 import { fetchOffsets } from './offsets/fetch-offsets.ts';
+import { type KnownEnd, type RewoundOffset, rewindOffsets } from './offsets/rewind-offsets.ts';
 import type {
   CommitRequest,
   DescribedGroup,
@@ -181,6 +182,16 @@ export class GroupCoordinator implements Coordinator {
     for (const outcome of outcomes) {
       if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') continue;
       this.#logger.error({ err: outcome.reason }, 'failed to remove the offsets of deleted topics');
+    }
+  }
+
+  /** Rewinds the offsets that are beyond `ends`, unless another broker coordinates them. Returns those that changed. */
+  async rewindOffsets(partition: number, ends: ReadonlyMap<string, KnownEnd>): Promise<RewoundOffset[]> {
+    try {
+      return await this.#runtime.write('rewind-offsets', partition, ({ state }) => rewindOffsets(state, ends));
+    } catch (failure) {
+      if (UNAVAILABLE.has(toCoordinatorError(failure))) return [];
+      throw failure;
     }
   }
 

@@ -2,7 +2,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
-import { CheckpointError, parseOffsets } from './checkpoint-file.ts';
+import { CheckpointError, isKafkasCheckpoint, parseOffsets } from './checkpoint-file.ts';
 import { PARTITION_METADATA, parseDirectoryName, parsePartitionMetadata } from './file-names.ts';
 import { HIGH_WATERMARKS, LOG_DIR_CHECKPOINTS } from './log-directory.ts';
 import { contentOf } from './log-files.ts';
@@ -61,6 +61,11 @@ export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
     if (!(damage instanceof CheckpointError)) throw damage;
     return -1;
   }
+}
+
+/** Whether Apache Kafka has used the log directory after Samsa. It rewrites this checkpoint as soon as it has a replica. */
+export function isLastUserKafka(fs: FileSystem, logDir: string): boolean {
+  return isKafkasCheckpoint(fs.startup.readFile(`${logDir}/${HIGH_WATERMARKS}`)?.toString() ?? '');
 }
 
 /** Whether a broker has used this log directory before, even if it holds no topics. */

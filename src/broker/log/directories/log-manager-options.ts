@@ -56,6 +56,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
    * directories.
    */
   readonly recoveryParallelism?: number;
+  /** See `JournalOptions.largeAppendBytes`. */
+  readonly largeAppendBytes?: number;
   /** See `LogOptions.minCheckpointBytes`. */
   readonly minCheckpointBytes?: number;
   /** The pool of buffers that hold recently appended batches in memory. */

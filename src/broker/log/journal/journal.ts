@@ -21,6 +21,8 @@ export interface JournalOptions {
   readonly fs: FileSystem;
   readonly random: Random;
   readonly diskSpace: DiskSpace | undefined;
+  /** The size from which an append flushes its segment instead, because writing it twice would take longer. */
+  readonly largeAppendBytes?: number | undefined;
   /**
    * Called once if writing to the journal or freeing its space fails. After that, the journal rejects all operations.
    */
@@ -48,6 +50,7 @@ class Round {
   });
 }
 
+const LARGE_APPEND_BYTES = 128 * 1024;
 const MAX_CAPACITY_BYTES = 128 * 1024 ** 2;
 /** The minimum capacity, used on very small disks and in memory, where checkpoints are cheap. */
 const MIN_CAPACITY_BYTES = 256 * 1024;
@@ -71,7 +74,7 @@ const PADDING = Buffer.alloc(PAGE_BYTES);
 const NO_BYTES = Buffer.alloc(0);
 
 /**
- * Shares flushes among the logs of one log directory (ADR 0090). With `flush.messages=1`, an append is written to its
+ * Shares flushes among the logs of one log directory (ADR 0090). In a durable log, a small append is written to its
  * segment as usual, and also to this journal. One durable write of the journal covers all appends that are waiting.
  * When the journal is half full, a checkpoint flushes the segments in the background and frees their entries.
  */
@@ -80,6 +83,8 @@ export class Journal {
   readonly #path: string;
   readonly #rounds = new Ring<Round>();
   #file: Promise<File> | undefined;
+  /** A flush of the log directory that covers the names of all open logs. */
+  #directoryFlush: Promise<void> | undefined;
   #salt: Buffer = NO_BYTES;
   #capacityBytes = 0;
   #allocatedBytes = 0;
@@ -97,10 +102,20 @@ export class Journal {
     this.#path = `${options.directory}/${JOURNAL_FILE}`;
   }
 
-  /** Creates the file on the first call, unless the disk is nearly full. */
+  /** Call this when a log is opened, because its directory may be new. */
+  noteNewLog(): void {
+    this.#directoryFlush = undefined;
+  }
+
+  /**
+   * Call this before a log's first append. Creates the file, unless the disk is nearly full, and makes the log's
+   * directory durable, so that replay can tell a directory that was removed by hand from a lost write.
+   */
   async open(): Promise<void> {
+    const { fs, directory } = this.#options;
     if (this.#hasSpace) this.#file ??= this.#create();
-    await this.#file;
+    this.#directoryFlush ??= fs.syncDirectory(directory);
+    await Promise.all([this.#file, this.#directoryFlush]);
   }
 
   async #create(): Promise<File> {
@@ -133,8 +148,10 @@ export class Journal {
    */
   append(segment: JournalClient, position: number, buffers: readonly Buffer[]): Promise<void> | undefined {
     const { key } = segment;
-    let sizeInBytes = 0;
-    for (const { length } of buffers) sizeInBytes += sizeOfEntry(key, length);
+    let batchBytes = 0;
+    for (const { length } of buffers) batchBytes += length;
+    const sizeInBytes = batchBytes + buffers.length * sizeOfEntry(key, 0);
+    if (batchBytes >= (this.#options.largeAppendBytes ?? LARGE_APPEND_BYTES)) return undefined;
     if (BLOCK_HEADER_BYTES + sizeInBytes > this.#maxBlockBytes || !this.#hasSpace) return undefined;
     const round = this.#roundFor(sizeInBytes);
     let at = position;

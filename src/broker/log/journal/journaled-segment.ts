@@ -16,17 +16,21 @@ export class JournaledSegment implements JournalClient {
    * The number of bytes at the start of the segment that are durable, because they were either flushed or written to
    * the journal.
    */
-  #durableBytes = 0;
+  #durableBytes: number;
   #hasEntries = false;
   /** The write to the segment file that runs concurrently with the write of the latest journal entry. */
   #writing: Promise<void> | undefined;
 
-  /** @param sync flushes the segment's file */
+  /**
+   * @param segment its published batches must be flushed
+   * @param sync flushes the segment's file
+   */
   constructor(journal: Journal, segment: Segment, key: SegmentKey, sync: () => Promise<void>) {
     this.key = encodeKey(key);
     this.#journal = journal;
     this.#segment = segment;
     this.#sync = sync;
+    this.#durableBytes = segment.sizeInBytes;
   }
 
   /** Call this when the log has flushed the segment itself, including the staged batches. */

@@ -1,8 +1,9 @@
 /**
  * After a crash, copies the journal's entries into their segments, and then removes the journal, or renames it if it is
  * corrupt. This runs before the logs are loaded, so that log recovery finds every acknowledged batch.
- * Apache Kafka ignores the journal and may have used the directory since the crash. Replay therefore writes only to the
- * last segment of a log, and never overwrites a different valid batch.
+ * Apache Kafka ignores the journal, so replay writes nothing if Kafka has used the directory since the crash. An operator
+ * may have changed it too, so replay writes only to the last segment of a log, and never overwrites a different valid
+ * batch.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
@@ -12,8 +13,14 @@ import { type File, type FileSystem, keepingModifiedTime } from '../../../common
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { shellCommand } from '../../../common/text/wording.ts';
 import { CLEAN_SHUTDOWN } from '../directories/clean-shutdown.ts';
-import { offsetOfFile, segmentFileName } from '../directories/file-names.ts';
-import { topicIdIn } from '../directories/found-logs.ts';
+import { isSameSession } from '../directories/disk-session.ts';
+import {
+  formatPartitionMetadata,
+  offsetOfFile,
+  PARTITION_METADATA,
+  segmentFileName,
+} from '../directories/file-names.ts';
+import { isLastUserKafka, topicIdIn } from '../directories/found-logs.ts';
 import { markLoss, unusedPath, unusedSalvagePath } from '../recovery/salvage.ts';
 import { batchSizeAt, hasHeaderAt, MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
 import {
@@ -36,6 +43,13 @@ export interface ReplayOptions {
   readonly replayedTo?: Map<string, number>;
 }
 
+interface Replay extends ReplayOptions {
+  /** Whether another broker implementation, such as Apache Kafka, has used the directory since the crash. */
+  readonly isStale: boolean;
+  /** Whether the page cache has survived, so that the segments had all records when the broker stopped. */
+  readonly keptWrites: boolean;
+}
+
 /** A sequence of journal entries that cover a contiguous byte range of one segment. */
 interface Run {
   readonly position: number;
@@ -43,7 +57,8 @@ interface Run {
   readonly parts: Buffer[];
 }
 
-const PARALLELISM = 4;
+/** On macOS, the segments that are replayed together share their flushes. */
+const PARALLELISM = 32;
 
 export async function replayJournal(options: ReplayOptions): Promise<void> {
   const { directory, fs, logger } = options;
@@ -51,7 +66,10 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
   if (!(await fs.exists(path))) return;
   const { entries, isCorrupt } = readEntries(await fs.readFile(path), path);
   const segments = runsOf(entries);
-  await inParallel([...segments], PARALLELISM, ([key, runs]) => replaySegment(decodeKey(key), runs, options));
+  // Samsa removes its journal before it writes the clean shutdown marker.
+  const isStale = (await fs.exists(`${directory}/${CLEAN_SHUTDOWN}`)) || isLastUserKafka(fs, directory);
+  const replay = { ...options, isStale, keptWrites: isSameSession(fs, directory) };
+  await inParallel([...segments], PARALLELISM, ([key, runs]) => replaySegment(decodeKey(key), runs, replay));
   // Remove or rename the journal now. Log recovery may truncate or rewrite segments, and the entries must not be
   // applied again after that.
   if (isCorrupt) {
@@ -109,10 +127,16 @@ function runsOf(entries: readonly Entry[]): Map<string, Run[]> {
   return segments;
 }
 
-async function replaySegment(key: SegmentKey, runs: readonly Run[], options: ReplayOptions): Promise<void> {
-  const { fs } = options;
+async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Replay): Promise<void> {
+  const { fs, isStale, keptWrites } = options;
   const directory = `${options.directory}/${key.directory}`;
   const path = `${directory}/${segmentFileName(key.baseOffset, '.log')}`;
+  const hasDirectory = await fs.exists(directory);
+  // The crash has lost nothing, so whatever is missing now was removed on purpose, as by Kafka's retention.
+  if (keptWrites && (isStale || !hasDirectory)) return;
+
+  const isFirst = key.baseOffset === 0 && runs[0]!.position === 0;
+  if (isFirst && hasDirectory && !isStale) await restoreFiles(key, directory, fs);
   if (!(await fs.exists(path))) {
     const all = runs.flatMap(({ parts }) => parts);
     await saveUnapplied(key, all, options);
@@ -120,11 +144,7 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   }
 
   const { topicId = key.topicId } = topicIdIn(fs, directory);
-  const isLast = fs.startup.list(directory).every(({ name }) => (offsetOfFile(name, '.log') ?? 0) <= key.baseOffset);
-  // Samsa removes its journal before it writes the clean shutdown marker. If both files exist, a different broker
-  // implementation, such as Apache Kafka, must have used the directory since the crash.
-  const wasCleanlyClosed = await fs.exists(`${options.directory}/${CLEAN_SHUTDOWN}`);
-  let mayWrite = !wasCleanlyClosed && isLast && topicId === key.topicId;
+  let mayWrite = !isStale && topicId === key.topicId && !hasSegmentAbove(fs, directory, key.baseOffset);
 
   const unapplied: Buffer[] = [];
   const file = await fs.open(path);
@@ -145,6 +165,21 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   const last = mayWrite ? [...batches(Buffer.concat(runs.at(-1)!.parts))].at(-1) : undefined;
   if (last !== undefined) options.replayedTo?.set(key.directory, last.nextOffset);
   if (unapplied.length > 0) await saveUnapplied(key, unapplied, options);
+}
+
+function hasSegmentAbove(fs: FileSystem, directory: string, offset: number): boolean {
+  return fs.startup.list(directory).some(({ name }) => (offsetOfFile(name, '.log') ?? -1) > offset);
+}
+
+/** A new log's first appends are acknowledged before the names of its files are flushed, so they may be missing. */
+async function restoreFiles({ topicId }: SegmentKey, directory: string, fs: FileSystem): Promise<void> {
+  const found = topicIdIn(fs, directory);
+  if ((found.topicId ?? topicId) !== topicId) return;
+  if (!hasSegmentAbove(fs, directory, -1)) {
+    if (found.isMissing) await fs.replaceFile(`${directory}/${PARTITION_METADATA}`, formatPartitionMetadata(topicId));
+    await fs.writeFile(`${directory}/${segmentFileName(0, '.log')}`, '');
+  }
+  await fs.syncDirectory(directory);
 }
 
 /**

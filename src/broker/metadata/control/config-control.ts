@@ -7,7 +7,7 @@ import { AlterConfigOp, ConfigResourceType, NO_LEADER } from '../../../../protoc
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
-import { PENDING_MIN_ISR } from '../../../common/config/topic-keys.ts';
+import { PENDING_MIN_ISR, SAFE_MIN_ISR } from '../../../common/config/topic-keys.ts';
 import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { AlterConfigsResource, AlteredConfigs, LegacyAlterConfigsResource } from '../controller-requests.ts';
@@ -195,6 +195,11 @@ export function alterResource(
   // A newly chosen value supersedes the one that an unfinished change of the replication factor was going to set.
   if (current.has(PENDING_MIN_ISR) && changes.has(MIN_ISR) && !changes.has(PENDING_MIN_ISR)) {
     changes.set(PENDING_MIN_ISR, null);
+  }
+  const isClusterWide = resourceType === ConfigResourceType.BROKER && resourceName === '';
+  if (isClusterWide && changes.has(MIN_ISR) && typeof changes.get(SAFE_MIN_ISR) !== 'string') {
+    if (Number(changes.get(MIN_ISR)) === 1) changes.set(SAFE_MIN_ISR, 'false');
+    else if (current.has(SAFE_MIN_ISR)) changes.set(SAFE_MIN_ISR, null);
   }
   checkResourceName(resourceType, resourceName);
   for (const [name, value] of changes) {

@@ -22,7 +22,7 @@ import { DirectoryPlacement } from './directory-placement.ts';
 import { partitionChange } from './partition-change.ts';
 import { isActive, partitionSituation } from './partition-situation.ts';
 import { type Assignment, reassignment } from './reassignment.ts';
-import { configuredMinIsr, defaultMinIsr, effectiveMinIsr, MIN_ISR } from './topic-configs.ts';
+import { configuredMinIsr, defaultMinIsr, effectiveMinIsr, MIN_ISR, safeDefaultMinIsr } from './topic-configs.ts';
 
 /**
  * Returns the additional records that a metadata change requires. They must be written in the same batch as the change,
@@ -68,9 +68,10 @@ function minIsrChange(
   { partitions }: TopicImage,
 ): MetadataRecord[] {
   const inUse = Math.min(...[...partitions.values()].map((partition) => settledReplicas(partition).length));
-  const wanted = minInsyncReplicas ?? defaultMinIsr(state, config);
+  const own = minInsyncReplicas ?? safeDefaultMinIsr(state, config, inUse) ?? null;
+  const wanted = own ?? defaultMinIsr(state, config);
   const highest = inUse < replicationFactor ? Math.max(1, inUse - 1) : wanted;
-  const value = wanted > highest ? highest : minInsyncReplicas;
+  const value = wanted > highest ? highest : own;
   const changes = new Map([[MIN_ISR, value === null ? null : String(value)]]);
   return alterResource(state, config, {
     resourceType: ConfigResourceType.TOPIC,

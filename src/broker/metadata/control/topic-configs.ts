@@ -3,6 +3,7 @@
  * the node's dynamic config, the dynamic cluster-wide default, and finally the static config.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
+import { SAFE_MIN_ISR } from '../../../common/config/topic-keys.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { ELR_VERSION, METADATA_VERSION, MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';
@@ -24,6 +25,20 @@ function altered(state: MetadataImage, { nodeId }: ControllerConfig, key: string
 /** Returns the `min.insync.replicas` value that applies to topics that do not set their own. */
 export function defaultMinIsr(state: MetadataImage, config: ControllerConfig): number {
   return Number(altered(state, config, MIN_ISR) ?? config.minInsyncReplicas);
+}
+
+/**
+ * Returns the `min.insync.replicas` that stores every acknowledged record on two replicas. Returns undefined if the user
+ * has chosen a default, or if the topic would then reject writes with one replica down (ADR 0061).
+ */
+export function safeDefaultMinIsr(
+  state: MetadataImage,
+  config: ControllerConfig,
+  replicas: number,
+): number | undefined {
+  const { safeMinInsyncReplicas: minIsr } = config;
+  if (minIsr === undefined || replicas <= minIsr || defaultMinIsr(state, config) >= minIsr) return undefined;
+  return altered(state, config, SAFE_MIN_ISR)?.trim().toLowerCase() === 'false' ? undefined : minIsr;
 }
 
 export function configuredMinIsr(state: MetadataImage, config: ControllerConfig, topic: string): number {

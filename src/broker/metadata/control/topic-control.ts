@@ -23,7 +23,7 @@ import { DirectoryPlacement } from './directory-placement.ts';
 import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
 import { isActive } from './partition-situation.ts';
 import { placeReplicas, replicasByDefault } from './replica-placement.ts';
-import { defaultMinIsr, MIN_ISR } from './topic-configs.ts';
+import { MIN_ISR, safeDefaultMinIsr } from './topic-configs.ts';
 import { CaseTwins, CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names.ts';
 
 type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
@@ -139,18 +139,15 @@ function checkNewTopicName(state: MetadataImage, name: string, existing: Collidi
   }
 }
 
-/**
- * Chooses a `min.insync.replicas` for a new topic so that every acknowledged record is stored on two replicas, provided
- * that the topic would still accept writes with one replica down (ADR 0061).
- */
+/** Returns the `min.insync.replicas` to store for a new topic that does not set its own. */
 function safeMinIsr(
   state: MetadataImage,
   config: ControllerConfig,
   { configs }: CreatableTopic,
   replicationFactor: number,
 ): { name: string; value: string }[] {
-  const { safeMinInsyncReplicas: minIsr } = config;
-  if (minIsr === undefined || replicationFactor <= minIsr || defaultMinIsr(state, config) >= minIsr) return [];
+  const minIsr = safeDefaultMinIsr(state, config, replicationFactor);
+  if (minIsr === undefined) return [];
   return configs.some(({ name }) => name === MIN_ISR) ? [] : [{ name: MIN_ISR, value: String(minIsr) }];
 }
 

@@ -271,6 +271,13 @@ export const samsaKeys = {
     description:
       'How the broker looks for mistakes in applications. `basic` examines them when asked. `full` also logs findings as they appear, and samples records for their keys and schema IDs; plain `samsa` and test brokers use it.',
   },
+  'samsa.durable': {
+    type: 'BOOLEAN',
+    default: 'true',
+    importance: 'HIGH',
+    description:
+      'Whether records are flushed to disk before they are acknowledged. An explicit `flush.messages` or `flush.ms`, of the topic or the broker, applies instead. Test brokers turn it off.',
+  },
   'samsa.fetch.max.in.flight.bytes': {
     type: 'INT',
     default: '134217728',
@@ -306,6 +313,14 @@ export const samsaKeys = {
     description:
       'The minimum free space in a log directory. If less space is free, the broker rejects writes to that directory.',
   },
+  'samsa.log.journal.max.append.bytes': {
+    type: 'INT',
+    default: '131072',
+    importance: 'LOW',
+    valid: '[0,...]',
+    description:
+      'The size from which a durable append flushes its segment, instead of being written to the journal too.',
+  },
   'samsa.log.level': {
     type: 'STRING',
     default: 'info',
@@ -314,10 +329,11 @@ export const samsaKeys = {
   },
   'samsa.log.max.open.files': {
     type: 'INT',
-    default: '4096',
+    default: '65536',
     importance: 'LOW',
     valid: '[1,...]',
-    description: 'The maximum number of log files that are kept open.',
+    description:
+      'The maximum number of log files that are kept open, up to half of the file descriptor limit. A file is flushed before it is closed for this reason.',
   },
   'samsa.log.scrub.bytes.per.second': {
     type: 'INT',
@@ -403,6 +419,13 @@ export const samsaKeys = {
     importance: 'LOW',
     valid: '[1,...]',
     description: 'How long a remote storage request may stall before it fails.',
+  },
+  'samsa.safe.min.insync.replicas': {
+    type: 'BOOLEAN',
+    default: 'true',
+    update: 'cluster-wide',
+    description:
+      'Whether a new topic with three or more replicas gets `min.insync.replicas=2`, unless that is set explicitly. Setting the cluster-wide `min.insync.replicas` to 1 turns it off.',
   },
   'samsa.scheduler.max.bytes': {
     type: 'LONG',
