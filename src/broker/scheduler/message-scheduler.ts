@@ -1,4 +1,5 @@
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { DERIVED_PRODUCER_ID_EXPIRATION_MS, isDerivedProducerId } from '../../../protocol/samsa/producer-ids.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
@@ -335,13 +336,15 @@ export class MessageScheduler implements Coordinator {
 
   async #expireReceipts(shard: SchedulerShard): Promise<void> {
     const { expiryClock, image, producerIdExpirationMs } = this.#options;
-    const oldestMs = expiryClock.now() - producerIdExpirationMs();
+    const nowMs = expiryClock.now();
+    const expirationMs = producerIdExpirationMs();
     const expired: SchedulerRecord[] = [];
     // A write is applied at once, so no receipt can be renewed between its check and its tombstone.
     const flush = () => shard.write(() => expired.splice(0));
     for (const { key, receipts } of shard.state.targets) {
       for (const { producerId, timestampMs } of receipts.values()) {
-        if (timestampMs > oldestMs && image().topicsById.has(key.topicId)) continue;
+        const keptMs = isDerivedProducerId(producerId) ? DERIVED_PRODUCER_ID_EXPIRATION_MS : expirationMs;
+        if (timestampMs > nowMs - keptMs && image().topicsById.has(key.topicId)) continue;
         expired.push({ kind: 'receipts', key: { ...key, producerId }, value: null });
         if (expired.length === MAX_EXPIRED_RECEIPTS) await flush();
       }

@@ -17,8 +17,8 @@ import { type Isolation, listOffsetsOnce } from '../consume/offsets.ts';
 import { requestError } from '../errors.ts';
 import type { Message } from '../messages.ts';
 import type { Delivery, ProduceOutcome } from '../produce/delivery.ts';
-import { IdempotentProducer } from '../produce/idempotent-producer.ts';
 import { type DeliveryOptions, type ProduceOptions, Producer } from '../produce/producer.ts';
+import type { RepeatableProducer } from '../produce/repeatable-producer.ts';
 import {
   type CreatedTopic,
   type CreateTopicsOptions,
@@ -134,15 +134,11 @@ export class LocalClient {
     return this.#producer.prepare(topic, messages, options);
   }
 
-  /**
-   * Like `produce`, but idempotent: if the outcome is unknown, retrying with the same producer creates no duplicates.
-   */
-  deliver(delivery: Delivery, producer: IdempotentProducer): Promise<ProduceOutcome[]> {
-    return this.#tracedSend(delivery.topic, delivery.recordCount, () => this.#producer.deliver(delivery, {}, producer));
-  }
-
-  initProducerId(): Promise<IdempotentProducer> {
-    return IdempotentProducer.init(this.#cluster);
+  /** Like `produce`, but idempotent: if the outcome is unknown, calling it again creates no duplicates. */
+  deliver(delivery: Delivery, repeatable: RepeatableProducer): Promise<ProduceOutcome[]> {
+    return this.#tracedSend(delivery.topic, delivery.recordCount, () =>
+      this.#producer.deliver(delivery, { repeatable }),
+    );
   }
 
   /** Reads partitions from the given offsets. See `Fetcher.fetch`. */

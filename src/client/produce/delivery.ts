@@ -42,6 +42,8 @@ export interface PlacedRecord {
 export interface PartitionBatch {
   readonly partition: number;
   readonly records: readonly NewRecord[];
+  /** The position of the first record among all those of the delivery. */
+  readonly firstIndex: number;
   /** Whether the batch is addressed to the broker's message scheduler. See `SCHEDULER_REQUEST_OFFSET`. */
   readonly isForScheduler?: boolean;
   /** Whether an earlier attempt may have written the batch, so that it must keep its sequence number. */
@@ -210,6 +212,7 @@ export class Delivery {
     return {
       partition,
       records: places.map((place) => this.#placed[place]!.record),
+      firstIndex: places[0]!,
       isForScheduler: this.#isForScheduler(batch),
       mayBeWritten,
       endsRetries: mayBeWritten && isLastRetry && this.#isIsolated(batch),

@@ -18,7 +18,7 @@ interface ProducerIdentity {
 }
 
 /** The producer fields of a record batch. */
-interface ProducerStamp extends ProducerIdentity {
+export interface ProducerStamp extends ProducerIdentity {
   readonly baseSequence: number;
   readonly isTransactional: boolean;
 }

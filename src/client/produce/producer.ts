@@ -21,6 +21,7 @@ import {
 } from './delivery.ts';
 import { IdempotentProducer } from './idempotent-producer.ts';
 import { PARTITIONERS, type PartitionerName, StickyPartitions } from './partitioner.ts';
+import type { RepeatableProducer } from './repeatable-producer.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 const NEW_PARTITION_BACKOFF_MS = 20;
@@ -46,6 +47,8 @@ export interface DeliveryOptions extends ProduceOptions {
   readonly partitioner?: PartitionerName | undefined;
   /** Whether a failed message holds back the later ones for its partition. See `Delivery`. Default: false. */
   readonly ordered?: boolean | undefined;
+  /** Makes the delivery safe to repeat from any process. Pass it to both `prepare` and `deliver`. */
+  readonly repeatable?: RepeatableProducer | undefined;
 }
 
 interface ProducerOptions extends DeliveryOptions {
@@ -117,17 +120,17 @@ export class Producer {
       failsAlone = false,
       ordered = false,
       partitioner = 'murmur2_random',
+      repeatable,
     }: DeliveryOptions = this.#options,
   ): Promise<Delivery> {
     const length = this.#knownCount(topic, messages) ?? (await this.#countPartitions(topic, allowAutoTopicCreation));
     const nowMs = this.#cluster.ports.clock.now();
     const partitionOf = PARTITIONERS[partitioner];
+    const sticky = repeatable === undefined ? this.#sticky : new StickyPartitions(repeatable.newRandom());
     const placed = messages.map((message) => {
       const record = toRecord(message, nowMs);
       const partition =
-        message.partition ??
-        partitionOf(record.key, length) ??
-        this.#sticky.next(topic, length, recordSizeBound(record));
+        message.partition ?? partitionOf(record.key, length) ?? sticky.next(topic, length, recordSizeBound(record));
       if (partition >= 0 && partition < length) return { partition, record };
       const why = `${topic} has no partition ${partition}; its partition count is ${length}`;
       return { partition, record, refusal: new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why) };
@@ -151,10 +154,10 @@ export class Producer {
   }
 
   /**
-   * Makes one attempt to send the records that have no final result. Without an `identity`, retrying may write
-   * duplicates.
+   * Makes one attempt to send the records that have no final result. Without an `identity` or `repeatable`, retrying
+   * may write duplicates.
    */
-  deliver(delivery: Delivery, options: ProduceOptions, identity?: IdempotentProducer): Promise<ProduceOutcome[]> {
+  deliver(delivery: Delivery, options: DeliveryOptions, identity?: IdempotentProducer): Promise<ProduceOutcome[]> {
     const { topic } = delivery;
     const { clock } = this.#cluster.ports;
     const endMs = clock.monotonic() + (this.#options.newPartitionTimeoutMs ?? 0);
@@ -172,7 +175,7 @@ export class Producer {
   async #append(
     topic: string,
     batches: readonly PartitionBatch[],
-    { acks = -1, timeoutMs = DEFAULT_TIMEOUT_MS, compression = 'none' }: ProduceOptions,
+    { acks = -1, timeoutMs = DEFAULT_TIMEOUT_MS, compression = 'none', repeatable }: DeliveryOptions,
     identity: IdempotentProducer | undefined,
     onResponse: OnResponse | undefined,
   ): Promise<BatchResponses> {
@@ -185,11 +188,11 @@ export class Producer {
       leader: number,
       led: readonly (PartitionBatch & { readonly topic: string })[],
     ): Promise<void> => {
-      const partitionData = led.map(({ partition, records, isForScheduler }) => ({
+      const partitionData = led.map(({ partition, records, firstIndex, isForScheduler }) => ({
         index: partition,
         records: buildBatch(records, {
           ...(isForScheduler ? { baseOffset: SCHEDULER_REQUEST_OFFSET } : { compression }),
-          ...identity?.stamp(topic, partition, isForScheduler),
+          ...(identity?.stamp(topic, partition, isForScheduler) ?? repeatable?.stampAt(firstIndex)),
         }),
       }));
 

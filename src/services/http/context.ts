@@ -1,6 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { ServiceConfig } from '../../broker/node/facade.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
+import type { Delivery } from '../../client/produce/delivery.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { SystemTopics } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -13,7 +14,6 @@ import type { MessageMemory } from './messages/message-memory.ts';
 import type { OpenCounts } from './observability/http-metrics.ts';
 import type { OperationRunner } from './operation-runner.ts';
 import type { Idempotence } from './produce/idempotence.ts';
-import type { UnfinishedProduce } from './produce/producers.ts';
 import type { Reservation } from './server/admission.ts';
 import type { Origins } from './server/origins.ts';
 
@@ -60,7 +60,7 @@ export interface HttpContext {
   /** Opens an account for messages that outlive the request, or that it streams. The caller must close it. */
   newMemoryOf(request: FastifyRequest): MessageMemory;
   /** Cached responses to requests with an `Idempotency-Key`. */
-  readonly idempotence: Idempotence<UnfinishedProduce>;
+  readonly idempotence: Idempotence<Delivery>;
   /** Runs long-running operations, such as partition balancing, on this broker. */
   readonly operations: OperationRunner;
   /**

@@ -1,10 +1,12 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest, type produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
+import { startCluster } from '../../../src/index.ts';
 import { Idempotence } from '../../../src/services/http/produce/idempotence.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 
 const startHttp = sharedHttp();
@@ -206,29 +208,46 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(3);
   });
 
-  test('after a rejected write, the producer ID is replaced only if the log has lost the producer state', async () => {
-    const errors = new Map<string, keyof typeof ErrorCode>();
-    let producers = 0;
-    const onClient = (client: LocalClient): void => {
-      leaveUnacknowledged(client, errors);
-      const initProducerId = client.initProducerId.bind(client);
-      client.initProducerId = () => {
-        producers++;
-        return initProducerId();
-      };
-    };
-    const http = await startHttp({}, { onClient });
+  test('a rejected write does not affect later requests', async () => {
+    const errors = new Map<string, keyof typeof ErrorCode>([['t-0', 'OUT_OF_ORDER_SEQUENCE_NUMBER']]);
+    const http = await startHttp({}, { onClient: (client) => leaveUnacknowledged(client, errors) });
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
-    const records = [{ value: 'a' }, { value: 'b', partition: 7 }];
-    for (const key of ['1', '2']) expect((await produceWith(http.url, key, { topic: 't', records })).status).toBe(207);
-    expect((await produceWith(http.url, '3', { topic: 't', value: 'c', partition: 7 })).status).toBe(404);
-    expect((await produceWith(http.url, '4', { topic: 't', value: 'd' })).status).toBe(200);
-    expect([producers, await lengthOf(http)]).toEqual([1, 3]);
-    errors.set('t-0', 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-    await produceWith(http.url, '5', { topic: 't', value: 'e' });
+    await produceWith(http.url, '1', { topic: 't', value: 'a' });
     errors.clear();
-    expect((await produceWith(http.url, '6', { topic: 't', value: 'f' })).status).toBe(200);
-    expect([producers, await lengthOf(http)]).toEqual([2, 5]);
+    expect((await produceWith(http.url, '2', { topic: 't', value: 'b', partition: 7 })).status).toBe(404);
+    expect((await produceWith(http.url, '3', { topic: 't', value: 'c' })).status).toBe(200);
+    expect(await lengthOf(http)).toBe(2);
+  });
+
+  test('a retry is stored once through another broker, and after all brokers have crashed', async () => {
+    const cluster = await startCluster({ brokers: 2, configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+    onTestFinished(() => cluster.close());
+    await cluster.createTopic('t', { numPartitions: 8 });
+    await cluster.createTopic('small', { configs: { 'max.message.bytes': 200 } });
+    const bodies = [
+      { topic: 't', records: [{ value: 'no key' }, { key: 'k', value: 'key' }, { value: 'later', delayMs: NEVER_MS }] },
+      // Each record needs its own batch, and they are more than a producer may have in flight.
+      { topic: 'small', records: Array(20).fill({ value: 'x'.repeat(100) }) },
+    ];
+    const sendTo = async (at: number, key: string) => {
+      const responses = await Promise.all(
+        bodies.map((body, i) => produceWith(cluster.brokers[at]!.httpUrl, key + i, body)),
+      );
+      const results = await Promise.all(responses.map(async (each) => JSON.parse(await each.text())));
+      // A retry that the broker does not know gets new timestamps.
+      const places = results.map(({ offsets = [] }) => offsets.map((each: object) => ({ ...each, timestamp: 0 })));
+      return { statuses: responses.map(({ status }) => status), places };
+    };
+
+    await expect.poll(() => sendTo(0, 'k')).toMatchObject({ statuses: [200, 200] });
+    const first = await sendTo(0, 'k');
+    await expect.poll(() => sendTo(1, 'k')).toEqual(first);
+    for (const broker of cluster.brokers) await cluster.kill(broker);
+    await Promise.all(cluster.brokers.map((broker) => cluster.start(broker)));
+    await expect.poll(() => sendTo(0, 'k')).toEqual(first);
+
+    await expect.poll(() => sendTo(0, 'other')).toMatchObject({ statuses: [200, 200] });
+    expect((await sendTo(0, 'other')).places[1][0]).toMatchObject({ offset: 20 });
   });
 
   test('a retry is deduplicated even if the client disconnected while the records were being written', {

@@ -1,5 +1,9 @@
 import type { BatchView } from '../../../../protocol/records/batch.ts';
-import { isMirroredProducerId } from '../../../../protocol/samsa/producer-ids.ts';
+import {
+  DERIVED_PRODUCER_ID_EXPIRATION_MS,
+  isDerivedProducerId,
+  isMirroredProducerId,
+} from '../../../../protocol/samsa/producer-ids.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
@@ -20,6 +24,9 @@ const BATCHES_KEPT = 10;
  * times. By default, librdkafka retries for five minutes, and the Java client for two.
  */
 const MIN_KEPT_MS = 15 * 60_000;
+
+/** The number of producers with a derived ID that a partition remembers. Each of them writes only one batch. */
+const MAX_DERIVED_PRODUCERS = 5000;
 
 const NO_OFFSET = -1;
 const NO_BATCHES: readonly ProducedBatch[] = [];
@@ -54,6 +61,8 @@ export class ProducerState {
   readonly #topicPartition: TopicPartition;
   readonly #checks: ProducerChecks;
   readonly #producers = new Map<IntegerKey, MutableEntry>();
+  /** The producers that have a derived ID, oldest first. */
+  readonly #derived = new Set<IntegerKey>();
   /** Maps the first offset of each ongoing transaction to its producer ID. */
   readonly #ongoing = new OrderedMap<number, number>(ascending);
   /**
@@ -103,6 +112,7 @@ export class ProducerState {
   /** Resets the state to the given producer entries (none by default), as of `offset`. */
   reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
     this.#producers.clear();
+    this.#derived.clear();
     this.#ongoing.clear();
     this.#unreplicated.clear();
     this.#endOffset = offset;
@@ -118,6 +128,7 @@ export class ProducerState {
       });
       const { currentTransactionFirstOffset } = entry;
       if (currentTransactionFirstOffset >= 0) this.#ongoing.set(currentTransactionFirstOffset, entry.producerId);
+      this.#limitDerived(entry.producerId);
     }
   }
 
@@ -266,7 +277,11 @@ export class ProducerState {
     for (const entry of this.#producers.values()) {
       entry.seenMs ??= nowMs;
       if (entry.currentTransactionFirstOffset >= 0 || nowMs - entry.seenMs < minKeptMs) continue;
-      if (nowMs - entry.lastTimestamp >= expirationMs) this.#producers.delete(integerKey(entry.producerId));
+      const key = integerKey(entry.producerId);
+      const isSpent = this.#derived.has(key) && nowMs - entry.seenMs >= DERIVED_PRODUCER_ID_EXPIRATION_MS;
+      if (!isSpent && nowMs - entry.lastTimestamp < expirationMs) continue;
+      this.#producers.delete(key);
+      this.#derived.delete(key);
     }
     this.#checks.verifications.removeExpired(nowMs, expirationMs);
   }
@@ -306,8 +321,20 @@ export class ProducerState {
         seenMs: undefined,
       };
       this.#producers.set(integerKey(producerId), entry);
+      this.#limitDerived(producerId);
     }
     return entry;
+  }
+
+  /** Call this for each new producer. Derived IDs evict only each other. */
+  #limitDerived(producerId: number): void {
+    if (!isDerivedProducerId(producerId)) return;
+    this.#derived.add(integerKey(producerId));
+    if (this.#derived.size <= MAX_DERIVED_PRODUCERS) return;
+
+    const [oldest] = this.#derived;
+    this.#derived.delete(oldest!);
+    if (this.#producers.get(oldest!)?.currentTransactionFirstOffset === NO_OFFSET) this.#producers.delete(oldest!);
   }
 }
 

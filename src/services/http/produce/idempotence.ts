@@ -47,7 +47,7 @@ const ENTRY_BYTES = 400;
 
 /**
  * Deduplicates requests by `Idempotency-Key` (IETF draft). A retry receives the original response and has no side
- * effects. Keys are held in a bounded in-memory cache and lost on restart.
+ * effects. This cache is bounded and in memory. For `/produce`, the log also recognizes the keys that it has lost.
  */
 export class Idempotence<Unfinished = never> {
   readonly #limits: IdempotenceLimits;
@@ -80,12 +80,13 @@ export class Idempotence<Unfinished = never> {
    * Runs `work`, or returns the cached response for this key, waiting if the original request is still in flight. If
    * the original was incomplete, `work` resumes from its state. Other failures are not cached, so a retry runs `work`
    * again. Rejects with `IdempotencyConflictError`, or with INVALID_REQUEST if the request is nested too deeply.
+   * @param work its `requestId` identifies the key and the request together, on any broker
    * @param client the client charged for the entry's memory
    */
   async once(
     key: string,
     request: unknown,
-    work: (unfinished: Unfinished | undefined) => Promise<Outcome<Unfinished>>,
+    work: (unfinished: Unfinished | undefined, requestId: string) => Promise<Outcome<Unfinished>>,
     client = '',
   ): Promise<CachedResponse & { readonly isRepeat: boolean }> {
     this.#forgetOld();
@@ -102,7 +103,7 @@ export class Idempotence<Unfinished = never> {
     }
 
     // Add the entry before awaiting the outcome, so that a concurrent retry does not run the work again.
-    const outcome = work(known?.unfinished);
+    const outcome = work(known?.unfinished, `${key}\n${fingerprint}`);
     const entry: Entry<Unfinished> = {
       fingerprint,
       outcome,

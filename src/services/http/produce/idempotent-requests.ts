@@ -1,10 +1,10 @@
 /** Handles requests with an `Idempotency-Key`, which run only once even if they are retried. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { LocalClient } from '../../../client/local/local-client.ts';
+import type { Delivery } from '../../../client/produce/delivery.ts';
 import { principalName } from '../../../common/security/principal.ts';
 import type { HttpContext } from '../context.ts';
 import type { CachedResponse, Outcome } from './idempotence.ts';
-import type { UnfinishedProduce } from './producers.ts';
 
 export interface IdempotencyHeaders {
   readonly 'idempotency-key'?: string;
@@ -19,7 +19,8 @@ export const idempotencyHeaders = {
       maxLength: 256,
       description:
         'A retry with the same key receives the original response, or continues with the records whose outcome was unknown. ' +
-        'No record is written twice. The response has the header `Idempotency-Recognized` if the broker remembered the key',
+        'Another or a restarted broker also writes no record twice for `/produce`, but runs a `/transaction` again. ' +
+        'The response has the header `Idempotency-Recognized` if the broker remembered the key',
     },
   },
 } as const;
@@ -33,7 +34,7 @@ export async function respondOnce(
   request: FastifyRequest,
   reply: FastifyReply,
   key: string,
-  work: (client: LocalClient, unfinished: UnfinishedProduce | undefined) => Promise<Outcome<UnfinishedProduce>>,
+  work: (client: LocalClient, unfinished: Delivery | undefined, requestId: string) => Promise<Outcome<Delivery>>,
 ): Promise<FastifyReply> {
   // Prefix the key with the user's principal, so that different users' keys cannot collide. A newline is a safe
   // separator, because a header cannot contain one.
@@ -44,7 +45,7 @@ export async function respondOnce(
   const response = await context.idempotence.once(
     owned,
     request.body,
-    (unfinished) => context.outliving(request, (client) => work(client, unfinished)),
+    (unfinished, requestId) => context.outliving(request, (client) => work(client, unfinished, requestId)),
     context.poolClientOf(request),
   );
   if (response.isRepeat) reply.header('idempotency-replayed', 'true');

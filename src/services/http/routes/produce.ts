@@ -2,7 +2,9 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
+import type { Delivery } from '../../../client/produce/delivery.ts';
 import { PARTITIONER_NAMES } from '../../../client/produce/partitioner.ts';
+import { RepeatableProducer } from '../../../client/produce/repeatable-producer.ts';
 import { cancelScheduled } from '../../../client/samsa/scheduling.ts';
 import type { HttpContext } from '../context.ts';
 import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../messages/messages.ts';
@@ -23,14 +25,12 @@ import {
 import type { Outcome } from '../produce/idempotence.ts';
 import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../produce/idempotent-requests.ts';
 import { responseOf } from '../produce/outcomes.ts';
-import { Producers, type UnfinishedProduce } from '../produce/producers.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
 
 const SINGLE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'delayMs', 'at'] as const;
 
 export function produceRoutes(app: FastifyInstance, context: HttpContext): void {
-  const producers = new Producers();
   app.post<{ Body: ProduceBody; Headers: IdempotencyHeaders }>(
     '/produce',
     documented({
@@ -62,8 +62,8 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       }
       // A repeated request is served from the cache, without a Kafka request that would authorize its sender.
       context.checkMayWrite(request, body.topic);
-      return respondOnce(context, request, reply, key, (client, unfinished) =>
-        writeOnce(client, body, messagesFor, producers, unfinished),
+      return respondOnce(context, request, reply, key, (client, unfinished, requestId) =>
+        writeOnce(client, body, messagesFor, new RepeatableProducer(requestId), unfinished),
       );
     },
   );
@@ -122,24 +122,18 @@ function messagesOf(
 }
 
 /**
- * Produces the messages of a request that has an idempotency key. When the request is retried, records whose result is
- * unknown are resent with the same producer, so that the log deduplicates them.
+ * Produces the messages of a request that has an idempotency key. A retry resends the records whose result is unknown,
+ * or all of them if this broker does not know the key. Either way, the log deduplicates them.
  */
 async function writeOnce(
   client: LocalClient,
   { topic, partitioner, ordered }: ProduceBody,
   messagesFor: (client: LocalClient) => Promise<readonly Message[]>,
-  producers: Producers,
-  unfinished: UnfinishedProduce | undefined,
-): Promise<Outcome<UnfinishedProduce>> {
-  const { delivery, lease } = unfinished ?? {
-    delivery: await client.prepare(topic, await messagesFor(client), { partitioner, ordered }),
-    lease: await producers.acquire(client),
-  };
-  const outcomes = await client.deliver(delivery, lease.producer);
-  // This error means that the log has lost the producer's state, for example after an unclean election. The producer
-  // cannot be reused, because all its later writes would be rejected.
-  const isOutOfStep = outcomes.some(({ error }) => error?.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  if (!delivery.isUnsettled && !isOutOfStep) lease.release();
-  return { response: responseOf(outcomes), unfinished: delivery.isUnsettled ? { delivery, lease } : undefined };
+  repeatable: RepeatableProducer,
+  unfinished: Delivery | undefined,
+): Promise<Outcome<Delivery>> {
+  const delivery =
+    unfinished ?? (await client.prepare(topic, await messagesFor(client), { partitioner, ordered, repeatable }));
+  const outcomes = await client.deliver(delivery, repeatable);
+  return { response: responseOf(outcomes), unfinished: delivery.isUnsettled ? delivery : undefined };
 }

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerFacade, NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
+import type { Delivery } from '../../../client/produce/delivery.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SystemTopics } from '../../../common/config/system-topics.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
@@ -18,7 +19,6 @@ import { HttpMetrics } from '../observability/http-metrics.ts';
 import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
 import { Idempotence } from '../produce/idempotence.ts';
-import type { UnfinishedProduce } from '../produce/producers.ts';
 import type { BrokerRouteOptions } from '../routes/broker.ts';
 import { Admission, type Reservation } from './admission.ts';
 import { type AppOptions, httpApp } from './app.ts';
@@ -61,7 +61,7 @@ interface Parts {
   readonly slots: ConnectionSlots;
   /** Request handling that is still in progress even though its connection has closed. */
   readonly unfinished: ReadonlySet<Promise<void>>;
-  readonly idempotence: Idempotence<UnfinishedProduce>;
+  readonly idempotence: Idempotence<Delivery>;
   readonly resets: readonly (() => Promise<void>)[];
   readonly unfollow: readonly (() => void)[];
   readonly history: History | undefined;
@@ -134,7 +134,7 @@ export class HttpServer {
 
     const unfinished = new Set<Promise<void>>();
     const resets: (() => Promise<void>)[] = [];
-    const idempotence = new Idempotence<UnfinishedProduce>(
+    const idempotence = new Idempotence<Delivery>(
       { maxBytes: config.httpIdempotenceMaxBytes, keepMs: config.httpIdempotenceMs },
       clock,
     );
