@@ -82,7 +82,9 @@ test("an edited backup cannot choose the dead-letter topic of the cluster's own 
   broker.queue('payments').process(() => {});
   await broker.waitForQueue('payments');
   await json('restore', '--from', directory);
-  expect(await configsOfGroup(cluster, 'payments')).not.toHaveProperty(['errors.deadletterqueue.topic.name']);
+  expect(await configsOfGroup(cluster, 'payments')).toMatchObject({
+    'errors.deadletterqueue.topic.name': 'dlq.payments',
+  });
 });
 
 test('a restore and verify repeat what a backup left out, without its control characters', async () => {
