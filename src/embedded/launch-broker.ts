@@ -91,7 +91,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   provideAsyncDispose();
 
   const { storage = 'memory', port = 0, configs = {}, logger = silentLogger, defersHttp = false } = options;
-  const release = await loadRelease(options.kafkaVersion, configs);
+  const release = await loadRelease(options.kafkaVersion, configs, options.consumerClock);
   const topics = newTopics(options.topics ?? {}, release);
   const init = await loadInit(options.init, options.env);
   const setup = await setUpStorage(storage);

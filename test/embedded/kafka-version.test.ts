@@ -17,9 +17,11 @@ import { UPDATE_FEATURES } from '../../protocol/schema/57-update-features.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { DESCRIBE_TOPIC_PARTITIONS } from '../../protocol/schema/75-describe-topic-partitions.ts';
 import { launchBroker as launchForChaos } from '../../src/cli/chaos/launch-broker.ts';
+import { launchBroker } from '../../src/embedded/launch-broker.ts';
 import { NEWEST, TABLES, versionOf } from '../../src/embedded/releases/release-table.ts';
 import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } from '../../src/index.ts';
 import { cli } from '../cli/commands/support.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import { encodeFrame, RawClient } from '../support/raw-client.ts';
 import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
@@ -143,10 +145,23 @@ test('a consumer that finds its coordinator and never uses it is told of the pro
   expect(await failedWait()).not.toContain('needs-newer-kafka');
 
   await client.request(METADATA, 12, { topics: [{ name: 'orders' }] });
-  expect(await failedWait()).toContain('It may need share groups (added in Kafka 4.2) or group.protocol=streams');
+  expect(await failedWait()).toContain('It may need group.protocol=consumer (added in Kafka 4.0) or share groups');
 
   await client.request(OFFSET_FETCH, 7, { groupId: 'billing', topics: [] });
   expect(await failedWait()).not.toContain('needs-newer-kafka');
+});
+
+test('so is a consumer that only keeps looking for its coordinator, as librdkafka does', async () => {
+  const consumerClock = new StoppedClock();
+  await using broker = await launchBroker({ kafkaVersion: '3.7', consumerClock });
+  const client = await connect(broker);
+  const lookUp = () => client.request(FIND_COORDINATOR, 2, { key: 'billing' });
+  await lookUp();
+  await lookUp();
+  await consumerClock.advance(5000);
+  expect(await broker.findings()).toEqual([]);
+  await lookUp();
+  expect(await broker.findings()).toMatchObject([{ groupId: 'billing', code: 'needs-newer-kafka', status: 'note' }]);
 });
 
 test('timestamps in the future follow the default of the release, unless a config sets it', async () => {

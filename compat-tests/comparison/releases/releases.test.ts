@@ -104,7 +104,7 @@ describe.each(tables.map((table) => [versionOf(table), table] as const))('Kafka 
 
   test('the consumers that failed have findings', async () => {
     const findings = () => outputOf(samsaCommand('doctor', '--json', '-b', samsa.address)).catch(String);
-    const texts = [/It may need share groups \(added in Kafka 4\.2\)/];
+    const texts = [/It may need [^"]*share groups \(added in Kafka 4\.2\)/];
     if (kafkaVersion < '4') texts.push(/needs group\.protocol=consumer \(added in Kafka 4\.0\)/);
     for (const text of texts) await until(`the finding ${text}`, async () => text.test(await findings()));
   });

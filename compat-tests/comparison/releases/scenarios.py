@@ -1,5 +1,6 @@
 """Responds to "ADDRESS SCENARIO" with the scenario's result in librdkafka, or with the name of its error."""
 
+import logging
 import sys
 import time
 
@@ -8,6 +9,20 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 TOPIC = "orders"
 TIMEOUT_S = 60
+
+
+class Refusals(logging.Handler):
+    """A consumer whose protocol the broker lacks retries forever, and says so only in its debug log."""
+
+    def __init__(self):
+        super().__init__()
+        self.has_refusal = False
+        logger = logging.Logger("librdkafka")
+        logger.addHandler(self)
+        self.config = {"logger": logger, "debug": "cgrp"}
+
+    def emit(self, record):
+        self.has_refusal |= "HeartbeatRequest not supported by broker" in record.getMessage()
 
 
 def transaction(config):
@@ -21,21 +36,25 @@ def transaction(config):
 
 def consume(config, protocol):
     group = {"group.id": f"librdkafka-{protocol}", "group.protocol": protocol, "auto.offset.reset": "earliest"}
-    consumer = kafka.Consumer({**config, **group})
+    refusals = Refusals()
+    consumer = kafka.Consumer({**config, **group, **refusals.config})
     consumer.subscribe([TOPIC])
-    until_record(consumer, lambda: [message] if (message := consumer.poll(0.1)) is not None else [])
+    until_record(consumer, refusals, lambda: [message] if (message := consumer.poll(0.1)) is not None else [])
 
 
 def share(config):
-    consumer = kafka.ShareConsumer({**config, "group.id": "librdkafka-share"})
+    refusals = Refusals()
+    consumer = kafka.ShareConsumer({**config, "group.id": "librdkafka-share", **refusals.config})
     consumer.subscribe([TOPIC])
-    until_record(consumer, lambda: consumer.poll(0.1))
+    until_record(consumer, refusals, lambda: consumer.poll(0.1))
 
 
-def until_record(consumer, poll):
+def until_record(consumer, refusals, poll):
     try:
         deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
+            if refusals.has_refusal:
+                raise kafka.KafkaException(kafka.KafkaError(kafka.KafkaError._UNSUPPORTED_FEATURE))
             for message in poll():
                 if message.error():
                     raise kafka.KafkaException(message.error())

@@ -64,7 +64,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
     throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
   }
 
-  const release = await loadRelease(options.kafkaVersion, configs);
+  const release = await loadRelease(options.kafkaVersion, configs, options.consumerClock);
   const topics = newTopics(options.topics ?? {}, release);
   const init = await loadInit(options.init, options.env);
 

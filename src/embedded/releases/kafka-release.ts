@@ -50,12 +50,14 @@ export class KafkaRelease {
    */
   constructor(version: unknown, configs: object, clock: Clock) {
     const table = tableOf(version);
-    const hidden = GROUP_PROTOCOLS.filter(({ apiKey }) => !(apiKey in table.apis)).map(({ lack }) => lack);
+    const missing = GROUP_PROTOCOLS.filter(({ feature }) => !(feature in table.finalizedFeatures)).map(
+      ({ lack }) => lack,
+    );
     this.#table = table;
     this.version = versionOf(table);
     this.features = new Map([[METADATA_VERSION, 0], ...Object.entries(table.finalizedFeatures)]);
     this.configs = new ReleaseConfigs(table, configs);
-    this.needs = new UnmetNeeds(this.version, hidden, clock);
+    this.needs = new UnmetNeeds(this.version, missing, clock);
   }
 
   /** Refuses what the release would refuse. See `Interceptor`. */

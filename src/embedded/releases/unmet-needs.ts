@@ -14,29 +14,30 @@ const JOIN_TIMEOUT_MS = 2_000;
 
 export type Lack = UnmetNeed['lacks'][number];
 
-/** What a client has done so far towards joining a group. */
-interface Progress {
-  hasSubscribed?: boolean;
-  lookup?: { readonly need: UnmetNeed; readonly atMs: number };
-  hasWorked?: boolean;
+/** The FindCoordinator requests for a group that nobody has used yet. */
+interface Lookups {
+  readonly need: UnmetNeed;
+  readonly firstMs: number;
+  readonly lastMs: number;
 }
 
 /** Collects what clients have needed of a later release, for the finding `needs-newer-kafka`. */
 export class UnmetNeeds {
   readonly #version: string;
-  readonly #hiddenProtocols: readonly Lack[];
+  readonly #missingProtocols: readonly Lack[];
   readonly #clock: Clock;
   readonly #refused = recent<string, UnmetNeed>(MAX_ENTRIES);
-  readonly #progress = recent<string, Progress>(MAX_ENTRIES);
+  readonly #groups = recent<string, Lookups | 'used'>(MAX_ENTRIES);
+  readonly #clients = recent<string, 'subscribed' | 'fetching'>(MAX_ENTRIES);
 
   /**
-   * @param hiddenProtocols the group protocols whose APIs the release does not offer. A client that needs one gives up
-   * without sending a request for it.
+   * @param missingProtocols the group protocols that the release lacks. A client that needs one usually learns this
+   * from ApiVersions, and sends no request for it.
    * @param clock real time
    */
-  constructor(version: string, hiddenProtocols: readonly Lack[], clock: Clock) {
+  constructor(version: string, missingProtocols: readonly Lack[], clock: Clock) {
     this.#version = version;
-    this.#hiddenProtocols = hiddenProtocols;
+    this.#missingProtocols = missingProtocols;
     this.#clock = clock;
   }
 
@@ -47,38 +48,47 @@ export class UnmetNeeds {
     this.#refused.set(JSON.stringify([need.client.clientId, need.groupId, lack.what]), need);
   }
 
-  /** Looks for consumers that find their coordinator, and then neither use their group nor fetch. */
+  /** Looks for consumers that find their coordinator, and then never use their group. */
   watch(observed: ObservedRequest): void {
-    if (this.#hiddenProtocols.length === 0) return;
+    if (this.#missingProtocols.length === 0) return;
     const { clientId } = observed.context;
-    const progress = this.#progress.get(clientId) ?? {};
-    if (progress.hasWorked) return;
-    this.#progress.set(clientId, progress);
 
-    if (observed.is(METADATA)) {
-      progress.hasSubscribed ||= (observed.request.topics?.length ?? 0) > 0;
+    if (observed.is(FETCH)) {
+      this.#clients.set(clientId, 'fetching');
+    } else if (observed.is(METADATA)) {
+      if (observed.request.topics?.length && !this.#clients.has(clientId)) this.#clients.set(clientId, 'subscribed');
     } else if (observed.is(FIND_COORDINATOR)) {
       const { keyType, key, coordinatorKeys } = observed.request;
-      if (keyType !== CoordinatorType.GROUP) return;
-      const need = this.#needOf(observed, coordinatorKeys[0] ?? key, this.#hiddenProtocols, false);
-      progress.lookup ??= { need, atMs: this.#clock.monotonic() };
+      if (keyType === CoordinatorType.GROUP) this.#lookedUp(observed, coordinatorKeys[0] ?? key);
     } else {
-      progress.hasWorked = observed.is(FETCH) || observed.summary().groupId !== null;
+      const { groupId } = observed.summary();
+      if (groupId !== null) this.#groups.set(groupId, 'used');
     }
+  }
+
+  #lookedUp(observed: ObservedRequest, groupId: string): void {
+    const earlier = this.#groups.get(groupId);
+    if (earlier === 'used') return;
+    const lastMs = this.#clock.monotonic();
+    const need = this.#needOf(observed, groupId, this.#missingProtocols, false);
+    this.#groups.set(groupId, { need, firstMs: earlier?.firstMs ?? lastMs, lastMs });
   }
 
   /** @param isFinal see `Evidence.isFinal` */
   all(isFinal: boolean): UnmetNeed[] {
     const dueMs = this.#clock.monotonic() - (isFinal ? 0 : JOIN_TIMEOUT_MS);
-    const suspected = [...this.#progress.values()].flatMap(({ hasSubscribed, lookup, hasWorked }) =>
-      hasSubscribed && !hasWorked && lookup !== undefined && lookup.atMs <= dueMs ? [lookup.need] : [],
-    );
+    const suspected = [...this.#groups.values()].flatMap((lookups) => {
+      if (lookups === 'used') return [];
+      const { need, firstMs, lastMs } = lookups;
+      // The Java client asks for its topics and gives up. librdkafka keeps looking for a better coordinator.
+      const hasGivenUp = this.#clients.get(need.client.clientId) === 'subscribed' && firstMs <= dueMs;
+      return hasGivenUp || lastMs - firstMs >= JOIN_TIMEOUT_MS ? [need] : [];
+    });
     return [...this.#refused.values(), ...suspected];
   }
 
   clear(): void {
-    this.#refused.clear();
-    this.#progress.clear();
+    for (const each of [this.#refused, this.#groups, this.#clients]) each.clear();
   }
 
   #needOf({ context }: ObservedRequest, groupId: string | null, lacks: readonly Lack[], isCertain: boolean): UnmetNeed {
