@@ -300,7 +300,7 @@ const faults: Suites = {
     short: '--kinds samsa',
   },
   faults: {
-    does: 'Java and librdkafka clients see no anomalies in kills, pauses, partitions, clock jumps, full disks, bit rot and power cuts; needs root; `-- --minutes N`',
+    does: 'Java, librdkafka and kafkajs clients see no anomalies in kills, pauses, partitions, clock jumps, full disks, bit rot and power cuts; needs root; `-- --minutes N`',
     tier: 'gate',
     ...nemesis,
     short: '--short',

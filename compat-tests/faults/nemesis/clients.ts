@@ -1,5 +1,5 @@
 /**
- * Controls the Java and the librdkafka process. Each runs four workers:
+ * Controls the Java, the librdkafka and the kafkajs process. The last runs the first two of these workers, the others all:
  *
  * - `produce` writes to the input topic with an idempotent producer.
  * - `transact` writes to it in transactions, some of which it aborts or abandons.
@@ -7,13 +7,14 @@
  * - `read` reads it with read_committed, often rewinds, and commits its position. Each commit uses a new group, because
  *   a delayed retry may legitimately overwrite a later commit.
  *
- * Both accept `start INPUT OUTPUT GROUP_PROTOCOL SEED EVENT_FILE`, `stop WORKER` and `progress`. The Java process also
+ * All accept `start INPUT OUTPUT GROUP_PROTOCOL SEED EVENT_FILE`, `stop WORKER` and `progress`. The Java process also
  * accepts `create TOPIC REPLICAS CONFIG…`, `offsets GROUP` and `dump TOPIC`, and the librdkafka process `stacks`.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loggingTo } from '../../cluster/support.ts';
+import { typescript } from '../../harness/commands.ts';
 import { folder, pythonWith } from '../../harness/install.ts';
 import { compileJava, startJavaService } from '../../harness/java/jvm.ts';
 import { type Service, startService } from '../../harness/service.ts';
@@ -29,14 +30,15 @@ interface Round {
 }
 
 export class Clients {
-  readonly #services: Record<'java' | 'librdkafka', Service>;
+  readonly #services: Record<'java' | 'librdkafka', Service> & Record<string, Service>;
   readonly #directory: string;
 
   /**
    * @param directory the directory to which the clients write their event logs
-   * @param options with `hasDefaultProduceTimeouts`, the `produce` workers do not shorten their request timeouts
+   * @param options with `hasDefaultProduceTimeouts`, the `produce` workers do not shorten their request timeouts.
+   * `isAllSamsa` adds what causes anomalies on Apache Kafka: kafkajs, and librdkafka transactions that give up on requests.
    */
-  constructor(address: string, directory: string, { hasDefaultProduceTimeouts = false } = {}) {
+  constructor(address: string, directory: string, { hasDefaultProduceTimeouts = false, isAllSamsa = false } = {}) {
     this.#directory = directory;
     const args = [address, ...(hasDefaultProduceTimeouts ? ['default-produce-timeouts'] : [])];
     const logging = loggingTo(join(directory, 'java-clients.log'));
@@ -46,8 +48,12 @@ export class Clients {
         pythonWith('clients/librdkafka'),
         folder('faults/nemesis', 'workload.py'),
         ...args,
+        ...(isAllSamsa ? ['short-transaction-timeouts'] : []),
       ]),
     };
+    if (isAllSamsa) {
+      this.#services.kafkajs = startService('kafkajs', typescript(folder('faults/nemesis', 'workload.ts'), address));
+    }
   }
 
   async createTopic(topic: string, replicas: number, configs: string[]) {

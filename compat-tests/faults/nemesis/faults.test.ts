@@ -1,5 +1,5 @@
 /**
- * Runs Java and librdkafka clients against real brokers while faults are injected, in the manner of Jepsen's Kafka
+ * Runs Java, librdkafka and kafkajs clients against real brokers while faults are injected, in the manner of Jepsen's Kafka
  * workload: `npm run test:compat -- faults --full`. See FINDINGS.md and docs/concepts/guarantees.md.
  *
  *   --kind KIND      `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
@@ -153,7 +153,7 @@ async function findAnomalies(): Promise<string[]> {
   checkClock();
   await cluster.start(...kinds);
   if (size > 1) checkPartition();
-  clients = new Clients(cluster.address, cluster.folder);
+  clients = new Clients(cluster.address, cluster.folder, { isAllSamsa: kinds.every((kind) => kind === 'samsa') });
   let anomalies: string[] = [];
   for (let round = 1; anomalies.length === 0 && !isOver(); round++) anomalies = await runRound(round);
   if (anomalies.length === 0) anomalies = await checkEarlierRounds();

@@ -11,7 +11,12 @@
  *   error CLIENT TEXT                            after an error reached the application
  *   note TEXT                                    for diagnosis only
  */
+import { appendFileSync } from 'node:fs';
 import type { Read, Transaction, Write } from '../../../test/simulation/transactions/history.ts';
+
+export function logEvent(eventFile: string, ...words: unknown[]): void {
+  appendFileSync(eventFile, `${process.hrtime.bigint() / 1000n} ${words.join(' ').replaceAll('\n', ' ')}\n`);
+}
 
 /** Returns the `transactions` and `reads` of a history, the acknowledged offset `commits`, and the `errors`. */
 export function parseEvents(text: string) {

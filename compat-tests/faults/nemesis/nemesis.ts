@@ -93,10 +93,18 @@ export class Nemesis {
 
   /**
    * Cuts network links between nodes. As in Jepsen, clients can still reach every node, so they may write to a leader
-   * that has already been replaced.
+   * that has already been replaced. One partition in three cuts a node off from its clients too, which delays their
+   * requests.
    */
   #partition() {
     const node = this.pick(this.#nodes);
+    // On Apache Kafka, a delayed EndTxn request can end the next transaction (KAFKA-17754).
+    if (this.#random() < 1 / 3 && this.#nodes.every(({ kind }) => kind === 'samsa')) {
+      node.silence();
+      this.#undo.push(() => node.restore());
+      return `drop all packets from and to ${node.id}, also those of clients`;
+    }
+
     const others = this.#nodes.filter((other) => other !== node);
     const peers = this.pick([others, others, [this.pick(others)]]);
     const direction = this.pick(['from', 'to', 'from and to']);

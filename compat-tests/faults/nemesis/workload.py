@@ -21,6 +21,8 @@ PARTITIONS = 3
 TIMEOUT_S = 15
 COMMON = {"bootstrap.servers": sys.argv[1], "reconnect.backoff.max.ms": 1000, "socket.timeout.ms": 14_000, "enable.metrics.push": False}
 PRODUCE_TIMEOUTS = {"socket.timeout.ms": 60_000} if "default-produce-timeouts" in sys.argv else {}
+# A transactional producer gives up on a request before the longest faults end, so that the request arrives late.
+TRANSACTION_TIMEOUTS = {"socket.timeout.ms": 4000} if "short-transaction-timeouts" in sys.argv else {}
 running = {}
 
 
@@ -137,7 +139,8 @@ class Worker:
         return itertools.takewhile(lambda _: not self.is_stopping, (f"{name}#{number}" for number in itertools.count()))
 
     def transactional_producer(self):
-        producer = Producer({**COMMON, "transactional.id": f"librdkafka-{self.role}", "transaction.timeout.ms": TIMEOUT_S * 1000})
+        transactional = {"transactional.id": f"librdkafka-{self.role}", "transaction.timeout.ms": TIMEOUT_S * 1000}
+        producer = Producer({**COMMON, **TRANSACTION_TIMEOUTS, **transactional})
         producer.init_transactions(TIMEOUT_S)
         return producer
 

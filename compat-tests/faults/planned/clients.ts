@@ -11,6 +11,9 @@
  * before it receives the next. A worker repeats a call after a retriable error. After any other, it logs an `error`
  * event and ends: it never replaces its clients.
  *
+ * kafkajs has the workers of ../kafkajs-workers.ts as its roles `overlap` and `transact`. Their sends overlap, and they
+ * continue with a new producer after a retriable error or OUT_OF_ORDER_SEQUENCE_NUMBER.
+ *
  * A process gets the arguments `ADDRESSES EVENT_FILE`, and logs the events of ../nemesis/history.ts. It accepts the
  * commands `start ROLE NAME`, `progress`, and `stop`, which ends all workers but the consumers.
  */
@@ -34,7 +37,7 @@ type Library = 'java' | 'librdkafka' | 'kafkajs';
 const WORKERS: Record<Library, Record<string, number>> = {
   java: { produce: 1, consume: 1, transact: 2, commit: 1 },
   librdkafka: { produce: 2, consume: 2, transact: 2, commit: 1 },
-  kafkajs: { produce: 1 },
+  kafkajs: { produce: 1, overlap: 1, transact: 1 },
 };
 
 export class DefaultClients {

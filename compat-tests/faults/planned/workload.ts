@@ -1,11 +1,11 @@
 /**
- * The kafkajs producer of the suite `planned`, used as docs/concepts/guarantees.md recommends. clients.ts describes the
- * workers and commands.
+ * The kafkajs producers of the suite `planned`. clients.ts describes the workers and commands.
  */
-import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs from 'kafkajs';
 import { serve } from '../../harness/service.ts';
+import { produceOverlapping, transactOverlapping, type Worker } from '../kafkajs-workers.ts';
+import { logEvent } from '../nemesis/history.ts';
 
 const PARTITIONS = 3;
 
@@ -35,10 +35,36 @@ async function produce(name: string): Promise<void> {
 }
 
 function log(...words: unknown[]): void {
-  appendFileSync(eventFile, `${process.hrtime.bigint() / 1000n} ${words.join(' ').replaceAll('\n', ' ')}\n`);
+  logEvent(eventFile, ...words);
 }
 
-const roles: Record<string, (name: string) => Promise<void>> = { produce };
+function overlapping(name: string, topic: string): Worker {
+  return {
+    kafka,
+    name,
+    topic,
+    log,
+    isStopping: () => isStopping,
+    progressed: () => progress.set(name, progress.get(name)! + 1),
+    failed(failure) {
+      if (!isExpected(failure)) throw failure;
+      log('note', name, 'continues with a new producer after', failure);
+    },
+  };
+}
+
+/** A send fails if kafkajs has reused its sequence numbers. Commits and aborts fail too, since kafkajs never retries them. */
+function isExpected(failure: unknown): boolean {
+  if (!(failure instanceof Error)) return false;
+  if ('type' in failure && failure.type === 'OUT_OF_ORDER_SEQUENCE_NUMBER') return true;
+  return ('retriable' in failure && failure.retriable === true) || isExpected(failure.cause);
+}
+
+const roles: Record<string, (name: string) => Promise<void>> = {
+  produce,
+  overlap: (name) => produceOverlapping(overlapping(name, 'records')),
+  transact: (name) => transactOverlapping(overlapping(name, 'transactions')),
+};
 
 await serve({
   start(role, name) {
