@@ -2,7 +2,6 @@ import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { sleep } from '../../async/sleep.ts';
-import { getOrInsert } from '../../collections/get-or-insert.ts';
 import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 import { blockBytesOf } from './block-size.ts';
@@ -209,7 +208,8 @@ class SystemCalls implements FileSystem {
     const { bsize, blocks, bavail } = await promises.statfs(path);
     // Some FUSE and network mounts report no size at all.
     if (blocks === 0) return { totalBytes: -1, usableBytes: -1 };
-    const blockBytes = getOrInsert(this.#blockBytes, path, () => blockBytesOf(path) ?? bsize);
+    const blockBytes = this.#blockBytes.get(path) ?? blockBytesOf(path) ?? bsize;
+    this.#blockBytes.set(path, blockBytes);
     return { totalBytes: blocks * blockBytes, usableBytes: bavail * blockBytes };
   }
 
