@@ -47,8 +47,9 @@ export async function* fileRecords(topic: InitTopic, directory: string): AsyncGe
 }
 
 function recordOf(line: Buffer, where: string, topic: InitTopic, isRow: boolean, keepsTimestamp: boolean): InitRecord {
-  if (line === TOO_LONG)
+  if (line === TOO_LONG) {
     throw new RangeError(`${where} has more than ${MAX_LINE_BYTES} bytes; put one record on each line`);
+  }
 
   const json = isRow ? { value: line.toString() } : parseJsonLine(line, where);
   for (const part of ['key', 'value'] as const) {
