@@ -17,6 +17,7 @@ const OTHER_MESSAGES: Readonly<Record<string, number>> = {
   'admin/nodes/replacement.ts': 2,
   'broker/health/data-safety.ts': 1,
   'broker/health/partition-faults.ts': 1,
+  'broker/health/stray-logs.ts': 1,
   'broker/health/unusable-configs.ts': 1,
   'broker/peers/transaction-watch.ts': 1,
   'cli/commands/backup.ts': 2,
