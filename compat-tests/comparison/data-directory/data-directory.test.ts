@@ -11,6 +11,7 @@ import { thereAndBack } from './kafka-on-samsa.ts';
 import { variant, variants } from './kafka-variants.ts';
 import { runningGroups } from './running-groups.ts';
 import { goldenDirectory, kafkasOwn } from './samsa-on-kafka.ts';
+import { staleJournal } from './stale-journal.ts';
 import { streamsGroupsThereAndBack } from './streams-groups.ts';
 import { unfinished } from './unfinished.ts';
 
@@ -46,6 +47,8 @@ for (const [maker, heir] of [
     runningGroups(home, maker, heir),
   );
 }
+
+fullTest("Samsa's journal does not overwrite what Kafka wrote after a kill", () => staleJournal(home));
 
 fullTest('streams groups migrate from Kafka to Samsa and back, byte for byte', () => streamsGroupsThereAndBack(home));
 

@@ -54,8 +54,8 @@ export class BackgroundFlush {
 
   get needsWriteBack(): boolean {
     const { life, flusher, logEndOffset, active } = this.#log;
-    if (life !== 'open' || flusher.recoveryPoint >= logEndOffset || this.#options.diskSpace?.isFull === true)
-      return false;
+    const isFlushed = flusher.recoveryPoint >= logEndOffset;
+    if (life !== 'open' || isFlushed || this.#options.diskSpace?.isFull === true) return false;
     // The size decreases with a roll or a truncation.
     return Math.abs(active.sizeInBytes - this.#writtenBackBytes) >= WRITE_BACK_BYTES;
   }
