@@ -203,7 +203,9 @@ const decompressors = [
   'protocol',
   'common/records',
   // Jobs of `common/records/decompression.ts`, and compaction: one batch at a time, in a worker thread.
-  ...['appends/prepare.ts', 'time-lookup.ts', 'compaction/batch-steps.ts'].map((file) => `broker/log/${file}`),
+  ...['appends/prepare.ts', 'appends/same-records.ts', 'time-lookup.ts', 'compaction/batch-steps.ts'].map(
+    (file) => `broker/log/${file}`,
+  ),
   // Logs that only brokers write.
   'broker/coordinator/runtime/load-partition.ts',
   'broker/raft/logged-batch.ts',

@@ -86,11 +86,7 @@ export interface Pieces<Req extends Message = Message> {
   prepare?(request: Decoded<Req>, share: number): Decoded<Req>;
 }
 
-/** A handler throws this to close the connection instead of sending a response. */
-export class CloseConnection extends Error {
-  override readonly name = 'CloseConnection';
-  readonly code = 'CLOSE_CONNECTION';
-}
+export { CloseConnection } from './request-context.ts';
 
 /** Declares a handler and infers its message types from `api`. */
 export function handler<Req extends Message, Res extends Message>({

@@ -107,3 +107,9 @@ export function contextWithin(outer: RequestContext, changes: Partial<RequestCon
     ...changes,
   };
 }
+
+/** A handler throws this to close the connection instead of sending a response. */
+export class CloseConnection extends Error {
+  override readonly name = 'CloseConnection';
+  readonly code = 'CLOSE_CONNECTION';
+}

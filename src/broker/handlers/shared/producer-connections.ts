@@ -5,8 +5,7 @@
  */
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { TransactionalProducer } from '../../coordinator/transaction/requests.ts';
-import { CloseConnection } from '../handler.ts';
-import type { ClientSession } from '../request-context.ts';
+import { type ClientSession, CloseConnection } from '../request-context.ts';
 
 /** What a producer uses a connection for. Some clients keep one connection to the same broker for each purpose. */
 type Purpose = 'coordinator' | 'offsets' | 'records';
