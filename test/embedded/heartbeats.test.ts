@@ -101,7 +101,8 @@ describe.each([
 
 test('a member that has disconnected expires, and the other one has time to rejoin', async () => {
   await using broker = await launchBroker({ consumerClock: new StoppedClock() });
-  const [running, killed] = [await coordinatorOf(broker), await coordinatorOf(broker)];
+  const running = await coordinatorOf(broker);
+  const killed = await coordinatorOf(broker);
   const { memberId } = await joinClassic(broker, running);
   const joining = killed.request(JOIN_GROUP, 3, CLASSIC);
   await eventually(async () => expect(await membersOf(broker)).toHaveLength(2));

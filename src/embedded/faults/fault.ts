@@ -177,8 +177,9 @@ export function check(fault: Fault): void {
 function checkRegistry(fault: Fault): void {
   if (fault.api === REGISTRY) rejectUnknown('a fault of the schema registry', fault, REGISTRY_KEYS);
   if (!('status' in fault)) return;
-  if (fault.api !== REGISTRY)
+  if (fault.api !== REGISTRY) {
     throw new TypeError(`a fault's status needs the api ${REGISTRY}; for Kafka APIs, use error`);
+  }
   if (!(Number.isInteger(fault.status) && fault.status >= 400 && fault.status <= 599)) {
     throw new TypeError(`a fault's status must be an integer from 400 to 599, not ${fault.status}`);
   }
