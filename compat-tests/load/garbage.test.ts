@@ -1,6 +1,6 @@
 /**
  * Counts the garbage that steady produce and fetch requests leave in V8's old generation. That garbage causes the long
- * pauses (ADR 0150), and unlike their duration, its amount does not depend on the speed of the machine.
+ * pauses (ADR 0006), and unlike their duration, its amount does not depend on the speed of the machine.
  */
 import assert from 'node:assert/strict';
 import { test } from 'vitest';

@@ -45,7 +45,7 @@ export function traced(
   const { api, request, response } = observed;
   const ending = observed.is(END_TXN) ? { committed: observed.request.committed } : {};
   const bodies = { request: body(api.request, request), response: body(api.response, response) };
-  // With spread syntax, Node 20 would create new hidden classes for each request (ADR 0150).
+  // With spread syntax, Node 20 would create new hidden classes for each request (ADR 0006).
   return Object.assign(Object.assign({}, summary), when, ending, bodies);
 }
 
@@ -126,7 +126,7 @@ function isIdle({ api, client, error, partitions }: RequestSummary): boolean {
 
 /**
  * The latest requests. They are kept as JSON text in one buffer, so their size is exact, and they leave nothing for the
- * garbage collector to move (ADR 0150).
+ * garbage collector to move (ADR 0006).
  */
 export class TraceLog {
   #buffer = Buffer.alloc(0);

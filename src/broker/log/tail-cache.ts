@@ -4,7 +4,7 @@
  * written log are evicted first.
  *
  * Whatever is cached lives long enough to reach V8's old generation, which only a full garbage collection frees. So a
- * small append is copied into a pooled chunk, and leaves no object of its own behind (ADR 0150).
+ * small append is copied into a pooled chunk, and leaves no object of its own behind (ADR 0006).
  */
 import { copyOf } from '../../../protocol/wire/copy.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';

@@ -39,7 +39,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   readonly #reader: RequestReader;
   readonly #socket: Socket;
   readonly #sender: ResponseSender;
-  /** Every waiting fetch adds one. A `Set` would keep them alive long after their removal (ADR 0150). */
+  /** Every waiting fetch adds one. A `Set` would keep them alive long after their removal (ADR 0006). */
   readonly #closeCallbacks: (() => void)[] = [];
   #state: ConnectionState = 'open';
   #lastActiveMs: number;

@@ -230,7 +230,7 @@ export class Fetch extends SyncPromise<FetchReads> {
       this.#readAgain();
     };
 
-    // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0150).
+    // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0006).
     const endWait = (): void => {
       unpark?.();
       forget();

@@ -18,7 +18,7 @@ export interface ParkedRequest {
 }
 
 interface Entry {
-  /** Cleared when the wait ends, because the discarded hash tables of a `Set` keep their entries alive (ADR 0150). */
+  /** Cleared when the wait ends, because the discarded hash tables of a `Set` keep their entries alive (ADR 0006). */
   request: ParkedRequest | undefined;
   timer: Timer | undefined;
 }

@@ -36,7 +36,7 @@ export class SyncPromise<T> implements PromiseLike<T> {
     }
 
     const next = new SyncPromise<A | B>();
-    // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0150).
+    // V8 would allocate a function that is assigned straight to a field in its old generation (ADR 0006).
     const onSettled = (): void => {
       try {
         const isRejected = this.#state === 'rejected';

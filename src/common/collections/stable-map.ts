@@ -5,7 +5,7 @@ const MIN_SWEEP_SIZE = 16;
  *
  * A `Map` is a poor fit for that. It reallocates its hash table as entries are added and deleted, and in a long-lived
  * map every discarded table is in V8's old generation, where it keeps its values alive until the next full garbage
- * collection (ADR 0150). Here a deleted key keeps its slot until new keys have doubled the size of the table.
+ * collection (ADR 0006). Here a deleted key keeps its slot until new keys have doubled the size of the table.
  */
 export class StableMap<K, V> {
   readonly #slots = new Map<K, V | undefined>();

@@ -26,7 +26,7 @@ interface UnpackerPorts {
 /**
  * Extracts records from fetched batches for all of Samsa's clients: HTTP, WebSockets, queues, mirrors, the embedded API
  * and the CLI. Each read has a single memory budget for all its partitions, and yields to the event loop periodically
- * (ADR 0064).
+ * (ADR 0125).
  */
 export class Unpacker {
   readonly #excerpt: Excerpt | undefined;

@@ -1,5 +1,5 @@
 /**
- * Tests the read limits of ADR 0064 by checking how much work a read does. How long other clients have to wait is
+ * Tests the read limits of ADR 0125 by checking how much work a read does. How long other clients have to wait is
  * measured separately, by the `fairness` suite.
  */
 import { connect } from 'node:net';

@@ -1,6 +1,6 @@
 /**
  * Samsa's additions to the Produce API. This is the only module of the folder that the handler calls. The additions use
- * field values that Kafka clients never send, so they need no API keys of their own (ADR 0113).
+ * field values that Kafka clients never send, so they need no API keys of their own (ADR 0200).
  *
  * | Extension | Selected by |
  * | --- | --- |

@@ -84,7 +84,7 @@ export class LogDirectory {
   readonly orphanedFiles = new Set<string>();
   /**
    * The batch in which a graceful shutdown flushes many logs. `open` begins it, because `syncfs` on a later descriptor
-   * would miss a failed writeback that another process has already seen (ADR 0045).
+   * would miss a failed writeback that another process has already seen (ADR 0221).
    */
   shutdownBatch: WriteBatch | undefined;
   /** The offset after the last batch that startup has replayed from the journal, by partition directory name. */

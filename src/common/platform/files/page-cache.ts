@@ -38,7 +38,7 @@ interface System {
 }
 
 /**
- * Reads and sends bytes from the page cache directly on the event loop (ADR 0010, 0030). A round trip through the
+ * Reads and sends bytes from the page cache directly on the event loop (ADR 0030). A round trip through the
  * thread pool takes as long as copying 1 MiB, and much longer on a busy machine. This class never waits for a disk: on
  * Linux, `preadv2` with RWF_NOWAIT reads only cached pages, and `mincore` reports which pages are cached. Files on an
  * in-memory file system are always available.

@@ -44,7 +44,7 @@ const MAX_READ_MS = 5000;
 const MIN_PARTITION_BYTES = 65_536;
 /**
  * If a fetch result has more headers than this, the fetch may have been truncated. The value is half the limit on the
- * number of records and headers in an in-process fetch (ADR 0064).
+ * number of records and headers in an in-process fetch (ADR 0125).
  */
 const MANY_HEADERS = 10_000;
 

@@ -1,6 +1,6 @@
 /**
  * Serializes messages to JSON. Large messages are converted in a worker thread, because 4 MB of small JSON values or
- * control characters would block the event loop for 0.3 s (ADR 0064).
+ * control characters would block the event loop for 0.3 s (ADR 0125).
  */
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import { bufferOf } from '../../../common/collections/kept-copy.ts';
