@@ -55,8 +55,9 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   if (isLoading) return <div className="list-end late">{<Loader size="sm" aria-label="Loading" />}</div>;
   const empty = skipped.length > 0 ? 'No messages in the other partitions.' : 'No messages here yet.';
   const none = (view.since ?? view.until) === undefined ? empty : 'No messages in this time range.';
-  if (messages.length === 0 && (isLive || !more))
+  if (messages.length === 0 && (isLive || !more)) {
     return <p className="empty">{isLive ? 'Waiting for new messages.' : none}</p>;
+  }
   if (!more) return null;
   return (
     <div className="list-end">
