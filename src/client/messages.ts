@@ -87,8 +87,9 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
 function scheduleHeaders({ delayMs, at }: Message): (readonly [key: string, value: string])[] {
   if (delayMs === undefined && at === undefined) return [];
   if (delayMs !== undefined && at !== undefined) throw new TypeError('set either delayMs or at, not both');
-  if (at === undefined)
+  if (at === undefined) {
     return [[DELAY_HEADER, String(checkedDelayMs(typeof delayMs === 'bigint' ? Number(delayMs) : delayMs))]];
+  }
   // Do not use `instanceof Date`, which is false for a `Date` from another realm, such as Jest's sandbox.
   const atMs = ['number', 'bigint', 'object'].includes(typeof at) && at !== null ? Number(at) : Number.NaN;
   if (atMs >= 0 && atMs <= MAX_SCHEDULE_MS) return [[DELIVER_AT_HEADER, String(Math.ceil(atMs))]];

@@ -267,6 +267,7 @@ const jsonParsers = [
   // What brokers, administrators or an identity provider wrote.
   'protocol/samsa/schema/read-trace.ts',
   'admin/mirror/definition.ts',
+  'services/http/unfinished-operation.ts',
   'common/platform/logging',
   'common/storage/manifest.ts',
   'client/connection/oauth-token.ts',

@@ -184,8 +184,9 @@ export async function prepareQueue(
       }
     }
     // Dead letters are already off on brokers that do not have them.
-    if (settings.deadLetterTopic === '' && !current.has(CONFIG_OF.deadLetterTopic))
+    if (settings.deadLetterTopic === '' && !current.has(CONFIG_OF.deadLetterTopic)) {
       changes.delete(CONFIG_OF.deadLetterTopic);
+    }
     needsPermission = changes.size > 0;
 
     for (const [name, value] of defaults) {

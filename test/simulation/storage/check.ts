@@ -162,8 +162,9 @@ export class Checker {
   /** Samsa's own client would reject a damaged batch, and so hide that the broker has served it. */
   async #checkUndamaged(place: PartitionLedger, offset: number): Promise<void> {
     const damaged = (await this.#fetchUnchecked(place, offset, 1024 ** 2)).find((batch) => !batch.isValid());
-    if (damaged !== undefined)
+    if (damaged !== undefined) {
       throw new Violation(`damaged batch served: ${partitionName(place)}:${damaged.baseOffset}`);
+    }
   }
 
   /** A producer that repeats its last batch must not create duplicates. */

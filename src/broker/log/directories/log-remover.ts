@@ -68,8 +68,9 @@ export class LogRemover {
     } catch (error) {
       // Any other error has already been logged, so just close the log.
       await log.abandon();
-      if (error instanceof RenameRefusedError)
+      if (error instanceof RenameRefusedError) {
         await this.removeInPlace(log.directory, { topicPartition: log.topicPartition, home });
+      }
       return;
     }
     for (const path of log.discarded.lostFiles) home.orphanedFiles.add(path);

@@ -78,8 +78,9 @@ export class PortableFileSystem extends FileSystemLayer {
       try {
         return operation(path);
       } catch (error) {
-        if (this.#waits === undefined || waitedMs >= SHARING_TIMEOUT_MS || !isRetriable(this.#waits, error))
+        if (this.#waits === undefined || waitedMs >= SHARING_TIMEOUT_MS || !isRetriable(this.#waits, error)) {
           throw error;
+        }
         this.#waits.block(backoffMs(waitedMs));
       }
     }
