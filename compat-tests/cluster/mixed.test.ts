@@ -2,6 +2,10 @@
  * Mixed clusters of Samsa and Apache Kafka: `npm run test:compat -- mixed --full`. Apache Kafka's tools reassign
  * partitions between them while a producer and a consumer run, and the controller fails over between the two kinds.
  *
+ * Clients get the addresses of new nodes before a migration, because a Java client that knows only a removed node does
+ * not find the others. Apache Kafka's controllers consider a killed broker alive for nine seconds, and may create
+ * partitions on it meanwhile.
+ *
  *   --kafka          every node is Apache Kafka, to validate the scenarios
  *   --short          only the first cluster, without transactions or the last reassignment
  *   --static         a static quorum (controller.quorum.voters)
@@ -111,7 +115,8 @@ function describeCluster(
     });
 
     step('a producer writes and a consumer group reads', async () => {
-      // A misled consumer that has not joined yet waits until its coordinator connection is idle (see FINDINGS.md).
+      // On REBOOTSTRAP_REQUIRED, the Java client keeps its coordinator connection. A consumer that has not joined yet
+      // then waits for `connections.max.idle.ms`, nine minutes by default.
       const idle = mayMislead ? ['-DconsumerIdleMs=30000'] : [];
       writer = startWriter(cluster.address, { java: [...loggingTo(clientLog()), ...idle] });
       await ask(`create load 4 ${cluster.nodes.length}`);

@@ -1,6 +1,12 @@
 /**
  * Tests Kafka Connect in distributed mode, with two workers and Kafka's file connectors. Lines are written continuously
  * while workers and the broker are killed. `--against kafka` validates the suite against Apache Kafka.
+ *
+ * Each line must appear in its topic, in the order of its file, and in the sink's file. The suite also reads, alters
+ * and resets offsets over REST. After a connector is deleted, a worker may still write UNASSIGNED over a task's
+ * tombstone.
+ *
+ * Not covered: `exactly.once.source.support`.
  */
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
@@ -251,7 +257,7 @@ function sourceConfig(name: string) {
     file: lines.fileOf(name),
     topic: name,
     // Use a huge batch size, because the connector does not send the lines left over after a full batch until the file
-    // grows again (FINDINGS.md).
+    // grows again.
     'batch.size': '1000000',
     'topic.creation.default.replication.factor': '-1',
     'topic.creation.default.partitions': `${sources[name]}`,

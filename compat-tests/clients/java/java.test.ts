@@ -1,4 +1,8 @@
-/** Apache Kafka's Java client, whose scenarios are in Scenarios.java, and the tools that are built on it. */
+/**
+ * Apache Kafka's Java client, whose scenarios are in Scenarios.java, and the tools that are built on it.
+ *
+ * To time the broker with the performance tools, pass `--warmup-records`: their first seconds measure a cold JVM.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'vitest';
 import { performance, runTool, tool } from '../../harness/java/run-tool.ts';

@@ -60,7 +60,8 @@ def take(reader, count):
     messages = []
 
     def enough():
-        # A poll that times out during a join makes the client join again: FINDINGS.md.
+        # A poll that times out during a join makes the client join again, and a commit during that join raises
+        # RebalanceInProgressError.
         for batch in reader.poll(10_000, max_records=count - len(messages)).values():
             messages.extend(batch)
         return len(messages) >= count
@@ -70,7 +71,8 @@ def take(reader, count):
 
 
 def subscribe(member, topic):
-    # A leader that joins before it knows the partitions joins again, and may lose what it is then assigned: FINDINGS.md.
+    # A leader that joins before it knows the partitions joins again, and may lose what it is then assigned.
+    # topics() waits for new metadata. Metadata from before subscribe() does not count.
     member.subscribe([topic])
     member.topics()
 
@@ -162,7 +164,7 @@ def suite(address):
         topic = create(address, fresh("kafka-python"), 6)
         group, seen = fresh("kafka-python-group"), set()
         members = []
-        # Simultaneous joins can hang this client, also on Apache Kafka: FINDINGS.md.
+        # Simultaneous joins can hang this client, also on Apache Kafka.
         for shares in [6], [3, 3], [2, 2, 2]:
             members.append(Member(address, topic, group, seen))
             until(f"shares of {shares}", lambda: [m.share for m in members] == shares)

@@ -1,4 +1,7 @@
-/** The scenarios are in client.py. */
+/**
+ * Topics, records, groups and offsets with kafka-python. The scenarios are in client.py, which runs in its own virtual
+ * environment.
+ */
 import { testScenarios, useBrokerUnderTest } from '../scenarios.ts';
 
 await testScenarios('kafka-python', await useBrokerUnderTest());

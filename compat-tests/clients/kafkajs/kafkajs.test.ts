@@ -1,6 +1,10 @@
 /**
  * Unmodified kafkajs creates topics, produces, consumes and runs groups.
  *
+ * kafkajs gives up on a topic if the first Metadata response is UNKNOWN_TOPIC_OR_PARTITION, so Samsa responds only once
+ * an auto-created topic is ready. Apache Kafka responds to CreateTopics before it leads the partitions, so only the
+ * runs against it allow retries. The faults in kafkajs's own retries are in test/embedded/kafkajs-retries.test.ts.
+ *
  *   --against kafka  uses Apache Kafka, which shows that the scenarios are right
  *   --tls            connects with server and client certificates
  *   --node-lts       runs the broker on the newest LTS version of Node

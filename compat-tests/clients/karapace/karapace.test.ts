@@ -4,6 +4,13 @@
  * Karapace is not published in any package registry. To run it, use `KARAPACE_PYTHON=/path/to/python npm run
  * test:compat -- karapace` with a Python that has Karapace installed. `--against kafka` validates the suite against
  * Apache Kafka.
+ *
+ * To run Karapace 5.0.3 from its sources, install its requirements on Python 3.11, and add a `karapace/version.py` with
+ * `__version__`, and a shared library `protopacelib` with `FormatSchema` and `CheckCompatibility` on Python's path. It
+ * sends a heartbeat every 3 s, so `session_timeout_ms` must be longer. A new master responds to writes with 500 for a
+ * while, and an instance that is not the master turns a 409 into a 500, also on Apache Kafka.
+ *
+ * Not covered: Protobuf schemas, and Confluent's registry, which is not on Maven Central.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

@@ -2,6 +2,11 @@
  * Runs MirrorMaker 2 between Samsa and Apache Kafka in both directions, replicating topics, configs, ACLs, records,
  * heartbeats and consumer groups. `--short` skips killing MirrorMaker and Samsa.
  * `--against kafka` validates the suite against Apache Kafka.
+ *
+ * Records are compared in order, by a hash of key, value, headers and timestamp. After a kill they may be repeated, but
+ * not reordered. A group that switches clusters must miss no record: it continues at its offset or earlier, and exactly
+ * there if it was at the end. MirrorMaker may copy that last offset only with the next records, also between two Apache
+ * Kafka clusters, so the suite writes some before it checks. In ACLs, it reduces ALL to READ, and omits WRITE.
  */
 import assert from 'node:assert/strict';
 import { afterAll, beforeAll, beforeEach } from 'vitest';

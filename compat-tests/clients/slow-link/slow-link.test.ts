@@ -3,6 +3,9 @@
  * Kafka (docs/reference/differences.md). Each case starts a new broker, so its clients are also the first users of the
  * coordinators.
  *
+ * The cases guard against heartbeat intervals so short that heartbeats time out and a partition gets two owners, and
+ * against NOT_COORDINATOR for a first OffsetFetch, which librdkafka does not retry after `assign()`.
+ *
  *   --short          runs only librdkafka
  *   --groups N       the number of librdkafka groups (20)
  *   --against kafka  uses Apache Kafka, to validate the suite

@@ -2,6 +2,9 @@
  * Each user in `users.ts` sends each request in `cases.ts` to the broker and controller listeners. Samsa must allow,
  * deny and hide the same things as Apache Kafka. The suite fails if a listener offers an API that has no case.
  *
+ * Requests use the oldest and the newest version, and those in which the rules change. The suite compares errors,
+ * listed names, topic IDs, offsets and authorized operations.
+ *
  * - `--recorded`: compares with `expected.txt`, and needs no Java
  * - `--record`: writes Apache Kafka's responses to that file
  */

@@ -2,6 +2,14 @@
  * Sends the same generated Java Admin client calls to Samsa and to Apache Kafka, each with its authorizer, and compares
  * results, error classes and the configs that errors name.
  *
+ * The calls are valid and invalid, and some go to the controller listener. Apache Kafka responds to a change before its
+ * broker applies it, so a read whose results differ is repeated for 5 s.
+ *
+ * Not compared: the wording of messages and documentation, addresses, paths, UUIDs, loggers except `root`, configs with
+ * another default, and `kraft.version`. Broker configs are altered only through brokers, because Apache Kafka's
+ * controller accepts values that Samsa's rejects as unusable. AlterConfigs, delegation tokens of authenticated users
+ * and PushTelemetry are in the `differential` suite.
+ *
  *   --seeds N,…   each seed selects the calls to new brokers (1)
  *   --calls N     per seed (400)
  */

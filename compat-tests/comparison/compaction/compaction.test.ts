@@ -3,6 +3,11 @@
  * byte-identical, except for compressed data. Each implementation then continues from the other's files. No broker
  * runs: Kafka's classes work on one directory and Samsa's on a copy, both with a mock clock.
  *
+ * Each round appends tombstones, records without a key, transactions, all codecs and messages of magic 0 and 1, reopens
+ * the log as after a shutdown or a crash, and compacts it with memory for all keys or only a few. Segment names,
+ * batches, indexes and producer state are compared. The active segment's `.index` may have one more entry in Samsa,
+ * because Kafka restarts its count of bytes since the last entry when it opens a segment.
+ *
  *   --seeds N   the number of histories (60)
  *   --seed N    the first one (1)
  */
@@ -22,7 +27,7 @@ const rounds = 6;
 const startMs = 1_700_000_000_000;
 /**
  * The error with which Kafka stops cleaning a log when the last message in the range being compacted has magic 0 or 1
- * and must be removed (FINDINGS.md).
+ * and must be removed. Samsa leaves an empty batch of magic 2 at its offset. A random history ends there.
  */
 const emptyLegacyBatch = 'Empty batches are only supported for magic v2';
 
@@ -54,8 +59,8 @@ test.each(seeds)('seed %i: both brokers produce the same logs', runSeed);
 async function runSeed(seed: number) {
   const isCompressed = seed % 3 === 0;
   // When the cleaner has little memory, Kafka may start a pass in the middle of a segment. It then treats transactions
-  // that were aborted earlier in that segment as still open (FINDINGS.md). Runs with little memory therefore abort no
-  // transactions.
+  // that were aborted earlier in that segment as still open, and misses their producers' later tombstones. Runs with
+  // little memory therefore abort no transactions.
   const hasLittleMemory = seed % 4 === 1;
   const history = new RandomBatches(seed, {
     keys: 10 + (seed % 7) * 40,

@@ -1,6 +1,14 @@
 /**
  * Tests data directory compatibility in both directions: Samsa on Apache Kafka's data, Apache Kafka on Samsa's data,
  * and back. `--seed N` changes the history.
+ *
+ * Fill.java writes random data of all kinds, and Dump.java prints everything that a Java client can see. The dumps of
+ * both brokers must be equal after a graceful shutdown or a kill, also with several log directories, unfinished
+ * transactions, and groups in a rebalance. On Samsa's directory, Apache Kafka may warn only about recovery after a
+ * kill, and `kafka-dump-log` must find no error.
+ *
+ * Ignored: `kafka-dump-log` calls every segment non-consecutive that is compacted or does not begin at 0. Apache Kafka
+ * can miss a timestamp behind a segment that compaction has emptied (`kafkasOwn`).
  */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'vitest';

@@ -1,6 +1,9 @@
 /**
  * Tests switching images on the same volume: Apache Kafka 3.x fills a directory, Samsa runs on it with the CLUSTER_ID
  * found in many Compose files, and the same Kafka release runs on it again.
+ *
+ * Kafka 3.3 and 3.4 load no group from a partition that has an OffsetCommitValue of version 4, so Samsa must write
+ * version 3 below metadata version 3.5.
  */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';

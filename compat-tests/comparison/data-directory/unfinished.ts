@@ -81,8 +81,8 @@ async function killedWhileEnding(maker: Kind, data: string) {
 
 /**
  * Runs Apache Kafka's controller alone first, to unregister the killed broker. Otherwise Kafka would act as coordinator
- * under the stale registration, and could complete prepared transactions without markers when that session expires
- * (FINDINGS.md).
+ * under the stale registration, and could complete prepared transactions without markers when that session expires:
+ * `TransactionMarkerChannelManager` takes a partition without a leader for a deleted one.
  */
 async function unregisterKilledBroker(data: string) {
   const port = await freePort();

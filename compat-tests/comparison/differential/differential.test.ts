@@ -2,6 +2,14 @@
  * Sends the same raw requests to Samsa and Apache Kafka, and compares every error code, offset, flag and config in the
  * responses. IDs, ports, times and message wording are ignored. Each broker has a controller listener and an authorizer.
  *
+ * Samsa may have an error message where Kafka has none, but not the reverse. known-differences.ts lists the intended
+ * differences. Malformed records differ where Kafka fails internally, or accepts what its consumers cannot read.
+ *
+ * Not covered: how long an empty fetch waits, and two requests that Apache Kafka does not survive, and that Samsa
+ * rejects with INVALID_REQUEST: a FetchSnapshot without topics, and a ControllerRegistration with an unknown security
+ * protocol. Two more differences are not compared: only Kafka accepts a dynamic `log.flush.interval.ms=-1`, and a
+ * record above 8 MiB gets UNKNOWN_SERVER_ERROR from Kafka and RECORD_LIST_TOO_LARGE from Samsa.
+ *
  *   --set KEY=VALUE   an additional config for both brokers
  *   --test-mode       runs Samsa as `samsa start --test`, with the settings of `startBroker()`
  */

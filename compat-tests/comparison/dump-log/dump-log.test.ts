@@ -2,6 +2,17 @@
  * Compares `samsa dump-log` with Apache Kafka's `DumpLogSegments` line by line, on a directory written by Kafka, one
  * written by Samsa, random logs in all formats, and corrupted copies of all these.
  *
+ * Standard output must be equal, and standard error too, except for Samsa's verdicts and the order of files. The
+ * verdict must include every problem that Kafka finds. Where Kafka's tool ends with a stack trace, Samsa must print the
+ * same lines, continue, and report the damage.
+ *
+ * The tools differ on purpose:
+ * - Samsa continues after a record without a key, and has its own text for a record that a decoder cannot read.
+ * - Samsa also prints checkpoints, `meta.properties`, and `.deleted`, `.cleaned` and `.swap` files.
+ * - Samsa's verdict also names damage that Kafka's tool misses, and ignores the gap before a segment's first record.
+ * - Only Kafka's tool has `--remote-log-metadata-decoder`, loads decoders from a jar, and accepts abbreviated flags.
+ * - Only Kafka's tool changes the directory: it truncates incomplete indexes, and creates missing ones.
+ *
  *   --damages N   the number of corrupted copies (600)
  *   --seed N      determines the random logs and the corruption (1)
  */

@@ -3,7 +3,16 @@
  * listener per setup. Whether each credential is accepted, and as which principal, is compared with expected.json,
  * recorded from Apache Kafka.
  *
- *   --kafka    runs against Apache Kafka instead of Samsa; see FINDINGS.md for the Java version
+ * The credentials are certificate subjects under mapping rules, chains, store layouts, SASL usernames and OAuth
+ * subjects. Every entry of known-differences.ts must keep two invariants: credentials that Kafka tells apart never get
+ * one principal, and no issuer is trusted that Kafka does not trust.
+ *
+ * Record with Java 25, because Kafka's principals depend on the JDK. Older builds, such as 17.0.15, decode a BMPString
+ * or a T61String in a subject as UTF-8.
+ *
+ * Not covered: the host names that a client checks.
+ *
+ *   --kafka    runs against Apache Kafka instead of Samsa
  *   --record   like --kafka, and writes expected.json
  */
 import assert from 'node:assert/strict';

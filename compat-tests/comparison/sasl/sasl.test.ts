@@ -2,6 +2,10 @@
  * SASL authentication: `npm run test:compat -- sasl`. Valid and invalid raw exchanges are compared with expected.json,
  * recorded from Apache Kafka. Then kafkajs, librdkafka and the Java producer authenticate.
  *
+ * The exchanges cover both handshake versions, PLAIN, SCRAM, delegation tokens, and expired and renewed sessions.
+ * kafkajs and the Java producer outlive their sessions, and the Java producer must lose no connection. Sessions must
+ * last more than a second, because a broker accepts no handshake within a second of the last successful one.
+ *
  *   --kafka    runs against Apache Kafka instead of Samsa
  *   --record   like --kafka, and writes expected.json
  */

@@ -3,6 +3,13 @@
  * expected/, recorded from the same scenarios against Apache Kafka. Intentional differences are in known-differences.ts,
  * and wording.ts describes how error messages are compared.
  *
+ * The tools run in one JVM, with and without authentication. Sets that Kafka prints in random order are compared in any
+ * order. `kafka-acls --producer --idempotent` adds an ACL on the cluster, so its scenario first grants the broker
+ * ClusterAction.
+ *
+ * Not covered: `kafka-delete-records` with a missing topic, for which it floods any broker with requests. The
+ * verifiable and performance tools are in the `java` suite.
+ *
  *   --kafka    runs against Apache Kafka instead of Samsa
  *   --record   the same, and writes expected/
  */

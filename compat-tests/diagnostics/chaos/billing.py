@@ -20,7 +20,7 @@ if "GROUP_PROTOCOL" in os.environ:
     settings["group.protocol"] = os.environ["GROUP_PROTOCOL"]
 consumer = Consumer(common | settings)
 transactional_id = {"outside-transaction": "billing", "unique-id": str(uuid.uuid4())}.get(design)
-# After a rebootstrap, librdkafka hangs in send_offsets_to_transaction (see FINDINGS.md).
+# After a rebootstrap, librdkafka hangs in send_offsets_to_transaction (librdkafka#5511).
 transactional = {"transactional.id": transactional_id, "metadata.recovery.strategy": "none"}
 producer = Producer(common | (transactional if transactional_id else {}))
 is_running = True

@@ -50,7 +50,7 @@ def expiring():
 def signed():
     """Names its instance in each record, and numbers them. The buggy version counts in memory."""
     worker = f"worker-{os.environ['CHAOS_INSTANCE']}"
-    # Without this strategy, librdkafka can hang after an outage (see FINDINGS.md).
+    # Without this strategy, librdkafka can hang after an outage (librdkafka#5511).
     producer = Producer(address | {"transactional.id": worker, "metadata.recovery.strategy": "none"})
     producer.init_transactions()
     counter = itertools.count(1)

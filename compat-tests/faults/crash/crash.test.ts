@@ -4,6 +4,10 @@
  * last of each key), every batch checksum must be valid, and no acknowledged offset commit may be lost. Unacknowledged
  * batches are resent, as an idempotent producer would.
  *
+ * Producers keep five requests in flight, on segments of about 40 KB. Kills also hit shutdown and startup. Retention
+ * may remove no more than it is allowed to. A run fails if its load caused no retention, no compaction or no
+ * unacknowledged batch.
+ *
  *   --kills N      total kills, ten per data directory (300)
  *   --seed N       of the first directory (1). It determines what is written, and when and how the broker is killed
  *   --histories N  runs the same checks with a simulated power loss at every step of this many histories (8)

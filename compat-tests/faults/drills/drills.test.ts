@@ -2,6 +2,10 @@
  * Does to data directories what operators do, on Samsa and on Apache Kafka. `npm run test:compat -- drills`. Where two
  * outcomes are given, the second is Apache Kafka's. Needs root, for mounts and file owners.
  *
+ * After each drill, the partition works and Samsa is healthy, or Samsa reports it and the command that it names gets
+ * the partition back. Full disks run only on Samsa, because Apache Kafka exits. Switching brokers is in the
+ * `data-directory` suite, and `samsa cluster recover` is in test/cli/recovery-runbook.test.ts.
+ *
  *   --kinds KIND,…   `samsa`, `kafka` (both)
  */
 import assert from 'node:assert/strict';

@@ -1,6 +1,6 @@
 /**
  * Runs Java, librdkafka and kafkajs clients against real brokers while faults are injected, in the manner of Jepsen's Kafka
- * workload: `npm run test:compat -- faults --full`. See FINDINGS.md and docs/concepts/guarantees.md.
+ * workload: `npm run test:compat -- faults --full`. See ../README.md and docs/concepts/guarantees.md.
  *
  *   --kind KIND      `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
  *   --nodes N        3, or 1
@@ -48,7 +48,7 @@ const SHORT_STEPS: [Fault, ...Fault[]][] = [
 const STEPS_PER_ROUND = 10;
 /** This timeout only serves to detect a stuck cluster. Recovery normally takes seconds. */
 const STALL_TIMEOUT_MS = 180_000;
-/** What a resend by librdkafka's idempotent producer causes on Apache Kafka (FINDINGS.md). Samsa must prevent it. */
+/** What a resend by librdkafka's idempotent producer causes on Apache Kafka (librdkafka#4953). Samsa must prevent it. */
 const KNOWN_ON_KAFKA = /^(moved write|duplicate|duplicate copy|reordering): librdkafka-produce\./;
 
 const options = suiteOptions({

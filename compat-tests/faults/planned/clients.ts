@@ -49,7 +49,7 @@ export class DefaultClients {
   /**
    * @param directory the directory to which the clients write their logs
    * @param hasRestarts if true, librdkafka's transactions have no offsets. It can hang in `send_offsets_to_transaction`
-   * after the group's coordinator has restarted, also on Apache Kafka (librdkafka#5511, measured in FINDINGS.md).
+   * after the group's coordinator has restarted, also on Apache Kafka (librdkafka#5511).
    */
   constructor(address: string, directory: string, hasRestarts: boolean) {
     this.#directory = directory;

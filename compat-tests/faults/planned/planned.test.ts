@@ -1,7 +1,7 @@
 /**
  * Runs planned operations under clients with default settings, and excuses nothing: a scenario fails on any anomaly in
  * the history, on a non-retriable error, on an offset that goes back, and on a client that does not resume.
- * One scenario has a producer with a long `linger.ms` instead, to stage a race. See FINDINGS.md.
+ * One scenario has a producer with a long `linger.ms` instead, to stage a race. See ../README.md.
  *
  *   --against KIND   `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
  *   --rounds N       how often a scenario repeats its operation (10)

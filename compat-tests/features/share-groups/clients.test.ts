@@ -1,5 +1,8 @@
 /**
  * The Java, librdkafka and franz-go share consumers behave the same on Samsa and, in the full form, on Apache Kafka.
+ *
+ * The scenarios are in scenarios.ts. Not covered with librdkafka, which has neither: lock renewal, and a strict limit
+ * on the records of a poll. Raw requests are in the `differential` suite, and `kafka-share-groups` is in `tools`.
  */
 
 import { beforeAll, describe, test } from 'vitest';

@@ -1,6 +1,9 @@
 /**
  * Runs the scenarios of scenarios.ts with the unmodified transactional producers of six clients.
  *
+ * They commit, abort, fence a zombie and consume-transform-produce. Finally, every client reads what every client has
+ * committed. Raw requests are in the `differential` suite, and `kafka-transactions` is in `tools`.
+ *
  *   --against HOST:PORT  uses a running broker or cluster, such as Apache Kafka to validate the scenarios
  *   --clients java,…     selects clients
  */

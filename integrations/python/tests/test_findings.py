@@ -47,7 +47,7 @@ def confluent_at_latest(servers):
 
 def kafka_python_at_latest(servers):
     consumer = kafka.KafkaConsumer("orders", bootstrap_servers=servers, group_id="billing", enable_auto_commit=False)
-    # Load the metadata first, or the client joins twice and may hang: compat-tests/clients/kafka-python/FINDINGS.md.
+    # Load the metadata first, or the client joins twice and may hang.
     consumer.topics()
     return consumer, lambda: consumer.poll(50)
 

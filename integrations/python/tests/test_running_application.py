@@ -61,7 +61,7 @@ def options(servers, reset):
 
 def kafka_python(servers, reset, handle, stop):
     consumer = kafka.KafkaConsumer("orders", **options(servers, reset))
-    # Load the metadata first, or the client joins twice and may hang: compat-tests/clients/kafka-python/FINDINGS.md.
+    # Load the metadata first, or the client joins twice and may hang.
     consumer.topics()
     while not stop.is_set():
         for records in consumer.poll(100).values():

@@ -230,7 +230,7 @@ async function commitAndFetch(workload: Workload): Promise<void> {
       await world.sleep(world.between([0, 400]));
       const { found, claim } = await fetchOffset(world, client, place);
       // A coordinator that was replaced while it was paused serves its old state until it learns of that. So does
-      // Apache Kafka's (`compat-tests/faults/planned/FINDINGS.md`).
+      // Apache Kafka's (`compat-tests/faults/README.md`).
       const isDeposed = claim !== undefined && claim.leaderEpoch < committedEpoch;
       if (found === offset || isDeposed) continue;
       throw new Violation(`stale offset: ${offset} was committed, but ${found} was fetched`);
