@@ -1,5 +1,5 @@
 /**
- * Checks that every file and function mentioned in `docs/maintainers/architecture.md` or in a folder's README exists.
+ * Checks that every file and function mentioned in the maintainers' pages or in a folder's README exists.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
@@ -13,9 +13,8 @@ const readmes = [...sourceFolders.map(({ name }) => `src/${name}`), 'protocol', 
 const coreReadmes = ['log', 'replication', 'raft', 'metadata', 'coordinator'].map(
   (folder) => `src/broker/${folder}/README.md`,
 );
-const text = ['docs/maintainers/architecture.md', 'docs/maintainers/extensions.md', ...readmes, ...coreReadmes]
-  .map((path) => readFileSync(join(root, path), 'utf8'))
-  .join('\n');
+const pages = ['architecture', 'transactions', 'extensions'].map((name) => `docs/maintainers/${name}.md`);
+const text = [...pages, ...readmes, ...coreReadmes].map((path) => readFileSync(join(root, path), 'utf8')).join('\n');
 const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((folder) => [
   `/${folder}`,
   ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map(
