@@ -21,8 +21,8 @@ class LongestFirst extends BaseSequencer {
 
 /** See `test/support/long.ts`. */
 const tags = [
-  { name: 'long', description: '`npm run test:long` runs it, and `npm test` does not' },
-  { name: 'both', description: '`npm test` tries some of its cases, and `npm run test:long` the others' },
+  { name: 'long', description: '`npm test -- --long` runs it, and `npm test` does not' },
+  { name: 'both', description: '`npm test` tries some of its cases, and `npm test -- --long` the others' },
 ];
 /** Vitest's types declare this only as a command line option. */
 const commandLineOptions = { tagsFilter: [isLong ? 'long or both' : 'not long'] };

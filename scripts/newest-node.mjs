@@ -1,6 +1,6 @@
 /**
- * `npm run test:newest-node`: runs the tests that depend on Node's behaviour (sockets, HTTP, buffers, files, worker
- * threads) on the latest Node version, because users may run a newer version than the one used for `npm test`.
+ * `npm run test:release -- newest-node`: runs the tests that depend on Node's behaviour (sockets, HTTP, buffers, files,
+ * worker threads) on the latest Node version, because users may run a newer version than the one used for `npm test`.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';

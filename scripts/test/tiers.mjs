@@ -6,7 +6,7 @@ import { simulations } from '../simulation/catalogue.mjs';
 
 /** The disk profiles (`test/support/disk-profiles/profiles.ts`). */
 const DISKS = ['windows', 'case-insensitive'];
-/** `npm test` and `npm run test:long` use lower seeds. */
+/** `npm test` and `npm test -- --long` use lower seeds. */
 const FIRST_SEED = 1_000_000;
 
 const COMPAT = 'scripts/run.mjs compat-tests/harness/vitest/run.ts';

@@ -86,7 +86,7 @@ test('the CLI sets no variable that the applications under `samsa chaos` would i
   expect(reports.testMode.changedVariables).toEqual([]);
 });
 
-// Node 20 has no compile cache. `npm run test:newest-node` runs this test.
+// Node 20 has no compile cache. `npm run test:release -- newest-node` runs this test.
 test.runIf('flushCompileCache' in modules)('a killed test broker leaves a compile cache for the next one', async () => {
   const { cache, stderr } = await run(TEST_MODE, { NODE_DEBUG_NATIVE: 'COMPILE_CACHE' });
   expect(cache).toContain(join(installed, '.compile-cache'));

@@ -1,7 +1,7 @@
 /** Timeouts for tests. Tests use real time only to guard against hangs; see "Tests and time" in CONTRIBUTING.md. */
 import { isLong } from './long.ts';
 
-/** The timeout for every test and hook. It is longer in `npm run test:long`, which runs many more cases per test. */
+/** The timeout for every test and hook. It is longer in `npm test -- --long`, which runs many more cases per test. */
 export const TEST_TIMEOUT_MS = isLong ? 600_000 : 240_000;
 
 /**

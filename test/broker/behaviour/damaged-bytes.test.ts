@@ -10,7 +10,7 @@ import type { Disk } from '../../support/disks.ts';
 import { isLong } from '../../support/long.ts';
 import { TEST_TIMEOUT_MS } from '../../support/timeouts.ts';
 
-/** Number of cases that `npm test` runs; `npm run test:long` runs the rest. */
+/** Number of cases that `npm test` runs; `npm test -- --long` runs the rest. */
 const FEW = 16;
 const PLACES = Number(process.env.PLACES ?? (isLong ? 80 : FEW));
 const SEED = Number(process.env.SEED ?? 1);

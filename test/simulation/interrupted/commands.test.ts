@@ -19,7 +19,7 @@ const SETTLE_MS = 5_000;
 /** How long a settled cluster is watched for further changes. */
 const WATCH_MS = 6_000;
 const PROPAGATION_MS = 100;
-/** The gate tries every fourth change, and `npm run test:long` the others. */
+/** The gate tries every fourth change, and `npm test -- --long` the others. */
 const STRIDE = 4;
 /** The gate skips these scenarios, which share their steps with others. */
 const LONG_ONLY = /from three replicas|-p 2|--stop|--no-wait/;
