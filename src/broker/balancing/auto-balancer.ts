@@ -46,7 +46,7 @@ interface Term {
 
 /**
  * `samsa.auto.balance`: one broker in the cluster periodically does the equivalent of `samsa cluster balance`, and
- * replaces lost brokers. It acts as an ordinary client, using the inter-broker credentials (ADR 0062).
+ * replaces lost brokers. It acts as an ordinary client, using the inter-broker credentials (ADR 0057).
  */
 export class AutoBalancer {
   readonly #ports: BrokerPorts;

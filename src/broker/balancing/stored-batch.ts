@@ -1,6 +1,6 @@
 /**
  * The current batch of reassignments started by automatic balancing. The batch is stored in the cluster metadata, so
- * that another broker can take over and finish it (ADR 0062). Its throttle rate is stored until no broker has it.
+ * that another broker can take over and finish it (ADR 0057). Its throttle rate is stored until no broker has it.
  */
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Move } from '../../admin/balancer/layout.ts';

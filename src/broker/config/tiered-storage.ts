@@ -13,7 +13,7 @@ export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
 /**
  * The value stored for `remote.storage.enable` when it comes from the broker default rather than from the user. The
  * unusual capitalization marks it as a default. Kafka parses booleans case-insensitively, so it reads this as `true`
- * (ADR 0073).
+ * (ADR 0058).
  */
 export const TIERED_BY_DEFAULT = 'tRuE';
 

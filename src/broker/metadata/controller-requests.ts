@@ -135,7 +135,7 @@ export interface BrokerHeartbeatRequest {
   readonly offlineLogDirs: readonly string[];
   /** Directories that accept no new replicas (KIP-1066); null means no change. */
   readonly cordonedDirectories: readonly string[] | null;
-  /** The IDs of the brokers that this broker replicates from but cannot reach (ADR 0084). */
+  /** The IDs of the brokers that this broker replicates from but cannot reach (ADR 0034). */
   readonly unreachableBrokers?: readonly number[];
   /**
    * Where the broker's logs end, for partitions that have no leader. Undefined for a broker that never reports this,

@@ -1,6 +1,6 @@
 /**
  * Helpers for cluster-wide background tasks, which one broker performs by acting as an ordinary Kafka client (ADR
- * 0062).
+ * 0057).
  */
 
 import { brokerClientId } from '../../../protocol/samsa/client-ids.ts';

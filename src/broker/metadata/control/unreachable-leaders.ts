@@ -1,6 +1,6 @@
 /**
  * Transfers partition leadership away from brokers that still send heartbeats to the controller but cannot be reached
- * by their followers (ADR 0084).
+ * by their followers (ADR 0034).
  */
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage } from '../image/image.ts';

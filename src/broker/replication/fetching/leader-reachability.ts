@@ -24,7 +24,7 @@ interface Contact {
 }
 
 /**
- * Detects leaders that this broker cannot reach, so that it can report them in its heartbeats (ADR 0084). When a leader
+ * Detects leaders that this broker cannot reach, so that it can report them in its heartbeats (ADR 0034). When a leader
  * stops responding to fetches, it is sent a separate probe request, to distinguish an unreachable leader from a slow
  * fetch. Probing continues even after that broker's partitions have moved to other leaders.
  */

@@ -159,7 +159,7 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     source: first?.source ?? 'default',
     isSet,
     // For some configs, such as `remote.storage.enable`, the broker's default is not reported as a synonym and differs
-    // from the default in the catalogue (ADR 0073).
+    // from the default in the catalogue (ADR 0058).
     inherited: values[isSet ? 1 : 0]?.value ?? (isSet || of === 'broker' ? null : config.value) ?? fallback,
     // Kafka reports listener configs as read-only, although they can be changed.
     isReadOnly: isForAll ? !isSet && key?.update !== 'cluster-wide' : !isSet && config.readOnly,
