@@ -57,7 +57,7 @@ const ANONYMOUS_LOGIN: Login = { principal: ANONYMOUS, holds: () => true };
  * Authenticates the broker's users by password or bearer token. Credentials that are not cached are verified off the
  * event loop, before admission control. Failure responses are delayed, as on the Kafka listeners. If too many logins
  * from one client network are pending, further attempts from it are rejected without checking the credentials (ADR
- * 0079).
+ * 0078).
  */
 export class Authentication {
   readonly #broker: AuthenticationOptions['broker'];

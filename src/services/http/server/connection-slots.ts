@@ -52,7 +52,7 @@ interface Slot {
 }
 
 /**
- * Connection admission for the HTTP listeners (ADR 0079), subject to the same quotas as Kafka connections. A full
+ * Connection admission for the HTTP listeners (ADR 0078), subject to the same quotas as Kafka connections. A full
  * listener evicts an idle connection instead of rejecting the new one, and no single client can occupy all connections.
  */
 export class ConnectionSlots {
