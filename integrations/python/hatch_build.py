@@ -1,4 +1,4 @@
-"""Adds a platform's executable to the wheel. `npm run release -- python` sets the variables (ADR 0106).
+"""Adds a platform's executable to the wheel. `npm run release -- python` sets the variables (ADR 0050).
 
 Without them, as in `pip install -e .`, the package has no executable and uses the `samsa` on the PATH.
 """

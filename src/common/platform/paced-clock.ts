@@ -13,7 +13,7 @@ interface PacedTimer {
 }
 
 /**
- * A real-time clock for nodes that share an event loop (ADR 0066). The clock stands still while the event loop is
+ * A real-time clock for nodes that share an event loop (ADR 0036). The clock stands still while the event loop is
  * blocked, because no node can send heartbeats during that time. Afterwards it catches up in small steps.
  */
 export class PacedClock implements Clock {
