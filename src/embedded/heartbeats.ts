@@ -1,16 +1,19 @@
 import { JOIN_GROUP } from '../../protocol/schema/11-join-group.ts';
 import { SYNC_GROUP } from '../../protocol/schema/14-sync-group.ts';
 import { recent } from '../broker/diagnostics/collectors/recent.ts';
-import type { InterceptedRequest } from '../broker/dispatch/dispatcher.ts';
+import type { InterceptedRequest, Interceptor } from '../broker/dispatch/dispatcher.ts';
 import { type Connection, isLocal } from '../common/net/connection.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { MemberGrace } from '../common/platform/member-grace.ts';
 import { HEARTBEAT_TIMEOUT_MS, MEMBER_APIS } from './connected-consumers.ts';
+import type { Faults } from './faults/faults.ts';
 
 const MAX_MEMBERS = 10_000;
 
 interface Member {
   readonly connection: Pick<Connection, 'isClosed'>;
+  /** Whether an injected fault stops its heartbeats. */
+  isBlocked(): boolean;
   readonly seenAtMs: number;
   /** The longest wait for one of its heartbeats so far. Undefined before the first. */
   readonly intervalMs: number | undefined;
@@ -26,8 +29,12 @@ export class Heartbeats {
     this.#clock = clock;
   }
 
-  /** Place this after the faults, so that a heartbeat that they block does not count. See `Interceptor`. */
-  intercept({ observed }: InterceptedRequest): undefined {
+  /** The interceptor for a broker with these faults. Place it after them, so that a blocked heartbeat does not count. */
+  behind(scopes: readonly Faults[]): { readonly intercept: Interceptor } {
+    return { intercept: (intercepted) => this.#track(intercepted, scopes) };
+  }
+
+  #track({ observed, context: { clientId } }: InterceptedRequest, scopes: readonly Faults[]): undefined {
     const { connection } = observed;
     // In-process clients run on the broker's clock.
     if (isLocal(connection) || !MEMBER_APIS.some(([request]) => request === observed.api.request)) return;
@@ -38,7 +45,8 @@ export class Heartbeats {
     const seenAtMs = this.#clock.monotonic();
     const isHeartbeat = last !== undefined && !observed.is(JOIN_GROUP) && !observed.is(SYNC_GROUP);
     const intervalMs = isHeartbeat ? Math.max(last.intervalMs ?? 0, seenAtMs - last.seenAtMs) : last?.intervalMs;
-    this.#members.set(key, { connection, seenAtMs, intervalMs });
+    const isBlocked = () => scopes.some((faults) => faults.blocksHeartbeats(clientId, groupId));
+    this.#members.set(key, { connection, isBlocked, seenAtMs, intervalMs });
   }
 
   readonly grace: MemberGrace = (groupId, timeoutMs, memberIds) => {
@@ -50,7 +58,7 @@ export class Heartbeats {
   /** Whether the member is connected, and has not missed a heartbeat. */
   #isRunning(groupId: string, memberId: string, timeoutMs: number): boolean {
     const member = this.#members.get(JSON.stringify([groupId, memberId]));
-    if (member === undefined || member.connection.isClosed) return false;
+    if (member === undefined || member.connection.isClosed || member.isBlocked()) return false;
     // Clients do not send their heartbeat interval, but are advised to keep it below a third of the session timeout.
     const maxSilenceMs = member.intervalMs === undefined ? timeoutMs / 2 : 2 * member.intervalMs;
     return this.#clock.monotonic() - member.seenAtMs < Math.max(maxSilenceMs, HEARTBEAT_TIMEOUT_MS);

@@ -131,7 +131,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       advice: setup.isInMemory
         ? 'call reset() to start a new one'
         : 'close it, repair the disk, and start a new one with the same directory',
-      intercept: inOrder([consumers, faults, heartbeats, earlierTopics]),
+      intercept: inOrder([consumers, faults, heartbeats.behind([faults]), earlierTopics]),
       memberGrace: heartbeats.grace,
       clock,
       testDiagnostics: diagnostics,

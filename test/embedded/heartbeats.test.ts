@@ -99,6 +99,21 @@ describe.each([
   });
 });
 
+test('a member expires at once if a fault blocks its heartbeats, but not for other faults', async () => {
+  await using broker = await launchBroker({ consumerClock: new StoppedClock() });
+  const { memberId } = await joinClassic(broker, await coordinatorOf(broker));
+  const fault = { blackHole: true, optional: true } as const;
+  for (const target of [{ clientId: 'other' }, { group: 'other' }, { api: 'Fetch' }, { count: 1 }] as const) {
+    broker.faults.inject({ ...fault, ...target });
+  }
+  await broker.clock.advance(DAY_MS);
+  expect(await membersOf(broker)).toEqual([memberId]);
+
+  broker.faults.inject({ ...fault, clientId: 'raw' });
+  await broker.clock.advance(DAY_MS);
+  await eventually(async () => expect(await membersOf(broker)).toEqual([]));
+});
+
 test('a member that has disconnected expires, and the other one has time to rejoin', async () => {
   await using broker = await launchBroker({ consumerClock: new StoppedClock() });
   const running = await coordinatorOf(broker);

@@ -58,6 +58,8 @@ for (const file of [
   test(`docs/guides/testing/testing.md: ${file} passes with node:test`, () =>
     runExample('docs/guides/testing/testing.md', file, nodeTest));
 }
+test('docs/guides/testing/kafka-versions.md: the example passes with node:test', () =>
+  runExample('docs/guides/testing/kafka-versions.md', 'version.test.mjs', nodeTest));
 test('docs/guides/testing/testing.md: security.test.mjs passes with node:test', () => {
   run('sh', ['-c', codeBlock('docs/guides/testing/testing.md', 'sh', 'openssl req')], { cwd: project });
   runExample('docs/guides/testing/testing.md', 'security.test.mjs', nodeTest);

@@ -243,7 +243,7 @@ export class ClusterNode implements ClusterBroker {
       executor: new InlineExecutor(ports),
       sandbox: new DefaultSandbox(logger),
       logger: logger.child({ broker: nodeId }),
-      intercept: inOrder([consumers, faults, this.faults, heartbeats, earlierTopics]),
+      intercept: inOrder([consumers, faults, this.faults, heartbeats.behind([faults, this.faults]), earlierTopics]),
       memberGrace: heartbeats.grace,
       testDiagnostics: this.#parts.diagnostics,
       faults: [faults, this.faults],

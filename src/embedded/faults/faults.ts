@@ -128,6 +128,17 @@ export class Faults {
     return undefined;
   }
 
+  /** Whether a fault stops every heartbeat of a client in a group, for as long as it is active. */
+  blocksHeartbeats(clientId: string, groupId: string | null): boolean {
+    return [...this.#active].some(({ fault }) => {
+      const { api = 'Heartbeat', topic, transactionalId, nth, count, probability, after } = fault;
+      const sparesSome = (topic ?? transactionalId ?? nth ?? count ?? probability ?? after) !== undefined;
+      const isStopping = 'blackHole' in fault || 'barrier' in fault || 'disconnect' in fault || 'error' in fault;
+      const isOfMember = (fault.clientId ?? clientId) === clientId && (fault.group ?? groupId) === groupId;
+      return api.endsWith('Heartbeat') && isOfMember && isStopping && !sparesSome;
+    });
+  }
+
   /** Fails only the selected topic or partition of a request. */
   #failEntries(
     active: ActiveFault,
