@@ -185,7 +185,7 @@ const comparison: Suites = {
   },
   releases: {
     does: 'the test broker as Kafka 3.6 to 4.4, compared with each release; `-- --release 3.9` selects one',
-    tier: 'nightly',
+    tier: 'gate',
     files: ['comparison/releases/releases.test.ts'],
     short: '--release 3.7',
   },

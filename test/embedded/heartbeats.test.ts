@@ -20,7 +20,8 @@ import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 type Target = EmbeddedBroker | EmbeddedCluster;
 
-const DAY_MS = 86_400_000;
+/** Longer than the session, rebalance and idle timeouts. */
+const SKIP_MS = 900_000;
 const groupId = 'billing';
 const CLASSIC = {
   groupId,
@@ -84,14 +85,14 @@ describe.each([
     const consumerClock = new StoppedClock();
     await using samsa = await launch({ consumerClock });
     const { memberId, heartbeat } = await join(samsa, await coordinatorOf(samsa));
-    await samsa.clock.advance(DAY_MS);
+    await samsa.clock.advance(SKIP_MS);
     expect((await heartbeat()).errorCode).toBe(ErrorCode.NONE);
 
     // Its heartbeats are 10 s apart, so 15 s of silence mean nothing.
     await consumerClock.advance(10_000);
     await heartbeat();
     await consumerClock.advance(15_000);
-    await samsa.clock.advance(DAY_MS);
+    await samsa.clock.advance(SKIP_MS);
     expect(await membersOf(samsa)).toEqual([memberId]);
 
     await consumerClock.advance(6000);
@@ -106,11 +107,11 @@ test('a member expires at once if a fault blocks its heartbeats, but not for oth
   for (const target of [{ clientId: 'other' }, { group: 'other' }, { api: 'Fetch' }, { count: 1 }] as const) {
     broker.faults.inject({ ...fault, ...target });
   }
-  await broker.clock.advance(DAY_MS);
+  await broker.clock.advance(SKIP_MS);
   expect(await membersOf(broker)).toEqual([memberId]);
 
   broker.faults.inject({ ...fault, clientId: 'raw' });
-  await broker.clock.advance(DAY_MS);
+  await broker.clock.advance(SKIP_MS);
   await eventually(async () => expect(await membersOf(broker)).toEqual([]));
 });
 
@@ -127,10 +128,10 @@ test('a member that has disconnected expires, and the other one has time to rejo
 
   killed.close();
   await eventually(async () => {
-    await broker.clock.advance(DAY_MS);
+    await broker.clock.advance(SKIP_MS);
     expect(await membersOf(broker)).toEqual([memberId]);
   });
-  await broker.clock.advance(DAY_MS);
+  await broker.clock.advance(SKIP_MS);
   expect(await running.request(JOIN_GROUP, 3, { ...CLASSIC, memberId })).toMatchObject({ errorCode: 0, memberId });
 });
 
@@ -143,8 +144,8 @@ test('a kafkajs consumer handles a delayed message once, as the same member', as
   await consumer.run({ eachMessage: async ({ message }) => void handled.push(String(message.value)) });
   try {
     const members = await membersOf(broker);
-    await broker.produce('emails', { value: 'reminder', delayMs: DAY_MS });
-    await broker.clock.advance(DAY_MS);
+    await broker.produce('emails', { value: 'reminder', delayMs: SKIP_MS });
+    await broker.clock.advance(SKIP_MS);
     await broker.waitForRecords('emails', 1, POLL_TIMEOUT_MS);
     await broker.waitForConsumerGroup(groupId, POLL_TIMEOUT_MS);
     expect({ handled, members: await membersOf(broker) }).toEqual({ handled: ['reminder'], members });
