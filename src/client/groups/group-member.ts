@@ -16,7 +16,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
 
 /**
  * A group member that chooses between the classic and consumer (KIP-848) protocols whenever it joins as a new member
- * (ADR 0048). It uses the consumer protocol unless the broker does not support it or the group already has classic
+ * (ADR 0020). It uses the consumer protocol unless the broker does not support it or the group already has classic
  * members. Setting `group.protocol` overrides this choice.
  */
 export class GroupMember implements MemberProtocol {
