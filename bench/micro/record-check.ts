@@ -1,5 +1,5 @@
 /**
- * `node scripts/run.mjs bench/micro/record-check.ts`: the cost of validating the records of produced batches (ADR 0031), compared with
+ * `node scripts/run.mjs bench/micro/record-check.ts`: the cost of validating the records of produced batches (ADR 0032), compared with
  * the checksum alone. Prints CPU microseconds per batch, as medians of alternating rounds.
  */
 
