@@ -33,7 +33,7 @@ export function Users() {
       by: ({ name }) => name,
       cell: ({ name }) => (
         <strong className="wraps">
-          <VisibleText text={name} /> {name === self && <span className="badge">you</span>}
+          <VisibleText text={name} />
         </strong>
       ),
     },

@@ -75,7 +75,6 @@ test('a user signs in with a password, and cannot delete themselves', async () =
   const work = async (page: Page) => {
     await workAsAlice(page);
     await page.getByRole('link', { name: 'Access' }).click();
-    await page.getByRole('row', { name: 'alice you' }).waitFor();
     await page.getByRole('button', { name: 'Delete: bob' }).waitFor();
     assert.equal(await page.getByRole('button', { name: 'Delete: alice' }).count(), 0);
     await seriousOn(page, 'a signed-in user');
