@@ -20,6 +20,8 @@ it('a leader with a corrupt log hands leadership to an intact replica and copies
         `node.id=${id}`,
         `listeners=PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`,
         'log.dirs=/data',
+        // The journal of a durable broker would repair the batch at startup.
+        'samsa.durable=false',
         'controller.quorum.bootstrap.servers=node1:9093',
       ],
     });

@@ -92,7 +92,7 @@ test.each(['hangs', 'closes'])(
 test('after a crash, the redelivered messages are not prefetched again', () =>
   Scene.of(OPTIONS, async (scene) => {
     await scene.produce(JOBS);
-    const crashing = open(scene);
+    const crashing = open(scene, { retryDelayMs: 0 });
     const member = await scene.member();
     await new Promise((crashed) => crashing.process(({ offset }) => offset === MIDDLE && new Promise(crashed)));
     await crashing.close({ force: true });

@@ -162,7 +162,7 @@ describe('deleting a user closes', () => {
     const [response] = (await once(stream, 'response')) as [IncomingMessage];
     const next = async () => JSON.parse(String((await once(response, 'data'))[0])).error_code;
     expect(await next()).toBe(200);
-    await alterScramUser(http, 'carol', 'two');
+    await alterScramUser(http, 'carol', null);
     stream.write(record);
     expect(await next()).toBe(40101);
     expect((await ask(http, '/consume?topic=t', ALICE)).body.messages).toHaveLength(1);

@@ -169,7 +169,12 @@ export const securityKeys = {
     importance: 'HIGH',
     description: 'The value that the iss claim of a token must have.',
   },
-  'sasl.oauthbearer.jwks.endpoint.refresh.ms': { type: 'LONG', default: '3600000', importance: 'LOW' },
+  'sasl.oauthbearer.jwks.endpoint.refresh.ms': {
+    type: 'LONG',
+    default: '3600000',
+    importance: 'LOW',
+    description: 'How often the keys of the JWKS endpoint are refreshed in the background.',
+  },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': { type: 'LONG', default: '10000', importance: 'LOW' },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': { type: 'LONG', default: '100', importance: 'LOW', ignored: true },
   'sasl.oauthbearer.jwks.endpoint.url': {
