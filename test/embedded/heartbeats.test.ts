@@ -43,7 +43,11 @@ async function coordinatorOf(target: Target): Promise<RawClient> {
 }
 
 async function membersOf(target: Target): Promise<string[]> {
-  const { members } = await findGroup((target.client as EmbeddedLink).cluster, groupId);
+  const { members } = await findGroup((target.client as EmbeddedLink).cluster, groupId).catch((failure: unknown) => {
+    // The coordinator deletes a group that has neither members nor offsets.
+    expect(failure).toMatchObject({ error: 'GROUP_ID_NOT_FOUND' });
+    return { members: [] };
+  });
   return members.map(({ memberId }) => memberId);
 }
 
