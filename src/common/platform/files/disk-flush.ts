@@ -4,12 +4,16 @@
  */
 import { promises } from 'node:fs';
 import { release } from 'node:os';
+import { Semaphore } from '../../async/semaphore.ts';
 import { loadKoffi } from '../native.ts';
 
 export type SyncFileSystem = (descriptor: number) => Promise<void>;
 
 /** A C function that takes a descriptor, and returns 0 on success. */
 export type NativeFlush = { async(descriptor: number, done: (error: unknown, result: number) => void): void };
+
+/** Koffi throws if a process has more than 256 asynchronous calls pending, and a process may run several brokers. */
+const MAX_PENDING_CALLS = 8;
 
 /**
  * The file systems on which `syncfs` is reliable: ext2 to ext4, XFS, Btrfs and tmpfs (linux/magic.h). Others, such as
@@ -38,13 +42,15 @@ export async function loadSyncFileSystem(directory: string): Promise<SyncFileSys
 
 /** Runs the call in the thread pool. */
 export function promisifyFlush(flush: NativeFlush): (descriptor: number) => Promise<void> {
-  return (descriptor) =>
+  const pendingCalls = new Semaphore({ total: MAX_PENDING_CALLS });
+  const call = (descriptor: number): Promise<void> =>
     new Promise((resolve, reject) => {
       flush.async(descriptor, (error, result) => {
         if (result === 0) resolve();
         else reject(Object.assign(new Error('EIO: the disk cannot be flushed', { cause: error }), { code: 'EIO' }));
       });
     });
+  return (descriptor) => pendingCalls.run('', () => call(descriptor));
 }
 
 function reportsErrors(version: string): boolean {
