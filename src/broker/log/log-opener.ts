@@ -135,6 +135,7 @@ export class LogOpener {
   ): Promise<Log> {
     const { configFor, diskSpaces, fs, clock, logger, random, executor } = this.#options;
     const config = configFor(topicPartition.topic);
+    const replayedOffset = isNew ? undefined : home.replayedTo.get(basename(directory));
 
     const log = await Log.open({
       directory,
@@ -156,8 +157,9 @@ export class LogOpener {
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
       manifest: home.wasUsedByKafka ? 'outdated' : 'current',
+      replayedOffset,
       durableOffset: Math.max(
-        home.replayedTo.get(basename(directory)) ?? 0,
+        replayedOffset ?? 0,
         config.flushMessages === 1 ? (home.highWatermark(topicPartition) ?? 0) : 0,
       ),
       onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {

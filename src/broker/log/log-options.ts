@@ -61,6 +61,8 @@ export interface LogOptions {
   readonly manifest?: 'current' | 'outdated';
   /** The offset below which a log with `flush.messages=1` has acknowledged records. A truncation does not lower it. */
   readonly durableOffset?: number;
+  /** The offset up to which the replay of the journal has just flushed the log, so that opening it need not. */
+  readonly replayedOffset?: number | undefined;
   /**
    * Called before a truncation. Must resolve only after the checkpointed cleaner offset, recovery point and log start
    * offset have each been lowered to at most the corresponding argument.

@@ -81,7 +81,8 @@ export class Log {
     // broker process. If `flush.messages` requires it, flush them before serving them. If the flush fails, the returned
     // log is offline.
     const isDue = log.logEndOffset - log.recoveryPoint >= options.config.flushMessages;
-    if (isDue || log.wasFlushedAtStartup) await log.flush().catch(() => {});
+    const isReplayed = log.logEndOffset === options.replayedOffset && !log.hasLostRecords;
+    if ((isDue && !isReplayed) || log.wasFlushedAtStartup) await log.flush().catch(() => {});
     // List the segments that recovery has changed, or that no manifest protects yet.
     const hasNewTransactions = await log.#shortener.noteLocalStart().catch(() => false);
     if (log.hasLostRecords || log.lacksManifest || hasNewTransactions) await log.saveManifest().catch(() => {});

@@ -1,6 +1,6 @@
 /** Counts the flushes of a real disk. On macOS, a full flush can take 20 ms, and a plain one hardly any time. */
 import { fsync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, open as openPath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
@@ -22,10 +22,16 @@ async function untilIdle() {
   for (let idle = 0; idle < 3; idle = isBusy() ? 0 : idle + 1) await setImmediate();
 }
 
-/** Returns the full flushes of the first records, of those after a restart, and of a graceful shutdown. */
-async function countFlushes(flushWith: (full: Flush) => Flush) {
+async function temporaryDirectory() {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-flushes-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+/** Returns the full flushes of the first records, of those after a restart, of a shutdown, and of a start after a kill. */
+async function countFlushes(flushWith: (full: Flush) => Flush) {
+  const directory = await temporaryDirectory();
+  const killed = await temporaryDirectory();
   let flushes = 0;
   const full = () => {
     flushes++;
@@ -47,7 +53,7 @@ async function countFlushes(flushWith: (full: Flush) => Flush) {
   };
   fs.diskFlusher = async () => undefined;
 
-  const start = () => open(new MemoryFileSystem(), DURABLE, { fs, dirs: [directory] });
+  const start = (dir = directory) => open(new MemoryFileSystem(), DURABLE, { fs, dirs: [dir], recoveryParallelism: 2 });
   const appendToAll = (logs: LogManager) => Promise.all([...logs.all()].map((log) => append(log, batch(['x']))));
   const first = await start();
   for (const partition of PARTITIONS) await first.getOrCreate(partition, TOPIC_ID);
@@ -56,12 +62,20 @@ async function countFlushes(flushWith: (full: Flush) => Flush) {
   const second = await start();
   const afterRestart = await count(() => appendToAll(second));
   for (const log of second.all()) expect(await valuesIn(log)).toEqual(['x', 'x']);
+  // The copy is what a kill would leave.
+  await cp(directory, killed, { recursive: true });
   await second.close();
-  return { firstRecords, afterRestart, shutdown };
+
+  flushes = 0;
+  const third = await start(killed);
+  const afterKill = flushes;
+  for (const log of third.all()) expect(await valuesIn(log)).toEqual(['x', 'x']);
+  await third.close();
+  return { firstRecords, afterRestart, shutdown, afterKill };
 }
 
 describe('a durable broker with 50 partitions', () => {
-  it('needs fewer than 60 full flushes on macOS for the first records, after a restart, and to shut down', async () => {
+  it('needs fewer than 60 full flushes on macOS for the first records, after a restart or a kill, and to shut down', async () => {
     const counts = await countFlushes((full) => sharedFlush({ plain: async () => {}, full }));
     for (const flushes of Object.values(counts)) expect(flushes).toBeLessThan(FLUSHES_WANTED);
   });
@@ -105,6 +119,14 @@ describe('a shared flush', () => {
     await setImmediate();
     fulls[1]!.reject(new Error('EIO'));
     expect((await outcomes).map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected']);
+  });
+
+  it('accepts the plain flushes of a thousand partitions at once', async () => {
+    const file = await openPath(join(await temporaryDirectory(), 'segment'), 'w');
+    onTestFinished(() => file.close());
+    const flush = plainFlush(promisify(fsync));
+    const outcomes = await Promise.allSettled(Array.from({ length: 1000 }, () => flush(file.fd)));
+    expect(outcomes.filter(({ status }) => status === 'rejected')).toEqual([]);
   });
 
   it('reports the failure of a plain flush', async () => {

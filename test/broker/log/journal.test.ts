@@ -110,6 +110,14 @@ describe('after a power failure with flush.messages=1, the log', () => {
     expect(await machine.reboot()).toEqual(['a', 'b', 'c']);
   });
 
+  it('keeps the replayed records, and those appended after them, through a second power failure', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b');
+    await machine.reboot();
+    await write(machine.logs.get(TP)!, 'c', 'd');
+    expect(await machine.reboot()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
   it.each([30, 70, 200])(
     'has all records from %i appends, even if the fixed-size journal has wrapped around',
     async (count) => {
