@@ -1,6 +1,6 @@
 /** Gives a queue a backoff and a dead-letter topic, unless its user has decided otherwise. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
-import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import type { Cluster } from '../cluster.ts';
 import { alterConfigs } from '../resources/configs.ts';
@@ -21,6 +21,7 @@ import {
 
 /** With five attempts, a job survives an outage of 15 seconds. */
 const RETRY_DELAY_MS = 1000;
+const DEFAULT_PREFIX = 'dlq.';
 const FIRST_SHARE_VERSION_WITH_DEAD_LETTERS = 2;
 
 /**
@@ -93,10 +94,11 @@ async function ensureDeadLetters(
     const needed = `Samsa or Apache Kafka 4.4, with share.version=${FIRST_SHARE_VERSION_WITH_DEAD_LETTERS}`;
     throw new KafkaError('UNSUPPORTED_VERSION', `dead letters need ${needed}`);
   }
+  if (chosen === defaultDeadLetterTopic(DEFAULT_PREFIX, groupId)) return recreateIfDeleted(cluster, chosen, sources);
   if (chosen !== undefined) return;
   checkIsQueue(configs, 'deadLetterTopic');
 
-  const topic = defaultDeadLetterTopic((await deadLetterPrefix(cluster)) || 'dlq.', groupId);
+  const topic = defaultDeadLetterTopic((await deadLetterPrefix(cluster)) || DEFAULT_PREFIX, groupId);
   if (sources.includes(topic)) {
     throw new KafkaError('INVALID_CONFIG', `the queue consumes ${topic}, so it needs another deadLetterTopic`);
   }
@@ -106,6 +108,15 @@ async function ensureDeadLetters(
   if (own(await describeQueueConfigs(cluster, groupId), CONFIG_OF.deadLetterTopic) !== undefined) return;
   const changes = new Map<string, string>().set(CONFIG_OF.deadLetterTopic, topic).set(COPY_DEAD_LETTERS, 'true');
   await write(cluster, groupId, changes);
+}
+
+/** A worker need not have any permission on the topic. If it stays missing, health reports the jobs that wait for it. */
+async function recreateIfDeleted(cluster: Cluster, topic: string, sources: readonly string[]): Promise<void> {
+  const { topics } = await cluster.metadata([topic]);
+  if (topics[0]?.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return;
+  await prepareDeadLetters(cluster, topic, sources, { adopts: false }).catch((failure: unknown) => {
+    if (!(failure instanceof KafkaError) || isRetriable(failure.error)) throw failure;
+  });
 }
 
 function defaultDeadLetterTopic(prefix: string, queue: string): string {

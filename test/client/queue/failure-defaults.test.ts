@@ -71,6 +71,17 @@ test('defaults that were turned off stay off for later workers', async () => {
   expect((await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout).toMatch(/backoff\.mode\W+off/);
 });
 
+test('the next worker creates the default dead-letter topic again if it was deleted', async () => {
+  const broker = await start();
+  await warningsOf(broker);
+  await broker.deleteTopic('dlq.jobs');
+
+  const jobs = broker.queue('jobs');
+  await jobs.add('job');
+  jobs.process(() => Promise.reject(new Reject())).on('failed', () => {});
+  await expect.poll(() => jobs.deadLetters()).toHaveLength(1);
+});
+
 async function withoutConfigs(broker: EmbeddedBroker, keys: readonly string[]): Promise<void> {
   await warningsOf(broker, { retryDelayMs: 0, deadLetterTopic: '' });
   expect(await cli(broker.port, ['config', 'unset', 'group', 'jobs', ...keys])).toMatchObject({ code: 0 });
