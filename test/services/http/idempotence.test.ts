@@ -7,7 +7,7 @@ import { startCluster } from '../../../src/index.ts';
 import { Idempotence } from '../../../src/services/http/produce/idempotence.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
-import { sharedHttp, type TestHttp } from './support.ts';
+import { callOn, sharedHttp, type TestHttp } from './support.ts';
 
 const startHttp = sharedHttp();
 
@@ -248,6 +248,20 @@ describe('Idempotency-Key', () => {
 
     await expect.poll(() => sendTo(0, 'other')).toMatchObject({ statuses: [200, 200] });
     expect((await sendTo(0, 'other')).places[1][0]).toMatchObject({ offset: 20 });
+  });
+
+  test('a retry succeeds after a restart although its record has been deleted', async () => {
+    const cluster = await startCluster({ brokers: 1, configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+    onTestFinished(() => cluster.close());
+    await cluster.createTopic('t');
+    const broker = cluster.brokers[0]!;
+    const send = () => produceWith(broker.httpUrl, 'k', { topic: 't', value: 'a' });
+    expect((await send()).status).toBe(200);
+    expect((await callOn(broker.httpUrl, 'DELETE', '/topics/t/messages')).status).toBe(200);
+    await cluster.restart(broker);
+
+    const retry = await send();
+    expect([retry.status, await retry.json()]).toMatchObject([200, { offsets: [{ offset: 0 }] }]);
   });
 
   test('a retry is deduplicated even if the client disconnected while the records were being written', {

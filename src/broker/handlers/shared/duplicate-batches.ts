@@ -4,6 +4,7 @@
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
+import { isDerivedProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { Requester } from '../../../common/platform/workers/executor.ts';
 import type { AppendInfo } from '../../log/log.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -26,7 +27,9 @@ export async function checkRetry(
   });
   // Once the stored records have been deleted, only their latest timestamp is left to compare.
   const isNewer = log.config.messageTimestampType === 'CreateTime' && batch.baseTimestamp > original.logAppendTimeMs;
-  if (comparison === 'same' || (comparison === 'unknown' && !isNewer)) return;
+  // A derived ID is a hash of its request, whose repetition gets new timestamps.
+  const mayBeRetry = !isNewer || isDerivedProducerId(batch.producerId);
+  if (comparison === 'same' || (comparison === 'unknown' && mayBeRetry)) return;
 
   // A new leader may have replaced the stored batch during the comparison.
   partition.checkLeader(leaderEpoch);
