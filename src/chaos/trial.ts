@@ -10,7 +10,7 @@ import type { ProcessTree } from './processes/process-tree.ts';
 import type { Reference } from './reference/reference.ts';
 import { assumingSequences } from './reference/sequences.ts';
 import type { Entry } from './run/history.ts';
-import { readOutputs, readWrites } from './run/read-outputs.ts';
+import { queueLetterTopicsOf, readOutputs, readWrites } from './run/read-outputs.ts';
 import { type Conditions, failureOf, Run } from './run/run.ts';
 import { type PendingOutput, seconds, type WaitOutcome } from './run/timing.ts';
 import type { OutputDiff } from './verdict/classification.ts';
@@ -209,6 +209,7 @@ class Recovery {
       deadLetterOutputs: flags.deadLetters ?? [],
       readTopics: new Set([...readTopics].filter((topic) => !lookups.some(({ name }) => name === topic))),
       writtenTopics,
+      queueLetterTopics: new Set(await queueLetterTopicsOf(run)),
       transactionalTopics,
       requests: run.requests.outcomes,
       mayStillSend: !run.input.isVisible && run.app.exit === undefined,

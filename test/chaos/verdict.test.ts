@@ -38,6 +38,12 @@ describe('a missing record', () => {
     expect(verdict(billing, [...withoutAda, ...inTopic('orders.DLT', letter)])).toMatchObject(excused);
   });
 
+  test("is excused by a queue's dead letter, which the broker has written", () => {
+    const items = [...withoutAda, ...inTopic('dlq.orders', orders[0]!)];
+    const evidence = { writtenTopics: new Set(['invoices']), queueLetterTopics: new Set(['dlq.orders']) };
+    expect(verdict(billing, items, evidence)).toMatchObject({ ...PASSED, notes: ['1 record dead-lettered'] });
+  });
+
   test.each(['audit', 'payment-deadlines', 'orders.dlq'])('is lost if %s gets a copy even without faults', (topic) => {
     const copies = inTopic(topic, ...orders);
     const baseline = new Map([[topic, copies]]);

@@ -53,11 +53,19 @@ export async function readWrites(run: Run): Promise<Outputs> {
   return outputs;
 }
 
+/** The broker writes a share group's dead letters, so the application's requests do not reveal these topics. */
+export async function queueLetterTopicsOf({ broker, history }: Run): Promise<string[]> {
+  if (!history.traits.has('share-group')) return [];
+  const { topics } = await broker.call<{ topics: string[] }>('GET', '/topics');
+  return topics.filter((topic) => topic.startsWith('dlq.') && !history.readTopics.has(topic));
+}
+
 /** Keys and values in a format of the schema registry are returned as JSON text, so that their fields can be compared. */
 async function readTopics(run: Run): Promise<Map<string, readonly Item[]>> {
   const { broker, history } = run;
   const found = new Map<string, readonly Item[]>();
-  for (const topic of new Set([...history.writtenTopics, ...history.readTopics])) {
+  const topics = new Set([...history.writtenTopics, ...history.readTopics, ...(await queueLetterTopicsOf(run))]);
+  for (const topic of topics) {
     const stored = await broker.call<{ records: Required<Item>[] }>('GET', route`/topics/${topic}/records`);
     const isEncoded = broker.ready.httpUrl !== null && stored.records.some(mayHaveSchema);
     const records = isEncoded ? await run.unobserved(() => readDecoded(run, topic)) : stored.records;

@@ -12,7 +12,7 @@ import { contentOf, holdersOf, withDistinctContent, withoutHolders } from './hol
 import { type Origins, originsOf } from './origins.ts';
 import { assignLetters } from './unmatched-letters.ts';
 
-const CONVENTIONAL_NAME = /(^|[._-])(dlq|dlt|dead[._-]?letters?([._-]?(queue|topic))?)$/i;
+const CONVENTIONAL_NAME = /^dlq\.|(^|[._-])(dlq|dlt|dead[._-]?letters?([._-]?(queue|topic))?)$/i;
 
 /** A topic, a table or an endpoint that may receive dead letters. */
 interface Destination {
@@ -121,8 +121,10 @@ function askAboutDestination(item: Item, copy: Item, name: string): Question {
 }
 
 function destinationsIn(reference: readonly ExpectedOutput[], evidence: Evidence): Destination[] {
-  const { outputs, baseline, writtenTopics } = evidence;
-  const written = [...outputs].filter(([topic]) => writtenTopics.has(topic) || !isRecord({ topic }));
+  const { outputs, baseline, writtenTopics, queueLetterTopics } = evidence;
+  const written = [...outputs].filter(
+    ([topic]) => writtenTopics.has(topic) || queueLetterTopics.has(topic) || !isRecord({ topic }),
+  );
 
   return written.flatMap(([topic, all]) => {
     const earlier = baseline.get(topic) ?? [];

@@ -35,7 +35,7 @@ export function addChaosOptions(command: Command): Command {
     .option('--output <topic>', 'compare only this topic (default: all that the application writes)', collect)
     .option(
       '--dead-letters <output>',
-      'a topic, table or call that keeps failed input (default: topics such as *.dlq)',
+      'a topic, table or call that keeps failed input (default: topics such as *.dlq and dlq.*)',
       deadLetters,
     )
     .option('--ignore <field>', 'do not compare a field, such as headers, state.3 or "value.at in invoices"', field)
