@@ -24,6 +24,8 @@ export interface GivenSchema {
   readonly text: string;
   /** A key for comparing schemas. Two schemas that differ only in formatting have the same key. */
   readonly identity: string;
+  /** The text with its numbers spelled as the client sent them, if that differs from `text`. */
+  readonly verbatim: string | undefined;
 }
 
 /** Caches the comparison keys of stored versions, so that a lookup does not need a sandbox task for each version. */

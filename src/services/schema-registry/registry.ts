@@ -236,7 +236,12 @@ export class SchemaRegistry {
     const content = { schemaType: given.schemaType, schema: given.schema, references };
     const checks = { isNew: isNew && config.validateNewSchemas !== false, normalize };
     const parsed = await this.parser(request).given(state, subject, content, checks);
-    return { ...request, ...content, subject, normalize, parsed, schema: parsed.text, slices: slices.begin() };
+    const prepared = { ...request, ...content, subject, normalize, parsed, slices: slices.begin() };
+
+    // A schema that is already stored with the client's spelling of its numbers, such as 0.00, must keep its ID.
+    const verbatim = parsed.verbatim === undefined ? undefined : { ...prepared, schema: parsed.verbatim };
+    if (verbatim !== undefined && state.withGuid(guidOf(verbatim)).length > 0) return verbatim;
+    return { ...prepared, schema: parsed.text };
   }
 
   async #registered(state: RegistryState, prepared: Prepared): Promise<SchemaVersion | undefined> {

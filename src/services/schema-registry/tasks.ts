@@ -80,7 +80,12 @@ export const prepareSchema = task('prepare', ({ source, normalize, isNew, previo
   };
   const schema = isNew ? parse(source, { isNew, tolerated }) : parsed(source, cache);
   const { text, identity } = normalize ? schema.normalized() : schema;
-  return { text: printed(text), identity: digest(identity) };
+  const verbatim = schema.verbatim?.(normalize) ?? text;
+  return {
+    text: printed(text),
+    identity: digest(identity),
+    verbatim: verbatim === text ? undefined : printed(verbatim),
+  };
 });
 
 export const identifySchema = task('identify', (input: { source: SchemaSource; kind: IdentityKind }, cache) => {

@@ -269,12 +269,34 @@ describe('numbers in an Avro schema', () => {
     expect((await register('a', withDefault('0'))).id).not.toBe((await register('a', withDefault('0.0'))).id);
   });
 
-  test('a version that is stored with 0.00 keeps its ID and text, and is found by both spellings', async () => {
+  /** Writes a version of the subject `a` to the topic, with its text unchanged. */
+  async function store(version: number, id: number, text: string): Promise<void> {
     await register('other', STRING);
-    const key = JSON.stringify({ keytype: 'SCHEMA', subject: 'a', version: 1, magic: 1 });
-    const value = JSON.stringify({ subject: 'a', version: 1, id: 41, ...withDefault('0.00'), deleted: false });
+    const key = JSON.stringify({ keytype: 'SCHEMA', subject: 'a', version, magic: 1 });
+    const value = JSON.stringify({ subject: 'a', version, id, ...withDefault(text), deleted: false });
     await broker.produce('_schemas', { key, value });
-    await expect.poll(() => send('GET /schemas/ids/41')).toMatchObject(withDefault('0.00'));
+    await expect.poll(() => send(`GET /schemas/ids/${id}`)).toMatchObject(withDefault(text));
+  }
+
+  test('a version that is stored with 0.00 keeps its ID and text, and is found by both spellings', async () => {
+    await store(1, 41, '0.00');
     for (const text of ['0.00', '0.0']) expect(await register('a', withDefault(text))).toMatchObject({ id: 41 });
+  });
+
+  test.each(['0.00', '"1.50"'])('a schema that is stored with %s keeps its ID in a new subject', async (text) => {
+    await store(1, 41, text);
+    const file = { schema: withDefault(text).schema.replaceAll(',', ',\n  ') };
+    expect(await register('b', file)).toMatchObject({ id: 41 });
+
+    await send('PUT /mode/c', { mode: 'IMPORT' });
+    expect(await register('c', { ...file, id: 41, version: 1 })).toMatchObject({ id: 41 });
+  });
+
+  test('each spelling finds its own version in a subject that has both', async () => {
+    await store(1, 41, '0.00');
+    await store(2, 42, '0.0');
+    expect(await send('POST /subjects/a', withDefault('0.00'))).toMatchObject({ id: 41, version: 1 });
+    expect(await register('a', withDefault('0.00'))).toMatchObject({ id: 41 });
+    expect(await register('a', withDefault('0.0'))).toMatchObject({ id: 42 });
   });
 });

@@ -27,6 +27,8 @@ export interface ParsedSchema {
    * formatting and insignificant differences in order.
    */
   normalized(): { readonly text: string; readonly identity: string };
+  /** Avro only: like `text` or the normalized text, but with numbers spelled as in the source, such as `0.00`. */
+  verbatim?(isNormalized: boolean): string;
   /** Returns the names of the fields of the top-level Avro record, JSON object or Protobuf messages. */
   fieldNames(): readonly string[];
   /**

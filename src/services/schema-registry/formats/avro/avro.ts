@@ -19,6 +19,7 @@ export function parseAvro({ text, references, isNew, tolerated }: Source): Parse
   const schema = new AvroSchema(type, [...reader.named.values()].slice(referenced.length), {
     text: canonical(type, referenced, false),
     identity: canonical(type, referenced, true),
+    verbatim: (isNormalized) => printJson(new CanonicalWriter(referenced, isNormalized, true).write(type)),
   });
   const flaws = isNew ? schema.flaws() : [];
   const allowed = new Set(flaws.length > 0 ? tolerated?.() : []);
@@ -31,17 +32,21 @@ function canonical(type: AvroType, referenced: readonly NamedType[], isNormalize
   return printJson(new CanonicalWriter(referenced, isNormalized).write(type));
 }
 
+type Texts = Required<Pick<ParsedSchema, 'text' | 'identity' | 'verbatim'>>;
+
 /** A parsed Avro schema, with its named types resolved. */
 class AvroSchema implements ParsedSchema {
   readonly text: string;
   readonly identity: string;
+  readonly verbatim: Texts['verbatim'];
   readonly #type: AvroType;
   /** The named types defined in this schema rather than in its references. */
   readonly #own: readonly NamedType[];
 
-  constructor(type: AvroType, own: readonly NamedType[], { text, identity }: Pick<ParsedSchema, 'text' | 'identity'>) {
+  constructor(type: AvroType, own: readonly NamedType[], { text, identity, verbatim }: Texts) {
     this.text = text;
     this.identity = identity;
+    this.verbatim = verbatim;
     this.#type = type;
     this.#own = own;
   }
@@ -98,15 +103,18 @@ const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 class CanonicalWriter {
   readonly #written: Set<NamedType>;
   readonly #isNormalized: boolean;
+  readonly #keepsNumbers: boolean;
 
   /**
    * @param referenced types from referenced schemas, which are written as a name instead of a full definition
    * @param isNormalized whether to sort aliases and custom properties, and also the object keys inside property values
    * and field defaults
+   * @param keepsNumbers whether to write numbers as they were given, unlike Java
    */
-  constructor(referenced: Iterable<NamedType>, isNormalized: boolean) {
+  constructor(referenced: Iterable<NamedType>, isNormalized: boolean, keepsNumbers = false) {
     this.#written = new Set(referenced);
     this.#isNormalized = isNormalized;
+    this.#keepsNumbers = keepsNumbers;
   }
 
   write(type: AvroType, namespace = ''): JsonTree {
@@ -154,7 +162,8 @@ class CanonicalWriter {
     this.#addValue(out, json, 'default');
     // Java reads a quoted default of a float or double as a number.
     const given = json.get('default');
-    if ((type.kind === 'float' || type.kind === 'double') && typeof given === 'string' && DECIMAL.test(given)) {
+    const isFloating = type.kind === 'float' || type.kind === 'double';
+    if (isFloating && !this.#keepsNumbers && typeof given === 'string' && DECIMAL.test(given)) {
       out.set('default', asJavaDouble(given));
     }
     const order = String(json.get('order') ?? 'ascending').toLowerCase();
@@ -182,7 +191,7 @@ class CanonicalWriter {
 
   /** Java keeps an integer's digits, but reads any other number as a double, so that 0.00 is printed as 0.0. */
   #value(tree: JsonTree): JsonTree {
-    if (tree instanceof JsonNumber) {
+    if (tree instanceof JsonNumber && !this.#keepsNumbers) {
       if (/[.e]/i.test(tree.text)) return asJavaDouble(tree.text);
       return tree.text === '-0' ? new JsonNumber('0') : tree;
     }
