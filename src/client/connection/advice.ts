@@ -17,6 +17,8 @@ export function isLocal(host: string): boolean {
   return host === 'localhost' || host === '::1' || host.startsWith('127.');
 }
 
+const STILL_STARTING = 'The broker may still be starting; its log shows what it is waiting for.';
+
 export function connectAdvice(failure: unknown, { host, port }: Address): string {
   switch (systemCode(failure)) {
     case 'ECONNREFUSED':
@@ -31,7 +33,7 @@ export function connectAdvice(failure: unknown, { host, port }: Address): string
       return `No route to ${host}: check the network, any VPN, and that the name resolves to the right address.`;
     case 'ECONNRESET':
     case 'EPIPE':
-      return 'The broker, or a proxy in between, closed the connection immediately. Reaching max.connections.per.ip also causes this.';
+      return `The connection was closed immediately. ${STILL_STARTING} A proxy, or reaching max.connections.per.ip, also causes this.`;
     default:
       return `Packets to ${host} are dropped: open port ${port} in the firewall or security group.`;
   }
@@ -87,5 +89,5 @@ export function identifyProtocol(failure: unknown): string {
   if (received !== undefined) {
     return `A different program responded (the response started with ${received.toString('hex')}).`;
   }
-  return 'The connection was accepted, then closed. The address may be a proxy without a broker behind it, a listener with TLS or SASL, or the HTTP port of Samsa.';
+  return `The connection was accepted, then closed. ${STILL_STARTING} The address may also be a proxy without a broker behind it, a listener with TLS or SASL, or the HTTP port of Samsa.`;
 }

@@ -1,8 +1,10 @@
 /**
  * Tests how Samsa's Docker image handles config files, volumes and commands that were set up for other Kafka images.
  */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -125,6 +127,32 @@ describe('the start command', () => {
   test('runs by default if the container is given no command, or only options', () => {
     expect([[], ['start'], ['--test'], ['-s', 'a=b']].filter((args) => !isStart(args))).toEqual([]);
     expect([['topic', 'list'], ['bash'], ['--help'], ['-V']].filter(isStart)).toEqual([]);
+  });
+});
+
+describe.runIf(process.platform === 'linux')('nc -z', () => {
+  async function exitCodeFor(onConnection: (socket: Socket) => void, env = {}): Promise<number> {
+    const server = createServer((socket) => onConnection(socket.on('error', () => {}))).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    const script = join(import.meta.dirname, '../../../deploy/image/scripts/nc');
+    const child = spawn('bash', [script, '-z', '127.0.0.1', String(port)], { env: { ...process.env, ...env } });
+    const [code] = await once(child, 'close');
+    return code;
+  }
+
+  test('succeeds if the server waits for a request', async () => {
+    expect(await exitCodeFor((socket) => socket.resume())).toBe(0);
+  });
+
+  test.each([
+    ['sends a greeting', 0, (socket: Socket) => socket.resume().write('220 ready')],
+    ['closes the connection', 0, (socket: Socket) => socket.resume().end()],
+    ['resets the connection, as a starting broker does', 1, (socket: Socket) => socket.resetAndDestroy()],
+  ])('if the server %s, exits with %d', async (_, code, onConnection) => {
+    // An exported Bash function replaces `timeout`, so that the result does not depend on the machine's speed.
+    expect(await exitCodeFor(onConnection, { 'BASH_FUNC_timeout%%': '() { shift; "$@"; }' })).toBe(code);
   });
 });
 

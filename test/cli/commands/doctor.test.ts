@@ -137,6 +137,11 @@ describe('samsa doctor', () => {
     expect((await problem(silent)).advice).toMatch(/^The connection was accepted, then closed/);
   });
 
+  test('suggests that a broker that resets connections may still be starting', async () => {
+    const port = await listening(createServer((socket) => socket.resetAndDestroy()));
+    expect((await problem(port)).advice).toContain('may still be starting');
+  });
+
   test('suggests that an unresponsive broker may still be starting', async () => {
     const port = await listening(createServer((socket) => socket.on('error', () => {}).resume()));
     const short = ['request.timeout.ms=100', 'socket.connection.setup.timeout.ms=100'];
