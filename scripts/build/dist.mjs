@@ -27,15 +27,15 @@ export const entries = {
 };
 
 /**
- * Inlines crc-32, which is always needed at startup: resolving an extra file would cost 2 ms. Also inlines the codec of
- * `samsa-kafka/queue`, because a user's bundler does not follow imports into `dist/libraries/`.
+ * Inlines crc-32, which is always needed at startup: resolving an extra file would cost 2 ms. Also inlines what
+ * `samsa-kafka/queue` always needs, because a user's bundler does not follow imports into `dist/libraries/`.
  * @type {Plugin}
  */
 const neededAtOnce = {
   name: 'needed-at-once',
   setup(build) {
     build.onResolve({ filter: /^crc-32\/crc32c\.js$/ }, ({ path }) => ({ path: join(root, 'node_modules', path) }));
-    build.onResolve({ filter: /^fzstd$/ }, ({ path }) => ({
+    build.onResolve({ filter: /^(?:fzstd$|@exodus\/bytes\/)/ }, ({ path }) => ({
       path: fileURLToPath(import.meta.resolve(path)),
     }));
   },

@@ -2,7 +2,7 @@
  * The one place where a user's files, standard input and HTTP bodies become text. A byte order mark (BOM) names the
  * encoding, as in the WHATWG Encoding Standard. Without one, text is UTF-8: nothing is guessed.
  */
-import { getBOMEncoding, TextDecoder } from '@exodus/bytes/encoding-lite.js';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
 const UTF_8_BOM_BYTES = 3;
 const NOTHING: Buffer = Buffer.alloc(0);
