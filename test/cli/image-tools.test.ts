@@ -1,5 +1,5 @@
 /** Kafka's tools in the image. The expected lines are from the transcripts in `compat-tests/comparison/tools/expected/`. */
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { freePort } from '../../compat-tests/harness/ports.ts';
 import { runTool } from '../../deploy/image/tools/tools.ts';
@@ -7,7 +7,7 @@ import * as api from '../support/apis.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { NEVER_MS } from '../support/timeouts.ts';
 
-async function run(line: string, input = '') {
+async function run(line: string, input: string | Readable = '') {
   const [tool, ...args] = line.split(' ');
   const printed = { stdout: '', stderr: '' };
   const stream = (name: keyof typeof printed) => ({
@@ -17,7 +17,8 @@ async function run(line: string, input = '') {
     },
   });
   const { signal } = new AbortController();
-  const streams = { stdin: Readable.from([input]), stdout: stream('stdout'), stderr: stream('stderr') };
+  const stdin = typeof input === 'string' ? Readable.from([input]) : input;
+  const streams = { stdin, stdout: stream('stdout'), stderr: stream('stderr') };
   const code = await runTool(tool!, args, { env: {}, ...streams, signal: () => signal, printSignal: () => signal });
   return { code, ...printed };
 }
@@ -48,6 +49,15 @@ test('an init job waits for the broker, then creates, changes, describes and del
   expect(await on(produce, 'a:1\nb\n')).toMatchObject({ code: 1, stderr: expect.stringContaining('Line 2 has no') });
   await on('kafka-topics --delete --topic orders');
   expect(await on('kafka-topics --list --exclude-internal')).toMatchObject({ code: 0, stdout: '\n' });
+});
+
+test('the console producer closes its input after an error, so that the process can exit', async () => {
+  const { port } = await startTestBroker();
+  const terminal = new PassThrough();
+  terminal.write('no key\n');
+  const produce = `kafka-console-producer --topic t --property parse.key=true --bootstrap-server :${port}`;
+  expect(await run(produce, terminal)).toMatchObject({ code: 1 });
+  await expect.poll(() => terminal.destroyed).toBe(true);
 });
 
 test('a group continues after the last printed message of each partition, until it is reset', async () => {

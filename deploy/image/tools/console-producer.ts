@@ -1,6 +1,6 @@
 /** `kafka-console-producer`. */
 import { createInterface } from 'node:readline';
-import { Readable } from 'node:stream';
+import { PassThrough, pipeline, Readable } from 'node:stream';
 import { produce } from '../../../src/cli/commands/produce.ts';
 import { clientProperties, parseAssignment, UsageError } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
@@ -36,13 +36,12 @@ export const consoleProducer: Tool = (args, environment) => {
   const connection = { servers: options.required('bootstrap-server', 'broker-list'), file, properties };
   return whenConnected(connection, environment, async (session) => {
     let exitCode: number = ExitCode.OK;
+    const decode = (chunks: AsyncIterable<Buffer | string>) => utf8Chunks(chunks, 'standard input');
+    // A failure also fails the iteration below, so the callback has nothing to do.
+    const input = pipeline(session.stdin, decode, new PassThrough(), () => {});
     async function* lines() {
       let number = 0;
-      for await (const line of createInterface({
-        input: Readable.from(utf8Chunks(session.stdin, 'standard input')),
-        crlfDelay: Infinity,
-        signal: session.signal(),
-      })) {
+      for await (const line of createInterface({ input, crlfDelay: Infinity, signal: session.signal() })) {
         number += 1;
         const { missing } = parseLine(line, format);
         if (missing !== undefined) {
@@ -61,6 +60,10 @@ export const consoleProducer: Tool = (args, environment) => {
       delimiter: '\\n',
       batchMessages: options.has('sync') ? 1 : undefined,
       parseLine: (line) => parseLine(line.toString(), format).message,
+    }).finally(() => {
+      // Open input would keep the process alive after an error or Ctrl-C.
+      input.destroy();
+      if (session.stdin instanceof Readable) session.stdin.destroy();
     });
     return produceCode === ExitCode.OK ? exitCode : produceCode;
   });
