@@ -103,7 +103,10 @@ export async function withCluster(
     const { text, code } = explain(failure, program);
     stderr.write(`samsa: ${text}\n`);
     if (failure instanceof Error && 'commands' in failure && Array.isArray(failure.commands)) {
-      const advice = withRunnableCommands({ commands: failure.commands }, { env, address: flags.bootstrapServer });
+      // These commands can delete data, so they must never fall back to the default cluster.
+      const address = flags.bootstrapServer ?? propertyFlags(flags).get('bootstrap.servers');
+      const invocation = { env, address, commandConfig: flags.commandConfig };
+      const advice = withRunnableCommands({ commands: failure.commands }, invocation);
       for (const line of commandLines(advice)) stderr.write(`${line}\n`);
     }
     return code;
@@ -145,6 +148,10 @@ export async function portableProperties(file: string | undefined): Promise<Map<
   return properties;
 }
 
+function propertyFlags({ set = [] }: ClientFlags): Map<string, string> {
+  return withJavaKeys(set.map(parseSetting));
+}
+
 /** Merges the client properties. Flags override the environment, which overrides the properties file. */
 export function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
   const file = flags.commandConfig ?? (env.SAMSA_COMMAND_CONFIG || undefined);
@@ -152,7 +159,7 @@ export function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Ma
     file === undefined ? [] : parseClientPropertiesFile(readBytes(file), file, VERBATIM_KEYS),
   );
   if (env.SAMSA_BOOTSTRAP_SERVER !== undefined) properties.set('bootstrap.servers', env.SAMSA_BOOTSTRAP_SERVER);
-  for (const [key, value] of withJavaKeys((flags.set ?? []).map(parseSetting))) properties.set(key, value);
+  for (const [key, value] of propertyFlags(flags)) properties.set(key, value);
   checkPaths(properties);
   if (flags.bootstrapServer !== undefined) properties.set('bootstrap.servers', flags.bootstrapServer);
   return new Map([...properties].map(([key, value]) => [key, plainValue(key, value)]));

@@ -20,6 +20,7 @@ export const VERBATIM_KEYS: ReadonlySet<string> = new Set([
   'sasl.oauthbearer.client.secret',
   'ssl.ca.location',
   'ssl.certificate.location',
+  'ssl.key.location',
 ]);
 
 /** Translates properties to the Java client's. If a property is set under both names, the later one wins. */

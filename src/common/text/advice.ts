@@ -10,6 +10,8 @@ export interface Invocation {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The address of a broker, for commands that would otherwise connect to the default one. */
   readonly address?: string | undefined;
+  /** The client properties file, which may be all that names the cluster. */
+  readonly commandConfig?: string | undefined;
 }
 
 /** @param command a `samsa …` command. Build it with `shellCommand` if it contains a name or a path. */
@@ -26,11 +28,12 @@ export function programName(env: Invocation['env']): string {
 }
 
 /** Adapts a `samsa …` command, so that the reader can run it as it is. */
-export function runnable(command: string, { env, address }: Invocation): string {
+export function runnable(command: string, { env, address, commandConfig }: Invocation): string {
   const isDefault = address === undefined || address === (env.SAMSA_BOOTSTRAP_SERVER ?? 'localhost:9092');
   const takesAddress = !WITHOUT_BOOTSTRAP_SERVER.some((start) => command.startsWith(start));
   const flag = takesAddress && !isDefault ? shellCommand` -b ${address}` : '';
-  return command.replace('samsa', programName(env)) + flag;
+  const file = takesAddress && commandConfig !== undefined ? shellCommand` --command-config ${commandConfig}` : '';
+  return command.replace('samsa', programName(env)) + flag + file;
 }
 
 export function withRunnableCommands<F extends Partial<Advice>>(finding: F, invocation: Invocation): F {

@@ -95,8 +95,9 @@ class RowReader {
     }
 
     const { line, names } = this.#header;
-    // Files that were concatenated repeat their header.
-    if (cells.every((cell, at) => cell.trim() === (names[at] ?? ''))) return;
+    // Files that were concatenated repeat their header. In a single column, its name is as likely to be a value.
+    const isHeader = cells.length >= names.length && cells.every((cell, at) => cell.trim() === (names[at] ?? ''));
+    if (isHeader && names.length > 1) return;
 
     const unnamed = cells.findIndex((cell, at) => !names[at] && isFilled(cell));
     if (unnamed >= 0 || cells.length < names.length) {

@@ -1,4 +1,5 @@
 /** Splits a stream of bytes into numbered lines, in linear time and bounded memory. */
+import { isUtf8 } from 'node:buffer';
 
 export interface NumberedLines {
   readonly lines: Buffer[];
@@ -6,7 +7,7 @@ export interface NumberedLines {
 }
 
 export interface LineOptions {
-  /** Default: a line feed, with or without a carriage return before it. */
+  /** Default: a line feed, and in a line of text also the carriage return before it. */
   readonly delimiter?: Buffer | undefined;
   /** Whether the lines are text, in which a blank line means nothing. */
   readonly skipsBlank: boolean;
@@ -42,7 +43,8 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
   };
   const endLine = (mayHaveCrlf: boolean): void => {
     const whole = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
-    const line = mayHaveCrlf && whole.at(-1) === CARRIAGE_RETURN ? whole.subarray(0, -1) : whole;
+    const hasCrlf = mayHaveCrlf && whole.at(-1) === CARRIAGE_RETURN && isText(whole);
+    const line = hasCrlf ? whole.subarray(0, -1) : whole;
     if (!isTooLong && !(skipsBlank && line.every((byte) => BLANKS.includes(byte)))) add(line);
 
     number += 1;
@@ -82,11 +84,16 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
 
   if (bytes + tail.length === 0) return;
   pieces.push(tail);
-  const isOnlyTextLine = number === 1 && skipsBlank && options.delimiter === undefined;
-  if (isOnlyTextLine && pieces.some((piece) => piece.includes(CARRIAGE_RETURN))) {
+  const onlyLine = number === 1 && skipsBlank && options.delimiter === undefined ? Buffer.concat(pieces) : undefined;
+  if (onlyLine?.includes(CARRIAGE_RETURN) && isText(onlyLine)) {
     throw new SyntaxError('line 1 ends in a carriage return without a line feed: save the file with LF or CRLF');
   }
 
   endLine(false);
   if (found.lines.length > 0) yield found;
+}
+
+/** In a binary value, such as an Avro or Protobuf message, the byte of a carriage return is data. */
+function isText(line: Buffer): boolean {
+  return isUtf8(line) && line.every((byte) => byte >= 0x20 || BLANKS.includes(byte));
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { loadClientConfig } from '../../../src/cli/commands/session.ts';
+import { clientProperties, loadClientConfig } from '../../../src/cli/commands/session.ts';
 import { type InitState, startBroker } from '../../../src/index.ts';
 import { SAVED_AS } from '../../support/saved-text.ts';
 import { cli } from './support.ts';
@@ -71,7 +71,7 @@ describe.each(SAVED_AS)('in %s with CRLF', (_, save) => {
       'sasl.password=a\\tb',
       `ssl.ca.location=${pasted('CERTIFICATE')}`,
       'ssl.certificate.pem=-----BEGIN CERTIFICATE----- QU JD -----END CERTIFICATE-----',
-      `ssl.key.location=${pasted('PRIVATE KEY').replaceAll('\\', '/')}`,
+      `ssl.key.location=${pasted('PRIVATE KEY')}`,
       'ssl.endpoint.identification.algorithm=none',
     ];
     const commandConfig = file('kcat.conf', save(lines.join('\r\n')));
@@ -83,6 +83,12 @@ describe.each(SAVED_AS)('in %s with CRLF', (_, save) => {
     const overridden = await loadClientConfig({ commandConfig, set: ['sasl.mechanism=SCRAM-SHA-256'] }, {});
     expect(overridden.sasl?.mechanism).toBe('SCRAM-SHA-256');
   });
+});
+
+test.each(['ssl.ca.location', 'ssl.certificate.location', 'ssl.key.location'])('%s may be a Windows path', (key) => {
+  const path = 'C:\\tls\\zoë.pem';
+  const commandConfig = file('kcat.conf', `${key}=${path}\r\n`);
+  expect([...clientProperties({ commandConfig }, {}).values()]).toEqual([path]);
 });
 
 test.each(['user add ada', 'schema register s - --type json', 'produce t --json', 'produce t --csv'])(
@@ -185,6 +191,13 @@ test.each([
   }
 });
 
+test('a number in CSV may have a plus sign or leading zeros, and a schema rejects a row of totals', async () => {
+  const { samsa, shown } = await start({ schemas: [{ subject: 'n', schema: avro({ name: 'n', type: 'double' }) }] });
+  const { stderr } = await samsa('produce t --csv --schema n --skip-rejected', 'n\n03\n+1\n-.5\n0\n1E2\n-\nTotal\n');
+  expect(await shown('t')).toBe('={"n":3};={"n":1};={"n":-0.5};={"n":0};={"n":100};');
+  expect(stderr).toMatch(/skipped line 7.*skipped line 8/s);
+});
+
 test('--skip-rejected skips and lists the lines that do not fit the schema', async () => {
   const { samsa, shown } = await start({ schemas: [PLACES] });
   const input = '{"place":"a"}\n{"place":7}\n\nnot JSON\n{"place":"b"}\n';
@@ -248,4 +261,17 @@ test("a restore over an init file's records and changed schema succeeds after th
   expect((await restore()).code).toBe(0);
   expect(await shown('orders')).toBe('={"place":"bar"};');
   expect(await shown('prices')).toBe('tea=250;tea=300;');
+});
+
+test('the command that a restore prints connects to the same cluster', async () => {
+  const { broker, samsa } = await start({ topics: [{ name: 'prices', records: [{ value: '250' }] }] });
+  const backups = directory();
+  await samsa(['backup', '--to', backups]);
+
+  const address = `localhost:${broker.port}`;
+  const config = file('client.properties', `bootstrap.servers=${address}`);
+  const advice = async (...flags: string[]) =>
+    (await samsa(['restore', '--from', backups, ...flags])).stderr.replaceAll('"', '');
+  expect(await advice('--command-config', config)).toContain(`samsa topic delete prices --command-config ${config}\n`);
+  expect(await advice('-X', `metadata.broker.list=${address}`)).toContain(`samsa topic delete prices -b ${address}\n`);
 });

@@ -39,6 +39,7 @@ test.each([
 
 test('reads a single column, and an empty file', async () => {
   expect((await read('name\nada\nbob\n')).rows).toEqual([{ name: 'ada' }, { name: 'bob' }]);
+  expect((await read('word\nsword\nword\n')).rows).toEqual([{ word: 'sword' }, { word: 'word' }]);
   expect((await read('')).rows).toEqual([]);
 });
 
@@ -60,6 +61,7 @@ test.each([
 
 test.each([
   ['a,b\nx,y\nz\n', 'line 3 has 1 cell, but the header on line 1 has 2'],
+  ['a,b\nx,y\na\n', 'line 3 has 1 cell'],
   ['a,a\nx,y\n', 'line 1 names the column a twice'],
   ['a,b\nx,"y\nz,w\n', 'line 2 has a quote that is never closed'],
   ['a,b\nx,5" nail\n', 'line 2 has a misplaced quote'],

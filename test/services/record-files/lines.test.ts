@@ -41,3 +41,10 @@ test('a carriage return without a line feed is refused in text, and kept in a ba
   await expect(split(['a:1\rb:2\r'], { skipsBlank: true })).rejects.toThrow('save the file with LF or CRLF');
   expect(await split(['a\rb\r'])).toEqual(['1 a\rb\r']);
 });
+
+test('a binary value keeps the carriage return at its end', async () => {
+  // The Protobuf message { 1: 13 }.
+  const value = '\x08\r';
+  expect(await split([`${value}\na\tb\r\n`])).toEqual([`1 ${value}`, '2 a\tb']);
+  expect(await split([`key:${value}`], { skipsBlank: true })).toEqual([`1 key:${value}`]);
+});

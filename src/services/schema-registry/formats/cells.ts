@@ -2,7 +2,7 @@
 import type { ParsedSchema } from './format.ts';
 import { JsonNumber, type JsonTree, parseValue, printJson } from './json-tree.ts';
 
-const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[-+]?\d+)?$/i;
+const NUMBER = /^(?:\+|(-))?(?=\.?\d)(\d*)((?:\.\d+)?(?:e[-+]?\d+)?)$/i;
 
 /**
  * Converts the JSON text of a row, or of one cell that serves as a key. A cell that does not fit its type stays text, so
@@ -27,5 +27,11 @@ function typed(cell: JsonTree, types: readonly string[]): JsonTree | undefined {
   if (types.includes('string')) return cell;
   if (cell === '') return undefined;
   if (types.includes('boolean') && /^(?:true|false)$/i.test(cell)) return cell.toLowerCase() === 'true';
-  return types.includes('number') && NUMBER.test(cell) ? new JsonNumber(cell) : cell;
+  return (types.includes('number') ? numberOf(cell) : undefined) ?? cell;
+}
+
+/** Spreadsheets and databases also write `03`, `+1` and `.5`, which JSON does not allow. */
+function numberOf(cell: string): JsonNumber | undefined {
+  const [, sign = '', whole, rest] = NUMBER.exec(cell) ?? [];
+  return whole === undefined ? undefined : new JsonNumber(`${sign}${whole.replace(/^0+/, '') || '0'}${rest}`);
 }
