@@ -82,7 +82,7 @@ const onTopOf = (bases) => ({
 const brokerChunks = onTopOf([
   [/\/node\/broker\.ts$/, null],
   // `samsa-kafka/queue` can load these files, and must not load a broker.
-  [/^src\/client\/|\/java-keystore\.ts$/, entries['queue/index']],
+  [/^src\/client\/|\/(?:java-keystore|http-client)\.ts$/, entries['queue/index']],
   [/^src\/embedded\//, 'src/embedded/launch-broker.ts'],
   [/./, 'src/broker/node/broker.ts'],
 ]);
