@@ -3,7 +3,6 @@
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
-import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { handler } from './handler.ts';
 import { failedCommits, respondToCommits } from './shared/commit-responses.ts';
 
@@ -18,10 +17,10 @@ const NO_RETENTION_TIME = -1;
 export const offsetCommit = handler({
   api: OFFSET_COMMIT,
   access: { group: 'READ' },
+  fencesMirrorCoordinator: true,
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle(request, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, retentionTimeMs } = request;
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const commit = (offsets: CommitRequest['offsets']) =>

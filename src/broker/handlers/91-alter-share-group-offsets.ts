@@ -8,7 +8,6 @@ import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { checkShareGroupId } from '../coordinator/share/coordinator-key.ts';
-import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { checkStates } from '../share/deliveries.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
@@ -17,11 +16,11 @@ import { handler } from './handler.ts';
 export const alterShareGroupOffsets = handler({
   api: ALTER_SHARE_GROUP_OFFSETS,
   access: { group: 'READ' },
+  fencesMirrorCoordinator: true,
   pieces: [{ entries: ['topics', 'partitions'], responses: ['responses', 'partitions'] }],
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     checkShareProtocol(broker);
     checkShareGroupId(groupId);
 

@@ -4,7 +4,6 @@ import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
 import { abridged } from '../../common/text/wording.ts';
-import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
@@ -12,11 +11,11 @@ import { handler } from './handler.ts';
 export const deleteShareGroupOffsets = handler({
   api: DELETE_SHARE_GROUP_OFFSETS,
   access: { group: 'DELETE' },
+  fencesMirrorCoordinator: true,
   pieces: [{ entries: ['topics'], responses: ['responses'] }],
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {
-    fenceMirrorCoordinator(broker.image(), context.brokerClaim);
     checkShareProtocol(broker);
     const requested = topics.map(({ topicName }) => ({
       topicName,

@@ -1,5 +1,6 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
+import { fenceMirrorCoordinator } from '../metadata/control/mirror-control.ts';
 import type { Access } from './access/access.ts';
 import type { BrokerContext, ServedApi, ServingContext } from './context.ts';
 import type { RequestContext } from './request-context.ts';
@@ -30,6 +31,11 @@ export interface Handler<
   /** The listener types that serve this API. Defaults to those listed in Kafka's message definition. */
   readonly listeners?: readonly ListenerType[];
   readonly access: Access;
+  /**
+   * Whether the API rejects a mirror's former coordinator with NOT_COORDINATOR (ADR 0094). Each piece of a large request
+   * is checked, because the coordinator can change between them.
+   */
+  readonly fencesMirrorCoordinator?: true;
   /**
    * Whether the request is forwarded to the controller. If unset, the receiving broker handles the request itself, and
    * also accepts it in an envelope from another broker.
@@ -93,5 +99,14 @@ export function handler<Req extends Message, Res extends Message>({
   api: [request, response],
   ...definition
 }: { readonly api: readonly [Req, Res] } & Omit<Handler<Req, Res>, 'request' | 'response'>): Handler<Req, Res> {
-  return { request, response, ...definition };
+  const declared = { request, response, ...definition };
+  if (!declared.fencesMirrorCoordinator) return declared;
+
+  return {
+    ...declared,
+    handle(body, context, broker) {
+      fenceMirrorCoordinator(broker.image(), context.brokerClaim);
+      return declared.handle(body, context, broker);
+    },
+  };
 }
