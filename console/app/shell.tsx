@@ -55,9 +55,7 @@ export function Shell() {
 
 function Layout() {
   const { path } = usePlace();
-  const [first = 'topics', name] = path;
-  // Old bookmarks may use `broker`, the former name of the Cluster page.
-  const section = first === 'broker' ? 'cluster' : first;
+  const [section = 'topics', name] = path;
   const health = useLoadedHealth(section === 'cluster');
   const main = useRef<HTMLElement>(null);
   useEffect(() => {

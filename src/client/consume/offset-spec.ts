@@ -2,6 +2,7 @@
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { withoutUnit } from '../../common/config/units.ts';
 import type { Cluster } from '../cluster.ts';
 import { parseDate } from './iso-time.ts';
 import { type Isolation, listOffsets } from './offsets.ts';
@@ -18,8 +19,6 @@ export type OffsetSpec =
 export const OFFSET_SPECS =
   'use earliest, latest, an offset, -N for the last N, ' +
   's@MILLISECONDS, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago';
-
-const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 
 /**
  * Parses `earliest`, `beginning`, `latest`, `end`, an offset, `-N`, kcat's `s@1700000000000`, or a time that
@@ -41,8 +40,10 @@ export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec | undef
  * Kafka requests.
  */
 export function parseTime(text: string, nowMs: number): number | undefined {
-  const ago = /^(\d{1,9})([smhd])$/.exec(text);
-  if (ago !== null) return Math.max(0, nowMs - Number(ago[1]) * UNIT_MS[ago[2] as keyof typeof UNIT_MS]);
+  if (/^\d{1,9}[smhd]$/.test(text)) {
+    const agoMs = Number(withoutUnit(text, 'ms'));
+    return agoMs < nowMs ? nowMs - agoMs : 0;
+  }
   const timestamp = parseDate(text.slice(0, 10)) === undefined ? Number.NaN : Date.parse(text);
   return Number.isNaN(timestamp) ? undefined : Math.max(0, timestamp);
 }
