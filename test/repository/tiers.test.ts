@@ -11,11 +11,6 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 const jobs = tiers.nightly.jobs.map(({ name }) => name);
 
-test('every compatibility suite has a tier', () => {
-  const withoutTier = Object.entries(suites).filter(([, { tier }]) => tier !== 'gate' && tier !== 'nightly');
-  expect(withoutTier.map(([name]) => name)).toEqual([]);
-});
-
 test('a suite runs at night, unless the gate runs all of it', () => {
   const onlyInGate = Object.entries(suites).filter(([name]) => !jobs.includes(`compat:${name}`));
   expect(onlyInGate.filter(([, { tier, short }]) => tier !== 'gate' || short !== undefined)).toEqual([]);

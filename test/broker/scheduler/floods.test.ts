@@ -71,6 +71,7 @@ test.each(BASE_OFFSETS)(
     const most = mostPerIteration(() => checked.mock.calls.length);
     const batch = buildBatch(Array(100).fill({ ...DELAYED, value: Buffer.alloc(1000) }), { baseOffset });
     expect(await produce(Array(8).fill(batch))).toEqual([ErrorCode.NONE]);
+    expect(checked).toHaveBeenCalledTimes(800);
     expect(most()).toBeLessThanOrEqual(200);
   },
 );
