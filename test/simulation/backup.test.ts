@@ -5,7 +5,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { Archive } from '../../src/admin/backup/archive.ts';
-import { type BackupOptions, takeBackup } from '../../src/admin/backup/backup.ts';
+import { takeBackup } from '../../src/admin/backup/backup.ts';
+import type { BackupOptions } from '../../src/admin/backup/backup-pass.ts';
 import { listBackups, prune, verify } from '../../src/admin/backup/maintenance.ts';
 import { restore } from '../../src/admin/backup/restore.ts';
 import type { RestoreOptions } from '../../src/admin/backup/restore-options.ts';

@@ -10,8 +10,9 @@ import {
 } from '../../../protocol/acls.ts';
 import { ALL_ACLS, createAcls, deleteAcls, describeAcls, filterFor } from '../../../src/admin/acls.ts';
 import { codeOf } from '../../../src/cli/commands/acl.ts';
+import { UsageError } from '../../../src/cli/commands/arguments.ts';
 import { isConfirmed } from '../../../src/cli/commands/confirm.ts';
-import { type Session, UsageError } from '../../../src/cli/commands/session.ts';
+import type { Session } from '../../../src/cli/commands/session.ts';
 import { groupBy } from '../../../src/common/collections/get-or-insert.ts';
 import { CONNECTION, connectionOf, type Options, parseAction, print, type Tool, whenConnected } from './options.ts';
 

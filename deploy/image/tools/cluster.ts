@@ -3,7 +3,7 @@ import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { quorumOf } from '../../../src/admin/health/controllers.ts';
-import { UsageError } from '../../../src/cli/commands/session.ts';
+import { UsageError } from '../../../src/cli/commands/arguments.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';

@@ -3,7 +3,8 @@ import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protoc
 import { scramMechanism } from '../../../protocol/sasl/scram.ts';
 import { alterQuotas } from '../../../src/admin/quotas.ts';
 import { removePassword, setPassword } from '../../../src/admin/users.ts';
-import { parseAssignment, type Session, UsageError } from '../../../src/cli/commands/session.ts';
+import { parseAssignment, UsageError } from '../../../src/cli/commands/arguments.ts';
+import type { Session } from '../../../src/cli/commands/session.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { listGroups } from '../../../src/client/groups/groups.ts';
 import { alterConfigs, type ConfigResource, describeConfigs } from '../../../src/client/resources/configs.ts';

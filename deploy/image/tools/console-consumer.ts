@@ -1,6 +1,8 @@
 /** `kafka-console-consumer`. */
 import { randomInt } from 'node:crypto';
-import { clientProperties, type Session, UsageError } from '../../../src/cli/commands/session.ts';
+import { UsageError } from '../../../src/cli/commands/arguments.ts';
+import { clientProperties } from '../../../src/cli/commands/client-properties.ts';
+import type { Session } from '../../../src/cli/commands/session.ts';
 import { isInterrupted } from '../../../src/cli/commands/standard-output.ts';
 import { isTransientFailure } from '../../../src/client/cluster.ts';
 import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';

@@ -1,8 +1,9 @@
 /** `kafka-console-producer`. */
 import { createInterface } from 'node:readline';
 import { PassThrough, pipeline, Readable } from 'node:stream';
+import { parseAssignment, UsageError } from '../../../src/cli/commands/arguments.ts';
+import { clientProperties } from '../../../src/cli/commands/client-properties.ts';
 import { produce } from '../../../src/cli/commands/produce.ts';
-import { clientProperties, parseAssignment, UsageError } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
 import { utf8Chunks } from '../../../src/common/platform/decode-text.ts';
 import { CONNECTION, Options, type Tool, whenConnected } from './options.ts';

@@ -7,8 +7,9 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { durationMs } from '../../../src/broker/config/share-group-config.ts';
+import { UsageError } from '../../../src/cli/commands/arguments.ts';
 import { parseTopics } from '../../../src/cli/commands/group.ts';
-import { type Session, UsageError } from '../../../src/cli/commands/session.ts';
+import type { Session } from '../../../src/cli/commands/session.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { parseInstant } from '../../../src/client/consume/iso-time.ts';
 import type { OffsetSpec } from '../../../src/client/consume/offset-spec.ts';

@@ -1,6 +1,6 @@
 /** The console consumer's `DefaultMessageFormatter`. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { parseAssignment, UsageError } from '../../../src/cli/commands/session.ts';
+import { parseAssignment, UsageError } from '../../../src/cli/commands/arguments.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { describeConfigs } from '../../../src/client/resources/configs.ts';

@@ -1,7 +1,7 @@
 /** `kafka-get-offsets`. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { UsageError } from '../../../src/cli/commands/session.ts';
+import { UsageError } from '../../../src/cli/commands/arguments.ts';
 import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { CONNECTION, includeList, Options, print, type Tool, whenConnected } from './options.ts';
 

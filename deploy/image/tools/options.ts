@@ -1,6 +1,7 @@
 /** Parses options as Kafka's tools do, and connects to the cluster that they name. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { type ClientEnvironment, type Session, UsageError, withCluster } from '../../../src/cli/commands/session.ts';
+import { UsageError } from '../../../src/cli/commands/arguments.ts';
+import { type ClientEnvironment, type Session, withCluster } from '../../../src/cli/commands/session.ts';
 import { isTransientFailure } from '../../../src/client/cluster.ts';
 import { retry } from '../../../src/common/async/retry.ts';
 

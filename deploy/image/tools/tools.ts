@@ -3,7 +3,9 @@
  * as Kafka's tools do, and refuse every option that they do not implement. The suite `image-tools` compares the two.
  * Errors and warnings have only those words in common that scripts match.
  */
-import { type ClientEnvironment, UsageError } from '../../../src/cli/commands/session.ts';
+
+import { UsageError } from '../../../src/cli/commands/arguments.ts';
+import type { ClientEnvironment } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
 import { acls } from './acls.ts';
 import { brokerApiVersions, clusterTool, cub, metadataQuorum } from './cluster.ts';

@@ -8,7 +8,8 @@ import {
 } from '../../../protocol/schema/75-describe-topic-partitions.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { addPartitions } from '../../../src/admin/partitions.ts';
-import { parseAssignment, type Session } from '../../../src/cli/commands/session.ts';
+import { parseAssignment } from '../../../src/cli/commands/arguments.ts';
+import type { Session } from '../../../src/cli/commands/session.ts';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';

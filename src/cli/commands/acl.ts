@@ -12,8 +12,9 @@ import {
 } from '../../../protocol/acls.ts';
 import { aclMistake } from '../../admin/acl-mistakes.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
+import { UsageError } from './arguments.ts';
 import { byText } from './output.ts';
-import { type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 
 /** The command-line flags that filter ACLs. If a flag is omitted, the filter matches any value for that field. */
 export interface AclFlags {

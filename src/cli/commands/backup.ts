@@ -16,8 +16,9 @@ import type { OutageRetries, Store } from '../../common/storage/store.ts';
 import { count } from '../../common/text/wording.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printAcls } from './acl.ts';
+import { parseAssignment, parseConfig, UsageError } from './arguments.ts';
 import { printNotCopied } from './not-copied.ts';
-import { parseAssignment, parseConfig, type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 import { printQuotas } from './user.ts';
 
 const STORE_TIMEOUT_MS = 30_000;

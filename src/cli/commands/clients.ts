@@ -8,7 +8,8 @@ import { sleep } from '../../common/async/sleep.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { printableLine } from '../../common/platform/printable.ts';
 import { didYouMean } from '../../common/text/closest-name.ts';
-import { type Session, UsageError } from './session.ts';
+import { UsageError } from './arguments.ts';
+import type { Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
 const POLL_MS = 250;

@@ -9,8 +9,9 @@ import { addChaosCommand } from '../chaos/command.ts';
 import { collect, DATA_DIR, FROM_ENV, PORT } from '../node-options.ts';
 import { exitCodeOf, StopSignals } from '../stop-signals.ts';
 import type * as Actions from './actions.ts';
+import type { ClientFlags } from './client-properties.ts';
 import type { RecoverFlags } from './cluster/recover.ts';
-import type { ClientEnvironment, ClientFlags, Session } from './session.ts';
+import type { ClientEnvironment, Session } from './session.ts';
 import { OutputEnded, standardOutput } from './standard-output.ts';
 
 const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;

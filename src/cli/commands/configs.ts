@@ -10,8 +10,9 @@ import {
   type ConfigResource,
   describeConfigs,
 } from '../../client/resources/configs.ts';
+import { parseConfig, UsageError } from './arguments.ts';
 import { byText } from './output.ts';
-import { parseConfig, type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
 /** Resource type names on the command line: the singular forms of `kafka-configs --entity-type`. */

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
-import { type Session, UsageError } from './session.ts';
+import { UsageError } from './arguments.ts';
+import type { Session } from './session.ts';
 
 /**
  * Asks the user to confirm a destructive action. Throws a `UsageError` if standard input is not a terminal, because the

@@ -15,16 +15,11 @@ import { count } from '../../common/text/wording.ts';
 import type { ValueFormat } from '../../services/http/json/json-values.ts';
 import { toExportedMessage } from '../../services/http/messages/messages.ts';
 import { ExitCode } from '../exit-code.ts';
+import { parseOffset, UsageError } from './arguments.ts';
+import { type ClientFlags, clientProperties } from './client-properties.ts';
 import { messageFormat } from './message-format.ts';
 import { Schemas } from './schemas.ts';
-import {
-  type ClientFlags,
-  clientProperties,
-  parseOffset,
-  reportingWaits,
-  type Session,
-  UsageError,
-} from './session.ts';
+import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
 export interface ConsumeFlags extends ClientFlags {

@@ -8,9 +8,11 @@ import { SystemClock } from '../../common/platform/clock.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { ExitCode } from '../exit-code.ts';
+import { UsageError } from './arguments.ts';
+import { type ClientFlags, loadClientConfig } from './client-properties.ts';
 import { diagnose } from './diagnosis.ts';
 import { Output } from './output.ts';
-import { type ClientEnvironment, type ClientFlags, loadClientConfig, UsageError } from './session.ts';
+import type { ClientEnvironment } from './session.ts';
 
 const TIMEOUT_MS = 10_000;
 

@@ -16,8 +16,9 @@ import {
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { count } from '../../common/text/wording.ts';
+import { parseOffset, UsageError } from './arguments.ts';
 import { byText, type Output } from './output.ts';
-import { parseOffset, type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 
 const MAX_FAILING = 5;
 

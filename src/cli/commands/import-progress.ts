@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { NumberedLines } from '../../services/record-files/lines.ts';
-import { readText, UsageError } from './session.ts';
+import { readText, UsageError } from './arguments.ts';
 
 interface State {
   readonly topic: string;

@@ -1,6 +1,6 @@
 /** Formats messages using kcat-style format strings. */
 import type { ConsumedMessage } from '../../client/messages.ts';
-import { UsageError } from './session.ts';
+import { UsageError } from './arguments.ts';
 
 type Part = (message: ConsumedMessage) => Buffer;
 

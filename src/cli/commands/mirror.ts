@@ -11,10 +11,12 @@ import { Cluster } from '../../client/cluster.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count, shellCommand } from '../../common/text/wording.ts';
+import { UsageError } from './arguments.ts';
+import { portableProperties } from './client-properties.ts';
 import { rateOf } from './cluster/balance.ts';
 import { printNotCopied } from './not-copied.ts';
 import type { Output } from './output.ts';
-import { portableProperties, type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 
 interface StartFlags {
   readonly from: string;

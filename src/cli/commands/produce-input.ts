@@ -7,9 +7,10 @@ import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { utf8Chunks } from '../../common/platform/decode-text.ts';
 import { MAX_LINE_BYTES, type NumberedLines, splitLines } from '../../services/record-files/lines.ts';
+import { UsageError } from './arguments.ts';
 import { unescaped } from './message-format.ts';
 import type { SchemaFlags } from './schemas.ts';
-import { type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
 export interface InputFlags extends SchemaFlags {

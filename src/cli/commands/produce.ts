@@ -17,20 +17,14 @@ import { toMessage } from '../../services/http/messages/messages.ts';
 import { keyFromField } from '../../services/record-files/key-field.ts';
 import { type NumberedLines, TOO_LONG } from '../../services/record-files/lines.ts';
 import { ExitCode } from '../exit-code.ts';
+import { parseAssignment, UsageError } from './arguments.ts';
+import { type ClientFlags, clientProperties } from './client-properties.ts';
+import { explain, isAbort } from './explain.ts';
 import { ImportProgress } from './import-progress.ts';
 import { delimiterBytes, type InputFlags, ProduceInput } from './produce-input.ts';
 import { retentionWarning } from './retention-warning.ts';
 import { Schemas } from './schemas.ts';
-import {
-  type ClientFlags,
-  clientProperties,
-  explain,
-  isAbort,
-  parseAssignment,
-  reportingWaits,
-  type Session,
-  UsageError,
-} from './session.ts';
+import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
 export interface ProduceFlags extends InputFlags, ClientFlags {

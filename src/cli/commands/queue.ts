@@ -7,8 +7,9 @@ import { countAllJobs, topicsOfQueue } from '../../client/share/job-counts.ts';
 import { abridged, count } from '../../common/text/wording.ts';
 import { fromBytes } from '../../services/http/json/json-values.ts';
 import { ExitCode } from '../exit-code.ts';
+import { UsageError } from './arguments.ts';
 import { byText } from './output.ts';
-import { reportingWaits, type Session, UsageError } from './session.ts';
+import { reportingWaits, type Session } from './session.ts';
 
 const PREVIEW_LENGTH = 60;
 /** The longest valid topic name. A forged letter can have a longer one, to which every row would be padded. */

@@ -13,9 +13,10 @@ import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
 import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';
 import { ExitCode } from '../exit-code.ts';
+import { readTextArgument, UsageError } from './arguments.ts';
 import { isConfirmed } from './confirm.ts';
 import { choiceOf, Schemas } from './schemas.ts';
-import { readTextArgument, type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 import { brokerSetting, type ForceFlag, schemasTopicOf } from './system-topics.ts';
 
 const TYPES_BY_EXTENSION: Readonly<Record<string, string>> = { '.avsc': 'AVRO', '.proto': 'PROTOBUF' };

@@ -8,7 +8,7 @@ import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts
 import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';
 import type { SchemaChoice } from '../../services/schema-registry/wire.ts';
 import { type DecodedMessage, mayHaveSchema } from '../../services/schema-registry/wire.ts';
-import { UsageError } from './session.ts';
+import { UsageError } from './arguments.ts';
 
 export interface SchemaFlags {
   /** The schema to encode values with, given as a subject name, `SUBJECT@VERSION`, or a schema ID. */

@@ -21,12 +21,13 @@ import { waitAtMost } from '../../common/async/sleep.ts';
 import { roughly } from '../../common/config/units.ts';
 import { count } from '../../common/text/wording.ts';
 import { ExitCode } from '../exit-code.ts';
+import { parseConfig, UsageError } from './arguments.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
 import { showTransfers } from './cluster/reassignments.ts';
 import { configEntries } from './configs.ts';
 import { isConfirmed } from './confirm.ts';
 import { byText, type Output } from './output.ts';
-import { parseConfig, type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
 /** The last DeleteTopics version that identifies topics only by name. */

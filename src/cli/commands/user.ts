@@ -3,8 +3,9 @@ import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../p
 import { alterQuotas, describeQuotas, type Quota } from '../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
 import { InputDecoder } from '../../common/platform/decode-text.ts';
+import { parseConfig, UsageError } from './arguments.ts';
 import { byText } from './output.ts';
-import { parseConfig, type Session, UsageError } from './session.ts';
+import type { Session } from './session.ts';
 
 const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
 

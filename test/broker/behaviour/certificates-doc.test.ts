@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../compat-tests/harness/ports.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
-import { loadClientConfig } from '../../../src/cli/commands/session.ts';
+import { loadClientConfig } from '../../../src/cli/commands/client-properties.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';

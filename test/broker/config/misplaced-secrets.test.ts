@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { clientProperties, parseConfig } from '../../../src/cli/commands/session.ts';
+import { parseConfig } from '../../../src/cli/commands/arguments.ts';
+import { clientProperties } from '../../../src/cli/commands/client-properties.ts';
 import { Settings } from '../../../src/common/config/settings.ts';
 import { sslConfig } from '../../../src/common/security/ssl-config.ts';
 

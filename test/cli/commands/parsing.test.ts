@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { parseOffset } from '../../../src/cli/commands/arguments.ts';
 import { messageFormat } from '../../../src/cli/commands/message-format.ts';
-import { parseOffset } from '../../../src/cli/commands/session.ts';
 
 const message = {
   topic: 't',

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { clientProperties, loadClientConfig } from '../../../src/cli/commands/session.ts';
+import { clientProperties, loadClientConfig } from '../../../src/cli/commands/client-properties.ts';
 import { type InitState, startBroker } from '../../../src/index.ts';
 import { SAVED_AS } from '../../support/saved-text.ts';
 import { cli } from './support.ts';

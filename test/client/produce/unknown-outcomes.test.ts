@@ -1,6 +1,6 @@
 /** Tests a batch whose first attempt has an unknown outcome, and whose retry is rejected. */
 import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
-import { loadClientConfig } from '../../../src/cli/commands/session.ts';
+import { loadClientConfig } from '../../../src/cli/commands/client-properties.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { type DeliveryOptions, Producer } from '../../../src/client/produce/producer.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';

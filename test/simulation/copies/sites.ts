@@ -1,7 +1,8 @@
 /** A job queue that moves from one single-node cluster to the next, by backup and restore or by mirroring. */
 // Preload this lazily imported module, because virtual time does not wait for imports.
 import '../../../src/broker/mirroring/mirrors.ts';
-import { type BackupOptions, takeBackup } from '../../../src/admin/backup/backup.ts';
+import { takeBackup } from '../../../src/admin/backup/backup.ts';
+import type { BackupOptions } from '../../../src/admin/backup/backup-pass.ts';
 import { restore } from '../../../src/admin/backup/restore.ts';
 import type { RestoreOptions } from '../../../src/admin/backup/restore-options.ts';
 import type { MirrorDefinition } from '../../../src/admin/mirror/definition.ts';

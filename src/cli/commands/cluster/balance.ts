@@ -10,7 +10,8 @@ import { AUTO_BALANCE } from '../../../common/config/balance-keys.ts';
 import { bytesPerSecondOf, withoutUnit } from '../../../common/config/units.ts';
 import { count } from '../../../common/text/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
-import { type Session, UsageError } from '../session.ts';
+import { UsageError } from '../arguments.ts';
+import type { Session } from '../session.ts';
 
 export interface MoveFlags {
   readonly dryRun?: boolean;

@@ -10,7 +10,8 @@ import { METADATA_VERSION } from '../../../broker/metadata/features.ts';
 import { levelsOfRelease, metadataVersionLevel, metadataVersionName } from '../../../broker/metadata/releases.ts';
 import { parseAddress } from '../../../client/connection/client-config.ts';
 import { listFeatures } from '../../../client/resources/features.ts';
-import { parseAssignment, type Session, UsageError } from '../session.ts';
+import { parseAssignment, UsageError } from '../arguments.ts';
+import type { Session } from '../session.ts';
 
 interface DryRunFlags {
   readonly dryRun?: boolean;

@@ -10,7 +10,8 @@ import {
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
 import { count } from '../../../common/text/wording.ts';
-import { parseAssignment, readTextArgument, type Session, UsageError } from '../session.ts';
+import { parseAssignment, readTextArgument, UsageError } from '../arguments.ts';
+import type { Session } from '../session.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
 
 export interface ChoiceFlags {

@@ -33,9 +33,10 @@ import { namesIn } from '../../nodes/node-directories.ts';
 import { directoryOf, nodeIdOf } from '../../nodes/node-settings.ts';
 import { ProgressBar } from '../../progress.ts';
 import { sentence } from '../../sentence.ts';
+import { UsageError } from '../arguments.ts';
 import { isConfirmed } from '../confirm.ts';
 import { Output } from '../output.ts';
-import { type ClientEnvironment, UsageError } from '../session.ts';
+import type { ClientEnvironment } from '../session.ts';
 
 const CONNECT_TIMEOUT_MS = 3000;
 
