@@ -82,7 +82,7 @@ export function Users() {
             close();
           }}
         >
-          The user can no longer authenticate. Open Kafka connections and the user’s ACLs and quotas are not affected.
+          The user can no longer authenticate, and their open connections are closed. Their ACLs and quotas are kept.
         </Confirm>
       )}
     </>

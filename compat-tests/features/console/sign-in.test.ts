@@ -78,8 +78,11 @@ test('a user signs in with a password, and cannot delete themselves', async () =
     await page.getByRole('button', { name: 'Delete: bob' }).waitFor();
     assert.equal(await page.getByRole('button', { name: 'Delete: alice' }).count(), 0);
     await seriousOn(page, 'a signed-in user');
-    await page.setViewportSize({ width: 400, height: 800 });
+    await page.setViewportSize({ width: 360, height: 700 });
     await fitsWindow(page, 'a signed-in user on a phone');
+
+    await page.getByRole('button', { name: 'Delete: bob' }).click();
+    await page.getByText('their open connections are closed').waitFor();
   };
   await onPage(url, work, { ...TRUSTING, httpCredentials: { username: 'alice', password: 'secret' } });
 });
