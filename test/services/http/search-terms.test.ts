@@ -128,6 +128,12 @@ test.each<[search: string, stored: string, isMatch: boolean]>([
   ['é', String.raw`{"n":"\\u00e9"}`, false],
   [String.raw`"C:\temp"`, String.raw`[INFO] opened C:\temp`, true],
   ['café', String.raw`INFO {"n":"caf\u00e9"}`, true],
+  ['/first.*second|other/', String.raw`{"n":"first \"second\""}`, true],
+  ['/first.*second/', String.raw`{"n":"first\nsecond"}`, false],
+  ['/first..second/', String.raw`{"n":"first \"second\""}`, true],
+  [String.raw`/first\ssecond/`, String.raw`{"n":"first\nsecond"}`, true],
+  ['/name/', String.raw`{"n":"first\name"}`, false],
+  ['/a@b/', String.raw`{"n":"a\u0040b"}`, true],
 ])('the search %s for the stored value %s returns %s', (search, stored, isMatch) => {
   expect(filterOf(search)([null, stored]) && batchFilterOf(search)(Buffer.from(stored))).toBe(isMatch);
 });

@@ -12,6 +12,14 @@ export function hasShortEscape(text: string): boolean {
   return [...CHARACTERS.values()].some((character) => text.includes(character));
 }
 
+/**
+ * Whether a regular expression that matches a text also matches it with short escapes. That holds for one that has only
+ * words, `\d`, `\w`, `\.`, `.*`, `.+`, groups and repetitions.
+ */
+export function ignoresShortEscapes(pattern: string): boolean {
+  return /^(?:[\w @:,|(){}?*+-]|\\[dw.]|\.[*+])*$/.test(pattern);
+}
+
 /** Whether the text starts like a JSON object, or an array of strings or objects. `[INFO] C:\temp` does not. */
 export function isJsonWithStrings(text: string): boolean {
   return /^\s*[[{][\s[{]*"/.test(text);

@@ -1,6 +1,6 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { compileRe2, Re2Error } from '../../../common/patterns/re2.ts';
-import { hasShortEscape } from './escapes.ts';
+import { hasShortEscape, ignoresShortEscapes } from './escapes.ts';
 import { compareNumbers, isJsonNumber } from './numbers.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
 import { type Criterion, parseTerms, type Term } from './terms.ts';
@@ -108,7 +108,7 @@ function testOf({ field, wanted, written }: Term): Test {
   if (wanted.kind === 'pattern') {
     const pattern = compiled(wanted.source, wanted.ignoresCase);
     const isWanted = (found: Scalar): boolean => pattern.test(String(found));
-    if (field === undefined) return (message) => message.texts.some(isWanted);
+    if (field === undefined) return patternTest(wanted.source, isWanted);
     return fieldTest(field, { isWanted, needsDigits: (found) => Math.abs(found) > Number.MAX_SAFE_INTEGER });
   }
   if (field === undefined) {
@@ -120,6 +120,11 @@ function testOf({ field, wanted, written }: Term): Test {
   // filters, and messages are not always JSON.
   const isInText = wordsTest(written.toLowerCase());
   return (message) => isInField(message) || isInText(message);
+}
+
+function patternTest(source: string, matches: (text: string) => boolean): Test {
+  const isInDecoded: Test = (message) => message.texts.some(matches);
+  return ignoresShortEscapes(source) ? (message) => message.mayMatch(matches) && isInDecoded(message) : isInDecoded;
 }
 
 function textTest(text: string): Test {

@@ -97,6 +97,14 @@ export class SearchedMessage {
     return false;
   }
 
+  /**
+   * Rules out most messages without decoding them.
+   * @param matches a test that short escapes cannot make fail
+   */
+  mayMatch(matches: (text: string) => boolean): boolean {
+    return this.#storedTexts().some((stored) => stored.includes('\\u') || matches(stored));
+  }
+
   #storedTexts(): string[] {
     const texts: string[] = [];
     for (let at = 0; at < this.#content.length; at++) {
