@@ -1,4 +1,5 @@
 /** The `kafkaVersion` option. The tables come from the real releases, which the `releases` suite runs. */
+import { once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { assertActsAs } from '../../compat-tests/comparison/releases/acts-as.ts';
 import { observe as observeWith } from '../../compat-tests/comparison/releases/observe.ts';
@@ -187,6 +188,13 @@ test('a topic config that Kafka 4 removed can be set in Kafka 3', async () => {
 
   await using newer = await startBroker({ kafkaVersion: '4.0' });
   await expect(newer.createTopic('orders', { configs })).rejects.toMatchObject({ error: 'INVALID_CONFIG' });
+});
+
+test.each(['3.9', '4.0', '4.1'])('a queue worker on Kafka %s names the release that it needs', async (kafkaVersion) => {
+  await using broker = await startBroker({ kafkaVersion });
+  const worker = broker.queue('jobs').process(() => {});
+  const [failure] = await once(worker, 'error');
+  expect(failure.message).toContain('Queues need Samsa or Apache Kafka 4.2');
 });
 
 test('a feature can be raised as far as the release supports it', async () => {

@@ -11,6 +11,7 @@ import { randomUuid } from '../../common/platform/random.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { isCertificateError } from '../connection/advice.ts';
 import { errorOf } from '../errors.ts';
+import { listFeatures } from '../resources/features.ts';
 import { Backoff } from './backoff.ts';
 
 /** The minimum and maximum heartbeat interval while the member has no partitions. */
@@ -131,7 +132,7 @@ export class ShareMember {
     const memberEpoch = this.#epoch;
     const coordinator = await this.#cluster.coordinator(groupId);
     if (coordinator.versionOf(shareGroupHeartbeatRequest) === undefined) throw withoutShareGroups();
-    if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) await beforeJoin();
+    if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) await beforeJoin().catch((failure) => this.#rethrow(failure));
     if (this.#isStopped) return 0;
 
     // Always send the topics, so that every response includes the assignment and a lost response is harmless.
@@ -158,6 +159,16 @@ export class ShareMember {
     );
     if (assigned !== undefined) this.#assignment = new Set(assigned);
     return response.heartbeatIntervalMs;
+  }
+
+  /** A cluster without share groups can refuse a queue's configs, with an error that does not name that cause. */
+  async #rethrow(failure: unknown): Promise<never> {
+    if (!(failure instanceof KafkaError && ['INVALID_CONFIG', 'INVALID_REQUEST'].includes(failure.error)))
+      throw failure;
+    const { features } = await listFeatures(this.#cluster);
+    throw features.some(({ feature, level }) => feature === 'share.version' && level > 0)
+      ? failure
+      : withoutShareGroups();
   }
 }
 
