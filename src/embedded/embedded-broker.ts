@@ -26,7 +26,7 @@ export interface TestClock {
   /** Milliseconds since the epoch on the broker's clock. */
   now(): number;
   /** Advances the broker's clock and fires all timers that become due, in order. Running consumers stay in their groups. */
-  advance(ms: number): Promise<void>;
+  advance(ms: number | bigint): Promise<void>;
 }
 
 export interface EmbeddedParts {

@@ -71,8 +71,17 @@ describe('64-bit values', () => {
       { value: 'a', delayMs: 1000n },
       { value: 'b', at: BigInt(Date.now()) },
     ]);
-    await broker.clock.advance(1000);
+    await broker.clock.advance(1000n);
     await expect.poll(() => broker.records('later')).toHaveLength(2);
+  });
+
+  test('a fault can delay by a bigint', async () => {
+    await using broker = await startBroker({ schemaRegistry: true });
+    const fault = broker.faults.inject({ api: 'SchemaRegistry', delayMs: 3_600_000n });
+    const response = fetch(`${broker.schemaRegistryUrl}/subjects`);
+    await expect.poll(() => fault.fired).toBe(1);
+    await broker.clock.advance(3_600_000n);
+    expect(await (await response).json()).toEqual([]);
   });
 
   test.each<object>([

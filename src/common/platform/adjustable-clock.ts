@@ -86,7 +86,8 @@ export class AdjustableClock implements Clock {
    * times during the interval and once at its end. Which timers fire does not depend on how much real time the call
    * takes. Concurrent calls run one after another. Rejects if a timer callback throws.
    */
-  async advance(ms: number): Promise<void> {
+  async advance(duration: number | bigint): Promise<void> {
+    const ms = typeof duration === 'bigint' ? Number(duration) : duration;
     if (!(Number.isFinite(ms) && ms >= 0)) {
       throw new RangeError(`cannot advance the clock by ${ms} ms: expected a finite, non-negative number`);
     }

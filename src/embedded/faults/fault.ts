@@ -78,7 +78,7 @@ export type FaultEffect =
   /** Responds with this HTTP status code, from 400 to 599. Only for `api: 'SchemaRegistry'`. */
   | { readonly status: number }
   /** Delays the request, measured on the broker's clock. Later requests on the same connection also wait. */
-  | { readonly delayMs: number }
+  | { readonly delayMs: number | bigint }
   /** Holds the request until the fault is removed. Later requests on the same connection also wait. */
   | { readonly barrier: true }
   /** Closes the connection without a response. */
@@ -163,7 +163,7 @@ export function check(fault: Fault): void {
     throw new TypeError(`a fault's refuseWrites must be ${DISK_ERRORS.join(' or ')}, not ${fault.refuseWrites}`);
   }
 
-  if ('delayMs' in fault && !(typeof fault.delayMs === 'number' && fault.delayMs >= 0)) {
+  if ('delayMs' in fault && !(['number', 'bigint'].includes(typeof fault.delayMs) && fault.delayMs >= 0)) {
     throw new TypeError(`a fault's delayMs must be a number of milliseconds, not ${fault.delayMs}`);
   }
   if ('callback' in fault && typeof fault.callback !== 'function') {

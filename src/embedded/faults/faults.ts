@@ -205,7 +205,7 @@ export class Faults {
         resume: () => settle(resolve),
         end: () => settle(() => reject(new CloseConnection('the request was dropped while an injected fault held it'))),
       };
-      const timer = 'delayMs' in fault ? this.#options.clock.after(fault.delayMs, held.resume) : undefined;
+      const timer = 'delayMs' in fault ? this.#options.clock.after(Number(fault.delayMs), held.resume) : undefined;
       const forget = context.onDisconnect(held.end);
       const settle = (outcome: () => void): void => {
         timer?.cancel();
