@@ -201,7 +201,8 @@ async function changeRates(
   isWanted: (own: string | null | undefined) => boolean,
   onChanged?: (broker: number) => void,
 ): Promise<void> {
-  for (const { nodeId } of (await cluster.metadata([])).brokers) {
+  const { brokers } = await cluster.metadata([]);
+  for (const { nodeId } of brokers.toSorted((a, b) => a.nodeId - b.nodeId)) {
     const broker = { type: ConfigResourceType.BROKER, name: `${nodeId}` };
     const configs = await describeConfigs(cluster, broker, { keys: RATES });
     const own = configs.filter(({ configSource }) => configSource === ConfigSource.DYNAMIC_BROKER_CONFIG);
