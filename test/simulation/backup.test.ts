@@ -322,7 +322,7 @@ describe('a restore', () => {
     );
     await expect(world.finish(startMirror(world.client, 'restore', undefined!))).rejects.toThrow('is reserved');
     expect(await world.backUp()).toMatchObject({
-      topics: [],
+      topics: [{ topic: 'dlq.jobs' }],
       warnings: ['orders is not backed up, because its restore is unfinished'],
     });
 
