@@ -6,31 +6,42 @@ import { LIST_GROUPS } from '../../protocol/schema/16-list-groups.ts';
 import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import * as api from '../support/apis.ts';
-import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
+import { BrokerCluster, imageOf, type Node, SOON_MS } from './broker-cluster.ts';
 import { ObservedCluster, ORDERS } from './observed-cluster.ts';
 
-it('Metadata lists the registered brokers once a cluster that shuts down has fenced them all', async () => {
-  const world = new BrokerCluster(1);
+/** Stops all brokers at once. Returns the broker IDs in each Metadata response during the shutdown. */
+async function listedDuringShutdown(seed: number): Promise<{ ids: number[]; wereAllFenced: boolean }[]> {
+  const world = new BrokerCluster(seed);
   await world.boot([1, 2, 3]);
   const { nodes } = world;
   const client = world.newClient();
-  const listed: string[] = [];
-  const poll = async (host: string): Promise<void> => {
-    const link = await client.at({ host, port: 9092 });
+  const listed: { ids: number[]; wereAllFenced: boolean }[] = [];
+  const poll = async (node: Node): Promise<void> => {
+    const link = await client.at({ host: node.machine.name, port: 9092 });
     for (;;) {
+      const wereAllFenced = [...imageOf(node).brokers.values()].every(({ fenced }) => fenced);
       const { brokers } = await link.send(api.metadata, { topics: [] });
-      listed.push(brokers.map(({ nodeId }) => nodeId).join());
+      listed.push({ ids: brokers.map(({ nodeId }) => nodeId).sort(), wereAllFenced });
     }
   };
   // Each poll ends when its broker closes the connection.
-  for (const { machine } of nodes) poll(machine.name).catch(() => {});
+  for (const node of nodes) poll(node).catch(() => {});
   await world.run(100);
   await world.finish(Promise.allSettled(nodes.map(({ broker }) => broker.stop())));
+  return listed;
+}
 
-  const isAllFenced = nodes.some((node) => [...imageOf(node).brokers.values()].every(({ fenced }) => fenced));
-  expect(isAllFenced).toBe(true);
-  expect(listed).not.toContain('');
-  expect(listed.at(-1)!.split(',').sort()).toEqual(['1', '2', '3']);
+it('Metadata lists the registered brokers once a cluster that shuts down has fenced them all', async () => {
+  // The seed determines whether a broker still responds after it has learned that all brokers are fenced.
+  let listedWhenAllFenced: number[][] = [];
+  for (let seed = 1; listedWhenAllFenced.length === 0 && seed <= 20; seed++) {
+    const listed = await listedDuringShutdown(seed);
+    expect(listed.map(({ ids }) => ids)).not.toContainEqual([]);
+    listedWhenAllFenced = listed.filter(({ wereAllFenced }) => wereAllFenced).map(({ ids }) => ids);
+  }
+
+  expect(listedWhenAllFenced).not.toEqual([]);
+  for (const ids of listedWhenAllFenced) expect(ids).toEqual([1, 2, 3]);
 });
 
 it('samsa cluster reports a fenced broker as down, although Metadata lists it', async () => {

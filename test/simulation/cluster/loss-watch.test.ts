@@ -102,19 +102,24 @@ it('reports a violation if only one replica lost the records in a power failure,
 });
 
 it('reports a violation if lost records still exist on the disk of another replica', async () => {
-  const world = await clusterWith(1, 2, {
-    'min.insync.replicas': '1',
-    'flush.messages': '1',
-    'unclean.leader.election.enable': 'true',
-  });
-  const { leader, replicas } = imageOf(world.nodes[0]!).topicsByName.get(TOPIC)!.partitions.get(0)!;
-  const first = world.nodes.find(({ id }) => id === leader)!.machine;
-  const second = world.nodes.find(({ id }) => id !== leader && replicas.includes(id))!.machine;
-  second.kill();
-  await produce(world);
-  world.losses.losePower(first, () => first.losePower());
-  world.start(second);
-  await expect(world.run(SOON_MS)).rejects.toThrow(
-    `without offsets 0 to 29, although the disk of broker ${leader} has`,
-  );
+  // The seed determines how much of the segment survives. The rest is only in the journal.
+  for (let seed = 1; ; seed++) {
+    const world = await clusterWith(seed, 2, {
+      'min.insync.replicas': '1',
+      'flush.messages': '1',
+      'unclean.leader.election.enable': 'true',
+    });
+    const { leader, replicas } = imageOf(world.nodes[0]!).topicsByName.get(TOPIC)!.partitions.get(0)!;
+    const first = world.nodes.find(({ id }) => id === leader)!.machine;
+    const second = world.nodes.find(({ id }) => id !== leader && replicas.includes(id))!.machine;
+    second.kill();
+    await produce(world);
+    world.losses.losePower(first, () => first.losePower());
+    if (intactBatches(first.disk, PARTITION).length === 0) continue;
+    world.start(second);
+    await expect(world.run(SOON_MS)).rejects.toThrow(
+      `without offsets 0 to 29, although the disk of broker ${leader} has`,
+    );
+    return;
+  }
 });
