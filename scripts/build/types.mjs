@@ -22,6 +22,13 @@ const twoSpaces = {
   renderChunk: (code) => code.replace(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2)),
 };
 
+/** Removes the comments that open source files. In a bundle, they describe nothing. */
+const noFileComments = {
+  name: 'no-file-comments',
+  /** @param {string} code */
+  renderChunk: (code) => code.replace(/^\/\*\*(?:(?!\*\/).)*\*\/\n(?:\n|(?=\/\*\*))/gms, ''),
+};
+
 /**
  * @param {Record<string, string>} entries
  * @param {string} dir
@@ -37,7 +44,11 @@ async function bundleTypes(entries, dir) {
     const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
     const bundle = await require('rollup').rollup({
       input: Object.fromEntries(Object.entries(entries).map(([name, source]) => [name, declaration(source)])),
-      plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }), twoSpaces],
+      plugins: [
+        require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }),
+        twoSpaces,
+        noFileComments,
+      ],
       /** @param {string} name */
       external: (name) => /^[@\w][^:]*$|^node:/.test(name),
       treeshake: { moduleSideEffects: false },

@@ -30,10 +30,8 @@ const FIRST_BACKOFF_MS = 50;
  */
 export const TROUBLE_AFTER_MS = 3_000;
 
-/**
- * A Metadata response. The type is written out explicitly, so that the published types do not contain the message
- * schema.
- */
+// The type is written out explicitly, so that the published types do not contain the message schema.
+/** A Metadata response. */
 export interface ClusterMetadata {
   throttleTimeMs: number;
   brokers: { nodeId: number; host: string; port: number; rack: string | null }[];

@@ -103,7 +103,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   #isForced = false;
   #awaitsReady = false;
   #closed: Promise<void> | undefined;
-  /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
+  // A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined.
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
 
   /** @internal */

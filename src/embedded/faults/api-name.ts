@@ -1,7 +1,5 @@
-/**
- * The names of the APIs that a broker serves. `test/embedded/typed-options.test.ts` checks that this list matches the
- * broker's request handlers.
- */
+// `test/embedded/typed-options.test.ts` checks that this list matches the broker's request handlers.
+/** The names of the APIs that a broker serves. */
 export type ApiName =
   | 'Produce'
   | 'Fetch'

@@ -264,6 +264,7 @@ const PARTS: Readonly<Record<string, readonly [whole: string, member: string]>> 
   headers: ['the request', 'header'],
 };
 
+/** @internal */
 declare module 'fastify' {
   interface FastifyContextConfig {
     /** Exempts the route from the request body timeout. */
