@@ -19,6 +19,10 @@ export const knownDifferences = new Map([
     'share group: commits with an old version (OffsetCommit v8)',
     'clients of this version do not know GROUP_ID_NOT_FOUND, so Samsa returns ILLEGAL_GENERATION, as for a missing group',
   ],
+  [
+    'txn: produce for an unknown transactional ID (Produce v12)',
+    'the batch has the sequence number of another record: Apache Kafka acknowledges it without storing it, and Samsa rejects it (ADR 0112)',
+  ],
   ['null records (Produce v9)', 'Apache Kafka fails internally and never responds; Samsa returns INVALID_RECORD'],
   [
     'version 4 (Fetch v4)',
