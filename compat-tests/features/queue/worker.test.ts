@@ -178,7 +178,8 @@ describe.concurrent.each(['samsa', 'kafka'] as const)('%s', async (kind) => {
 
   test('rejected messages and those out of attempts are dead-lettered', async () => {
     const name = fresh('queue');
-    const jobs = open({ attempts: 2, deadLetterTopic: `dlq.${name}` }, name);
+    // After a delay, Kafka's header would count only the deliveries of the record in the retry topic.
+    const jobs = open({ attempts: 2, retryDelayMs: 0, deadLetterTopic: `dlq.${name}` }, name);
     await jobs.send([{ value: '"rejected"' }, { value: '"failing"' }, { value: 'no JSON' }, { value: '"good"' }]);
     const seen = watch(
       jobs.process((message) => {
