@@ -1,26 +1,28 @@
 /**
  * `npm run bench -- [SCENARIO…]`: measures the built broker beside Apache Kafka. See bench/README.md.
  *
+ *   --in-memory          isolates CPU cost: keeps the data in /dev/shm, turns Samsa's flushing off, and runs all scenarios
  *   --against NAME,NAME  `kafka` (default), the directory of another built checkout, or `none`
  *   --rounds N           measured runs per broker (5)
  *   --seconds S          length of a measured run (3), unless the scenario sets its own
  *   --warmup S           unmeasured start of each run (1); 0 also skips the warm-up of the brokers
  *   --json FILE          where the results are saved after every scenario (.cache/bench/results.json)
- *   --check              fails if a guard of bench/guards.ts is violated or was not measured
+ *   --check              fails if a guard of bench/guards.ts is violated or was not measured; implies --in-memory
  *   --from FILE          runs nothing: prints, and with --check checks, saved results
- *   --report             runs nothing: writes docs/concepts/performance/results.json into docs/concepts/performance.md and the README.
+ *   --report             runs nothing: writes the results in docs/concepts/performance/ into performance.md and the README.
  *                        Refuses results that are not one complete run
- *   --folder DIR         parent of the data directories (/dev/shm)
+ *   --folder DIR         parent of the data directories (the temporary directory)
  *   --profile DIR        writes CPU profiles of Samsa there
  *   --list               lists the scenarios
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../scripts/common/project.mjs';
 import { checkGuards } from './support/check.ts';
-import { chart, checkPublishable, withResults } from './support/report.ts';
+import { MEMORY } from './support/held-memory.ts';
+import { chart, checkPublishable, DEFAULT_SCENARIOS, withResults } from './support/report.ts';
 import { describeRun, type Results, readResults, type ScenarioResult, writeResults } from './support/results.ts';
 import { runScenario } from './support/runner.ts';
 import { loadScenarios } from './support/scenarios.ts';
@@ -37,22 +39,27 @@ const { values: options, positionals } = parseArgs({
     check: { type: 'boolean', default: false },
     from: { type: 'string' },
     report: { type: 'boolean', default: false },
-    folder: { type: 'string', default: existsSync('/dev/shm') ? '/dev/shm' : tmpdir() },
+    'in-memory': { type: 'boolean', default: false },
+    folder: { type: 'string' },
     profile: { type: 'string' },
     list: { type: 'boolean', default: false },
   },
 });
 
-const scenarios = await loadScenarios(positionals);
+const isInMemory = options['in-memory'] || options.check;
+const wantsAll = isInMemory || options.list || options.from !== undefined;
+const scenarios = await loadScenarios(positionals.length > 0 || wantsAll ? positionals : DEFAULT_SCENARIOS);
 if (options.list) {
   for (const [name, { title }] of scenarios) console.log(`${name.padEnd(20)} ${title}`);
 } else if (options.report) {
   const published = join(root, 'docs', 'concepts', 'performance');
   const results = readResults(join(published, 'results.json'));
+  const defaults = readResults(join(published, 'defaults.json'));
   checkPublishable(results);
+  checkPublishable(defaults, DEFAULT_SCENARIOS);
   writeFileSync(join(published, 'chart.svg'), chart(results));
   for (const document of [join(root, 'README.md'), join(root, 'docs', 'concepts', 'performance.md')]) {
-    writeFileSync(document, withResults(readFileSync(document, 'utf8'), results));
+    writeFileSync(document, withResults(readFileSync(document, 'utf8'), results, defaults));
   }
 } else {
   const results = options.from === undefined ? await runAll() : readResults(options.from);
@@ -71,7 +78,11 @@ async function runAll(): Promise<Results> {
     against: options.against === 'none' ? [] : options.against.split(','),
     rounds: Number(options.rounds),
     timing: { seconds: Number(options.seconds), warmupSeconds: Number(options.warmup) },
-    where: { folder: options.folder, profile: options.profile },
+    where: {
+      folder: options.folder ?? (isInMemory ? MEMORY : tmpdir()),
+      isDurable: !isInMemory,
+      profile: options.profile,
+    },
   };
   const results: Results = { ...describeRun(), timing: how.timing, scenarios: {}, minutes: 0 };
   const startedAt = performance.now();

@@ -38,8 +38,8 @@ const measuredMs = 1000 * Number(options.seconds);
  * disk.
  */
 const MODES: Record<string, Mode> = {
-  written: { appendfsync: 'no', settings: [], share: 1 },
-  synced: { appendfsync: 'always', settings: ['log.flush.interval.messages=1'], share: 1 / 5 },
+  written: { appendfsync: 'no', settings: ['samsa.durable=false'], share: 1 },
+  synced: { appendfsync: 'always', settings: [], share: 1 / 5 },
 };
 const TITLES: Record<string, string> = { samsa: 'Samsa', bullmq: 'BullMQ' };
 const CONCURRENCIES = [1, 10, 100];

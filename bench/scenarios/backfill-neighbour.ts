@@ -14,12 +14,12 @@ export default {
   title: 'Java client, end to end, 1,000 records per second beside a Java producer that backfills JSON at full speed',
   maxRounds: 3,
   kafkaWarmupSeconds: 30,
-  async run({ address, topics }, { warmupSeconds, seconds }, { folder }) {
+  async run({ address, topics }, { warmupSeconds, seconds }) {
     service ??= new MeasuringClient('Latency');
     backfill ??= new MeasuringClient('Backfill');
     const { partitions, rate, recordBytes, lingerMs } = SERVICE;
     const figures: Figures = {};
-    holdMemory(folder);
+    holdMemory();
     for (const codec of ['none', 'lz4', 'zstd', 'gzip'] as const) {
       const live = await topics.create(partitions);
       const bulk = await topics.create(BACKFILL_PARTITIONS);

@@ -1,6 +1,6 @@
 /**
- * Compares Samsa with disk flushing enabled against Samsa and Apache Kafka with flushing disabled. This is the only
- * scenario that measures flushes.
+ * Compares Samsa with disk flushing enabled against Samsa and Apache Kafka with flushing disabled. It flushes even in a
+ * run with `--in-memory`.
  */
 import { isCheckout, startOnDisk } from '../support/brokers.ts';
 import { produceScenario } from '../support/produce.ts';
@@ -19,6 +19,6 @@ export default {
   alsoAgainst: ['unflushed'],
   start(name, where) {
     const isDurable = name === 'samsa' || isCheckout(name);
-    return startOnDisk(name, where, isDurable ? ['log.flush.interval.messages=1'] : []);
+    return startOnDisk(name, { ...where, isDurable });
   },
 } satisfies Scenario;

@@ -21,8 +21,8 @@ export default {
       await produceEachBatch(broker, { warmupSeconds: 0, seconds });
     }
   },
-  run(broker, timing, { folder }) {
-    holdMemory(folder);
+  run(broker, timing) {
+    holdMemory();
     return produceEachBatch(broker, timing);
   },
 } satisfies Scenario;

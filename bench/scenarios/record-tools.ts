@@ -16,13 +16,19 @@ export default {
   title: 'CPU to search and import 500,000 JSON records of 150 bytes, relative to kcat; memory to export a million',
   isCold: true,
   maxRounds: 3,
-  async run(name, _timing, { folder, profile }) {
+  async run(name, _timing, { folder, isDurable, profile }) {
     // Apache Kafka has no console.
     if (name === 'kafka') return {};
     aptInstall('kcat');
     const checkout = isCheckout(name) ? name : undefined;
     const nodeArgs = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
-    const broker = await startBroker({ http: true, under: folder, checkout, nodeArgs });
+    const broker = await startBroker({
+      http: true,
+      under: folder,
+      settings: [`samsa.durable=${isDurable}`],
+      checkout,
+      nodeArgs,
+    });
     const { pid, address, url, home } = broker;
     const cpuOf = async (line: string): Promise<number> => {
       const before = cpuSeconds(pid);

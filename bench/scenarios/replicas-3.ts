@@ -1,7 +1,7 @@
 /** Three combined broker and controller nodes, each with a replica of every partition. */
 
 import type { ClusterNode } from '../../compat-tests/harness/cluster.ts';
-import { startCluster, type Where } from '../support/brokers.ts';
+import { startCluster } from '../support/brokers.ts';
 import { holdMemory } from '../support/held-memory.ts';
 import { figuresOf, type LoadSpec, runLoads } from '../support/load.ts';
 import { verifyAll } from '../support/produce.ts';
@@ -36,8 +36,8 @@ export default {
 } satisfies Scenario<Started>;
 
 /** Runs a separate load generator for each node. It writes to a topic whose partitions are all led by that node. */
-async function produce({ nodes, topics }: Started, timing: Timing, { folder }: Where) {
-  holdMemory(folder);
+async function produce({ nodes, topics }: Started, timing: Timing) {
+  holdMemory();
   const made = await Promise.all(
     nodes.map(({ id }, at) => {
       const others = nodes.filter((node) => node.id !== id).map((node) => node.id);

@@ -10,6 +10,8 @@ import { Topics } from './topics.ts';
 export interface Where {
   /** The parent of the data directories. */
   readonly folder: string;
+  /** Whether Samsa flushes before it acknowledges, as it does by default. Apache Kafka never does. */
+  readonly isDurable: boolean;
   /** Where Samsa writes its CPU profile on shutdown. */
   readonly profile: string | undefined;
 }
@@ -35,6 +37,8 @@ export const settings = [
   // Allows the `queue-drain` scenario to use a shorter heartbeat interval for its share group.
   'group.share.min.heartbeat.interval.ms=500',
 ];
+/** Apache Kafka ignores this setting. */
+const flushing = (isDurable: boolean): string[] => (isDurable ? [] : ['samsa.durable=false']);
 export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
 
 /** Whether the broker to compare against is another built checkout of Samsa, for before/after comparisons. */
@@ -46,7 +50,7 @@ const checkoutOf = (name: string) => (isCheckout(name) ? name : undefined);
 /** @param more additional settings */
 export async function startBroker(
   name: string,
-  { folder, profile }: Where,
+  { folder, isDurable, profile }: Where,
   more: string[] = [],
   listeners: Listener[] = [],
 ): Promise<BenchBroker> {
@@ -56,7 +60,7 @@ export async function startBroker(
     java: kafkaHeap,
     nodeArgs: profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(profile)}`],
     under: folder,
-    settings: [...settings, ...more],
+    settings: [...settings, ...flushing(isDurable), ...more],
     listeners,
   });
   const { pid, address, home, data, readyMs } = broker;
@@ -69,13 +73,18 @@ export async function startBroker(
 }
 
 /** Starts a cluster of combined broker and controller nodes. */
-export async function startCluster(name: string, { folder }: Where, size: number): Promise<Cluster> {
-  const cluster = new Cluster({ settings, under: folder, java: kafkaHeap, checkout: checkoutOf(name) });
+export async function startCluster(name: string, { folder, isDurable }: Where, size: number): Promise<Cluster> {
+  const cluster = new Cluster({
+    settings: [...settings, ...flushing(isDurable)],
+    under: folder,
+    java: kafkaHeap,
+    checkout: checkoutOf(name),
+  });
   await cluster.start(...Array.from({ length: size }, () => kindOf(name)));
   return cluster;
 }
 
-/** Like `startBroker`, with the data in the temporary directory instead of in memory. */
+/** Like `startBroker`, with the data in the temporary directory even if the other scenarios run in memory. */
 export const startOnDisk: typeof startBroker = (name, where, ...rest) =>
   startBroker(name, { ...where, folder: tmpdir() }, ...rest);
 

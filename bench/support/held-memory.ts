@@ -7,6 +7,8 @@ import { removeDirectory, temporaryDirectory } from '../../compat-tests/harness/
 const BYTES = 5 * 1024 ** 3;
 const PAGE_BYTES = 4096;
 /** Linux returns free memory to the host in 2 MB blocks. The gaps between retained pages are smaller than that. */
+/** A file system that keeps its files in memory. */
+export const MEMORY = '/dev/shm';
 const PIECE_BYTES = 512 * 1024;
 
 /** The directory of the file whose pages are kept allocated. */
@@ -19,9 +21,9 @@ let held: string | undefined;
  * in the middle of a run. Call this again between runs, because Linux periodically compacts the retained pages, which
  * releases the gaps between them.
  */
-export function holdMemory(folder: string): void {
+export function holdMemory(): void {
   if (held !== undefined) removeDirectory(held);
-  held = temporaryDirectory('held-memory', folder);
+  held = temporaryDirectory('held-memory', MEMORY);
   const removed = openSync(join(held, 'removed'), 'w');
   const kept = openSync(join(held, 'kept'), 'w');
   const piece = Buffer.alloc(PIECE_BYTES - PAGE_BYTES);

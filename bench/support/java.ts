@@ -168,8 +168,8 @@ export function perfToolsScenario({
   return {
     title,
     maxRounds: 3,
-    async run(broker, _timing, { folder }) {
-      if (throughput === -1) holdMemory(folder);
+    async run(broker) {
+      if (throughput === -1) holdMemory();
       const topic = await broker.topics.create(partitions);
       const all = records + warmupRecords;
       const produced = await watch(broker, () =>

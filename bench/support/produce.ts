@@ -22,8 +22,8 @@ interface Concurrency extends Pick<Options, 'inFlight'> {
 export function produceScenario({ title, ...load }: Options & Concurrency): Scenario {
   return {
     title,
-    run(broker, timing, { folder }) {
-      holdMemory(folder);
+    run(broker, timing) {
+      holdMemory();
       return runProduceLoad(broker, load, timing);
     },
   };
@@ -52,8 +52,8 @@ export async function runProduceLoad(
 export function tailScenario({ title, pairs, ...load }: Options & { readonly pairs: number }): Scenario {
   return {
     title,
-    async run(broker, timing, { folder }) {
-      holdMemory(folder);
+    async run(broker, timing) {
+      holdMemory();
       const topics: Topic[] = [];
       while (topics.length < pairs) topics.push(await broker.topics.create(1));
 

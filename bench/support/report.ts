@@ -228,18 +228,34 @@ const WORKLOADS: Record<string, [label: string, workload: string, ...metrics: Me
   ],
 };
 
+/** The README's table, which compares both brokers with their defaults, on disk. */
+const SUMMARY: SummaryRow[] = [
+  ['Start to first record, without HTTP', 'start', 'firstRecordMs', 'ms'],
+  ['Idle memory, without HTTP', 'start', 'idleMb', 'MB'],
+  ['Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'],
+  ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
+  ['Produce in small requests', 'produce-small-16', 'requestsPerSecond', 'requests/s'],
+  ['A transaction of 100 records', 'transactions-100', 'p50Ms', 'ms'],
+  ['End-to-end latency at 1,000 records per second', 'latency-1000', 'p50Ms', 'ms'],
+];
+
+/** The scenarios of a plain `npm run bench`. */
+export const DEFAULT_SCENARIOS = [...new Set(SUMMARY.map(([, scenario]) => scenario))];
+
 /** With fewer rounds, a median and a range mean little. */
 const MIN_ROUNDS = 3;
 
 /** A faster flood is neither a win nor a loss, so it appears only in the full table. */
 const NEUTRAL: Metric = 'floodPerSecond';
 
-const SECTIONS = { summary, losses, results: allResults, peak };
+const SECTIONS = { summary, defaults: allResults, losses, results: allResults, peak };
+/** These sections show the run with default settings, and the others the one in memory. */
+const OF_DEFAULTS = ['summary', 'defaults'];
 
 /** @throws if the results are not one complete run of one commit */
-export function checkPublishable({ commit, startedAt, scenarios }: Results): void {
+export function checkPublishable({ commit, startedAt, scenarios }: Results, names = Object.keys(WORKLOADS)): void {
   const problems = commit.endsWith('+') ? [`${commit} had uncommitted changes`] : [];
-  for (const name of Object.keys(WORKLOADS)) {
+  for (const name of names) {
     const scenario = scenarios[name];
     if (scenario === undefined) {
       problems.push(`${name} is missing`);
@@ -257,10 +273,11 @@ export function checkPublishable({ commit, startedAt, scenarios }: Results): voi
 }
 
 /** Fills in each section of the document that lies between `<!-- bench:NAME -->` and `<!-- /bench -->`. */
-export function withResults(document: string, results: Results): string {
+export function withResults(document: string, results: Results, defaults = results): string {
   return document.replaceAll(
     /(<!-- bench:(\w+) -->).*?(<!-- \/bench -->)/gs,
-    (_, begin, name: keyof typeof SECTIONS, end) => [begin, SECTIONS[name](results), end].join('\n\n'),
+    (_, begin, name: keyof typeof SECTIONS, end) =>
+      [begin, SECTIONS[name](OF_DEFAULTS.includes(name) ? defaults : results), end].join('\n\n'),
   );
 }
 
@@ -275,35 +292,11 @@ export function chart({ scenarios }: Results): string {
 
 /** The table in the README, and a sentence on how much its rounds vary. */
 function summary({ scenarios }: Results): string {
-  const { scenario, compared } = workloadsOf(scenarios).find(({ name }) => name === 'json-produce')!;
-  const worstFirst = compared.toSorted((a, b) => advantageOf(scenario, a) - advantageOf(scenario, b));
-  const compressed = (rank: string, metric: Metric): SummaryRow => {
-    const codecAndSize = LABELS[metric].replace('messages/s, ', '');
-    return [`Produce compressed JSON, ${rank} case: ${codecAndSize}`, 'json-produce', metric, 'messages/s'];
-  };
-
-  const shown: SummaryRow[] = [
-    ['Start to first record, without HTTP', 'start', 'firstRecordMs', 'ms'],
-    ['Idle memory, without HTTP', 'start', 'idleMb', 'MB'],
-    ['Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'],
-    ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
-    ['End-to-end p99 latency at 10 MB/s, on disk', 'latency-10k-disk', 'p99Ms', 'ms'],
-    ['A transaction of 100 records', 'transactions-100', 'p50Ms', 'ms'],
-    compressed('best', worstFirst.at(-1)!),
-    compressed('worst', worstFirst[0]!),
-    [
-      'Produce while another client floods the broker, without quotas',
-      'quota-neighbour',
-      'besideFloodPerSecond',
-      'requests/s',
-    ],
-  ];
-
-  const rows = shown.map(([label, name, metric, unit]) => {
+  const rows = SUMMARY.map(([label, name, metric, unit]) => {
     const [samsa = 0, kafka = 0] = mediansOf(scenarios[name]!, metric);
     return [label, `${twoDigits(samsa)} ${unit}`, `${twoDigits(kafka)} ${unit}`, twoDigits(samsa / kafka)];
   });
-  const rounds = shown.flatMap(([, name, metric]) => valuesOf(scenarios[name]!, metric));
+  const rounds = SUMMARY.flatMap(([, name, metric]) => valuesOf(scenarios[name]!, metric));
   return `${table(['Median'], rows, ['Samsa / Kafka'])}\n\n${variation(rounds)}`;
 }
 
@@ -376,7 +369,8 @@ function peak({ scenarios }: Results): string {
 
 /** Returns each workload with its results. `compared` are the metrics that can be won or lost against Apache Kafka. */
 function workloadsOf(scenarios: Results['scenarios']) {
-  return Object.entries(WORKLOADS).map(([name, [label, workload, ...metrics]]) => {
+  const measured = Object.entries(WORKLOADS).filter(([name]) => name in scenarios);
+  return measured.map(([name, [label, workload, ...metrics]]) => {
     const scenario = scenarios[name]!;
     const compared = metrics.filter(
       (metric) => metric !== NEUTRAL && valuesOf(scenario, metric).every((values) => values.length > 0),

@@ -9,7 +9,7 @@ async function bench(...args: string[]): Promise<void> {
 }
 
 test.each(isShort ? ['produce-small-16', 'peak-rate-2x2'] : [])('%s', (scenario) =>
-  bench(scenario, '--against=none', '--rounds=1', '--seconds=1', '--warmup=0'),
+  bench(scenario, '--in-memory', '--against=none', '--rounds=1', '--seconds=1', '--warmup=0'),
 );
 
-fullTest('every scenario, beside Apache Kafka', () => bench());
+fullTest('every scenario, beside Apache Kafka', () => bench('--in-memory'));

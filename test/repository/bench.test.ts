@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { checkGuards } from '../../bench/support/check.ts';
-import { chart, checkPublishable, withResults } from '../../bench/support/report.ts';
+import { chart, checkPublishable, DEFAULT_SCENARIOS, withResults } from '../../bench/support/report.ts';
 import type { Results } from '../../bench/support/results.ts';
 import type { Figures } from '../../bench/support/table.ts';
 
@@ -31,11 +31,12 @@ test('a benchmark check fails if there is no result for its scenario or for Apac
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const published = () => JSON.parse(read('docs/concepts/performance/results.json'));
+const withDefaults = () => JSON.parse(read('docs/concepts/performance/defaults.json'));
 
 test.each(['README.md', 'docs/concepts/performance.md'])('%s shows the published results', (path) => {
   const document = read(path);
   expect(document).toContain('<!-- /bench -->');
-  expect(document).toBe(withResults(document, published()));
+  expect(document).toBe(withResults(document, published(), withDefaults()));
 });
 
 test('the chart shows the published results', () => {
@@ -44,6 +45,7 @@ test('the chart shows the published results', () => {
 
 test('the published results are one complete run', () => {
   expect(() => checkPublishable(published())).not.toThrow();
+  expect(() => checkPublishable(withDefaults(), DEFAULT_SCENARIOS)).not.toThrow();
 });
 
 test.each<[string, (results: Results) => unknown]>([
@@ -135,17 +137,4 @@ test('the summary says how much the rounds of its figures vary', () => {
   Object.assign(results.scenarios.failover!.brokers.kafka![2]!, { brokerKilledMs: 900 });
   const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
   expect(report).toContain('typically differ by 10% of its median, and by up to 50%');
-});
-
-test('the summary shows the best and the worst case of compressed JSON', () => {
-  const results = published();
-  results.scenarios['json-produce'].brokers = {
-    samsa: [{ zstdBatch100PerSecond: 900, gzipBatch100PerSecond: 300, lz4Batch2500PerSecond: 500 }],
-    kafka: [{ zstdBatch100PerSecond: 900, gzipBatch100PerSecond: 100, lz4Batch2500PerSecond: 800 }],
-  };
-  const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
-  expect(report.match(/(?<=compressed JSON, ).*/g)).toEqual([
-    'best case: gzip, batches of 100 | 300 messages/s | 100 messages/s | 3.0 |',
-    'worst case: lz4, batches of 2,500 | 500 messages/s | 800 messages/s | 0.63 |',
-  ]);
 });
