@@ -119,6 +119,8 @@ interface Roll {
 }
 
 const MAX_WRITE_BYTES = 1024 ** 2;
+/** Each write of a durable log costs a flush, so it takes more of the waiting batches. */
+const MAX_DURABLE_WRITE_BYTES = 8 * 1024 ** 2;
 /**
  * Appends that span more offsets than this are not cached. A read from the cache can cross segment boundaries, but a
  * follower must be able to store everything from one fetch in a single segment, where relative offsets are limited to
@@ -241,7 +243,7 @@ export class Appender {
       if (result === undefined) continue;
       staged.push(result);
       stagedBytes += result.bytes?.length ?? 0;
-      if (stagedBytes >= MAX_WRITE_BYTES) {
+      if (stagedBytes >= (this.#log.config.flushMessages === 1 ? MAX_DURABLE_WRITE_BYTES : MAX_WRITE_BYTES)) {
         const writing = this.#write(staged, stagedBytes);
         staged = [];
         stagedBytes = 0;
