@@ -111,7 +111,13 @@ const WORKLOADS: Record<string, [label: string, workload: string, ...metrics: Me
     'zstdCores',
     'lz4Cores',
   ],
-  'transactions-100': ['Transactions', 'Java client: transactions of 100 records', 'p50Ms', 'p99Ms'],
+  'transactions-100': [
+    'Transactions',
+    'Java client: transactions of 100 records',
+    'messagesPerSecond',
+    'p50Ms',
+    'p99Ms',
+  ],
   'queue-drain': [
     'Share consumers drain a queue',
     'Java client: 8 share consumers drain a queue',
@@ -235,7 +241,8 @@ const SUMMARY: SummaryRow[] = [
   ['Produce with the Java client', 'java-12p-1k', 'mbPerSecond', 'MB/s'],
   ['Consume with the Java client', 'java-12p-1k', 'consumeMbPerSecond', 'MB/s'],
   ['Produce in small requests', 'produce-small-16', 'requestsPerSecond', 'requests/s'],
-  ['A transaction of 100 records', 'transactions-100', 'p50Ms', 'ms'],
+  ['Produce in transactions of 100 records', 'transactions-100', 'messagesPerSecond', 'messages/s'],
+  ['Latency of such a transaction', 'transactions-100', 'p50Ms', 'ms'],
   ['End-to-end latency at 1,000 records per second', 'latency-1000', 'p50Ms', 'ms'],
 ];
 
