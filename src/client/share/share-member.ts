@@ -163,8 +163,9 @@ export class ShareMember {
 
   /** A cluster without share groups can refuse a queue's configs, with an error that does not name that cause. */
   async #rethrow(failure: unknown): Promise<never> {
-    if (!(failure instanceof KafkaError && ['INVALID_CONFIG', 'INVALID_REQUEST'].includes(failure.error)))
+    if (!(failure instanceof KafkaError && ['INVALID_CONFIG', 'INVALID_REQUEST'].includes(failure.error))) {
       throw failure;
+    }
     const { features } = await listFeatures(this.#cluster);
     throw features.some(({ feature, level }) => feature === 'share.version' && level > 0)
       ? failure
