@@ -14,7 +14,7 @@ const HOST = '127.0.0.1';
  */
 export async function startProxy(
   variable: string,
-  tunnels: 'opens' | 'refuses' | 'hangs' = 'opens',
+  tunnels: 'opens' | 'refuses' | 'hangs' | 'leads nowhere' = 'opens',
 ): Promise<{ readonly methods: readonly string[] }> {
   const methods: string[] = [];
   const server = createServer((request, response) => {
@@ -30,8 +30,8 @@ export async function startProxy(
     methods.push('CONNECT');
     client.on('error', () => {}).on('end', () => client.end());
     if (tunnels === 'refuses') client.end('HTTP/1.1 407 No\r\n\r\n');
+    else if (tunnels !== 'hangs') client.write('HTTP/1.1 200 OK\r\n\r\n');
     if (tunnels !== 'opens') return void client.resume();
-    client.write('HTTP/1.1 200 OK\r\n\r\n');
     pipeline(client, connect(Number(url!.split(':').at(-1)), HOST), client, () => {});
   });
   await once(server.listen(0, HOST), 'listening');

@@ -4,8 +4,10 @@
  */
 
 import { generateKeyPairSync, verify } from 'node:crypto';
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import type { ServerOptions } from 'node:https';
+import { get } from 'node:https';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -17,6 +19,7 @@ import { clientConfig } from '../../../src/client/connection/client-config.ts';
 import { AdjustableClock } from '../../../src/common/platform/adjustable-clock.ts';
 import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { TunnelAgent } from '../../../src/common/platform/network/http-client.ts';
 import { readUrl } from '../../../src/common/platform/network/web.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startHttp } from '../../services/http/support.ts';
@@ -273,6 +276,19 @@ describe('with proxy variables', () => {
     expect(proxy.methods).toEqual(methods);
   });
 
+  // Node 24 fails a request that is given a socket with unread bytes, such as those of a handshake.
+  it('a request gets its tunnel only after the handshake', async () => {
+    const { provider } = await withProvider(ca.issue({ CN: 'provider' }));
+    await startProxy('HTTPS_PROXY');
+    const agent = new TunnelAgent({ proxy: process.env.HTTPS_PROXY! });
+    const request = get(`${provider.url}/keys`, { agent, ca: tls.ca });
+    const [socket] = await once(request, 'socket');
+    const { authorized } = socket;
+    const [response] = await once(request, 'response');
+    response.destroy();
+    expect(authorized).toBe(true);
+  });
+
   it("the provider's certificate is still verified", async () => {
     const { provider } = await withProvider(ca.issue({ CN: 'provider' }, ['other']));
     await startProxy('HTTPS_PROXY');
@@ -282,6 +298,7 @@ describe('with proxy variables', () => {
   it.each([
     ['refuses', NEVER_MS, /the proxy 127\.0\.0\.1:\d+ refused .* status 407.* NO_PROXY$/],
     ['hangs', 50, /cannot be read: .*timeout/],
+    ['leads nowhere', 200, /cannot be read: .*timeout/],
   ] as const)('a proxy that %s fails the request', async (behaviour, timeoutMs, message) => {
     const { provider } = await withProvider(ca.issue({ CN: 'provider' }));
     await startProxy('HTTPS_PROXY', behaviour);

@@ -7,6 +7,8 @@ import http, {
   type OutgoingHttpHeaders,
 } from 'node:http';
 import https from 'node:https';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { HttpsProxyAgent } from 'hpagent';
 import { getProxyForUrl } from 'proxy-from-env';
 import type { Clock, Timer } from '../clock.ts';
@@ -92,6 +94,25 @@ export function forwardedThrough(proxy: URL, url: URL, headers: HttpHeaders | un
   return { headers: forwarded, path: url.origin + url.pathname + url.search };
 }
 
+/**
+ * Hands a tunnel to its request only after the TLS handshake. Node 24 fails a request whose socket has unread bytes,
+ * and hpagent hands it over when the server's part of the handshake may just have arrived.
+ */
+export class TunnelAgent extends HttpsProxyAgent {
+  override createConnection(
+    options: https.RequestOptions,
+    callback: (error: Error | null, socket: Duplex) => void,
+  ): undefined {
+    super.createConnection(options, (error, socket) => {
+      if (error) return callback(error, socket);
+      const giveUp = (): void => void socket.destroy(new Error('the TLS handshake through the proxy timed out'));
+      (socket as Socket).setTimeout(options.timeout ?? 0, giveUp);
+      const handOver = (failure: Error | null): void => callback(failure, socket.off('timeout', giveUp));
+      once(socket, 'secureConnect').then(() => handOver(null), handOver);
+    });
+  }
+}
+
 /** Throws a `ProxyRefusal` if `error` is hpagent's report of the proxy's response to CONNECT. */
 export function throwIfTunnelRefused(url: URL, error: unknown): void {
   const [, status] = /Bad response: (\d+)$/.exec(String(error)) ?? [];
@@ -146,7 +167,7 @@ export class HttpClient {
     const proxy = proxyFor(url);
     if (proxy === undefined) return direct(url, { method, headers });
     if (url.protocol === 'https:') {
-      this.#tunnel ??= new HttpsProxyAgent({ proxy, keepAlive: true, timeout: IDLE_MS });
+      this.#tunnel ??= new TunnelAgent({ proxy, keepAlive: true, timeout: IDLE_MS });
       return https.request(url, { method, headers, agent: this.#tunnel });
     }
     return direct(new URL(proxy.origin), { method, ...forwardedThrough(proxy, url, headers) });

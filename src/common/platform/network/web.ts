@@ -70,7 +70,7 @@ async function download(firstUrl: URL, request: WebRequest): Promise<string> {
 }
 
 async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortSignal): Promise<IncomingMessage> {
-  const { forwardedThrough, proxyFor, throwIfTunnelRefused } = await import('./http-client.ts');
+  const { forwardedThrough, proxyFor, TunnelAgent, throwIfTunnelRefused } = await import('./http-client.ts');
   const target = urlToHttpOptions(url);
   const contentType = form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' };
   const options = {
@@ -91,10 +91,9 @@ async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortS
     return exchange(new URL(proxy.origin), forwarded, body);
   }
 
-  const { HttpsProxyAgent } = await import('hpagent');
-  // The request for the tunnel needs the signal too, or a proxy that never responds would outlast the timeout.
-  const proxyRequestOptions = { headers: { 'user-agent': USER_AGENT }, signal };
-  const agent = new HttpsProxyAgent({ proxy, proxyRequestOptions });
+  // The tunnel and its handshake need the signal too, or a peer that never responds would outlast the timeout.
+  const tunnel = { proxy, signal, proxyRequestOptions: { headers: { 'user-agent': USER_AGENT }, signal } };
+  const agent = new TunnelAgent(tunnel);
   return exchange(url, { ...options, agent }, body).catch((error: unknown) => {
     throwIfTunnelRefused(url, error);
     throw error;
