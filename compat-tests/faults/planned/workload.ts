@@ -57,6 +57,8 @@ function overlapping(name: string, topic: string): Worker {
 function isExpected(failure: unknown): boolean {
   if (!(failure instanceof Error)) return false;
   if ('type' in failure && failure.type === 'OUT_OF_ORDER_SEQUENCE_NUMBER') return true;
+  // kafkajs gives up its search, without retries, if the last broker that it knows stops meanwhile.
+  if (failure.message === 'Failed to find group coordinator') return true;
   return ('retriable' in failure && failure.retriable === true) || isExpected(failure.cause);
 }
 
