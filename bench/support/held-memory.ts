@@ -7,9 +7,9 @@ import { removeDirectory, temporaryDirectory } from '../../compat-tests/harness/
 const BYTES = 5 * 1024 ** 3;
 const PAGE_BYTES = 4096;
 /** Linux returns free memory to the host in 2 MB blocks. The gaps between retained pages are smaller than that. */
+const PIECE_BYTES = 512 * 1024;
 /** A file system that keeps its files in memory. */
 export const MEMORY = '/dev/shm';
-const PIECE_BYTES = 512 * 1024;
 
 /** The directory of the file whose pages are kept allocated. */
 let held: string | undefined;
