@@ -7,7 +7,7 @@ export type Queue = FromSchema<typeof queueDetails>;
 
 export type QueueSummary = FromSchema<typeof queueSummary>;
 
-/** The number of unfinished messages, including those that await a retry. */
+/** The number of unfinished messages, including messages that await a retry. */
 export function backlogOf({ waiting, inFlight, delayed }: QueueSummary): number | null {
   return waiting === null ? null : waiting + (inFlight ?? 0) + (delayed ?? 0);
 }

@@ -24,7 +24,7 @@ export interface SchemaSelection {
   readonly subjects: number;
   /** Set if schemas are skipped because this cluster has its own. The copy must then fail. */
   readonly skipped: string | undefined;
-  /** If `skipped` is set, the subjects that are in the way, each before those that it may refer to. */
+  /** If `skipped` is set, the subjects that are in the way, each before the subjects it may refer to. */
   readonly ownSubjects?: readonly string[];
   /** Set if a selected schema is malformed or too large. */
   readonly omission: string | undefined;
