@@ -598,6 +598,11 @@ const diagnostics: Suites = {
     files: ['diagnostics/chaos/calls.test.ts'],
     short: '--short',
   },
+  'chaos-batches': {
+    does: '`samsa chaos` finds services that commit an unfinished record on SIGTERM, on close or ahead of a retry',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/batches.test.ts'],
+  },
   'chaos-verdicts': {
     does: 'no bug hides behind an excuse of `samsa chaos`, or behind a line that it advises',
     tier: 'nightly',

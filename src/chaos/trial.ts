@@ -126,7 +126,7 @@ class Recovery {
       const isStalled = ending === 'stalled' || ending === 'busy';
       const event = await this.#describe(ending);
       const isRetryLoop = isStalled && run.timing.retriedCall !== undefined;
-      await run.act(event, isRetryLoop ? 'retry-loop' : undefined);
+      await run.act(event, ending === 'exited' ? 'exited' : isRetryLoop ? 'retry-loop' : 'stalled');
 
       const backoff = RESTART_BACKOFF[restarts];
       // A stalled application is restarted once, so that its output can still be judged.
@@ -199,7 +199,7 @@ class Recovery {
   async #observe(): Promise<Observation> {
     const run = this.#run;
     const { flags } = run.setup;
-    const { readTopics, writtenTopics, transactionalTopics, traits, rewinds, crash } = run.history;
+    const { readTopics, writtenTopics, transactionalTopics, traits, timeline, crash } = run.history;
     const checked = flags.check === undefined ? undefined : await run.shell(flags.check);
     const { outputs, stateFailure } = await readOutputs(run);
     const lookups = this.#reference.init.topics?.filter(({ records }) => records?.length) ?? [];
@@ -217,7 +217,7 @@ class Recovery {
       stall: undefined,
       isCheckPassed: checked && checked.exit === 0,
       traits: new Set([...traits, ...this.#reference.traits]),
-      rewinds,
+      timeline,
       crash,
     };
     const outstanding: PendingOutput | undefined =

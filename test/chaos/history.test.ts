@@ -77,6 +77,12 @@ test.each<[(offset: number) => Event[], string[]]>([
   expect(excerpt.slice(-lines.length)).toEqual(lines.map((line) => line.replace('11', '20')));
 });
 
+test('the timeline has a fetch of the same record, which shows a retry', () => {
+  expect(historyOf([fetch(0), fetch(0)]).timeline.map(({ text }) => text)).toEqual(
+    Array(2).fill('Fetch orders-0 offset 0'),
+  );
+});
+
 test('a very long timeline keeps its actions and its end', () => {
   const { timeline } = historyOf(['restart', ...Array.from({ length: 10_200 }, (_, offset) => commit(offset + 1))]);
   expect(timeline).toHaveLength(10_000);

@@ -29,6 +29,17 @@ test.each<[string, RequestInit, number]>([
   expect(values()).toHaveLength(effects);
 });
 
+test('a call that the filter holds is applied only if it is let through', async () => {
+  const { api, call, values } = await start();
+  const outcomes: unknown[] = [];
+  api.onCall = (_, event) => outcomes.push(event?.outcome);
+  api.filter = async ({ body }) => String(body) === 'slow';
+
+  await expect(call({ body: 'dropped' })).rejects.toThrow();
+  await call({ body: 'slow' });
+  expect([values(), outcomes]).toEqual([['slow'], ['never applied', 200]]);
+});
+
 test('an applied call keeps its idempotency key, and a failed one leaves no trace', async () => {
   const { api, call } = await start();
   api.requestFault = () => 'HTTP 500';

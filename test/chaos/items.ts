@@ -39,7 +39,7 @@ export function evidenceOf(reference: ExpectedOutput[], items: Item[], facts: Pa
     stall: undefined,
     isCheckPassed: undefined,
     traits: new Set(),
-    rewinds: new Map(),
+    timeline: [],
     crash: undefined,
     ...facts,
   };

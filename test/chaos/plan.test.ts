@@ -46,6 +46,7 @@ test('a plan has only the moments that the application has', () => {
 test.each([
   ['dependency-down:mid-input:', ['1:15432', '1:18080']],
   ['terminate-in-outage:mid-input:', ['1:15432', '1:18080']],
+  ['terminate:at-call:', ['1:15432', '1:18080', '2:18080', '3:18080']],
   ['fail-call:at-call:', ['1:18080', '2:18080', '3:18080']],
   ['hang-call:at-call:', ['1:18080', '2:18080', '3:18080']],
   ['hold-call:at-call:', ['1:15432', '1:18080', '2:18080', '3:18080']],
@@ -57,6 +58,13 @@ test.each([
 
   expect(idsOf(service).filter(isOfKind)).toEqual(ids);
   expect([...new Set(idsOf(service, { runs: 200 }).filter(isOfKind))]).toEqual(ids);
+});
+
+test('SIGTERM also comes at the start of a batch, because its work may precede every write', () => {
+  expect(idsOf(pipeline).filter((id) => id.startsWith('terminate'))).toEqual([
+    'terminate:before-produce:1',
+    'terminate:after-fetch:1',
+  ]);
 });
 
 test('a call number beyond the first input refers to a later one', () => {

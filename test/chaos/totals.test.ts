@@ -3,13 +3,17 @@ import { rowsOf } from '../../src/chaos/outputs/item.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
 import { expecting, inTopic, record, verdict } from './items.ts';
+import { called, commit, fetch, history } from './timelines.ts';
 
 const payments = (...amounts: number[]) => inTopic('orders', ...amounts.map((cents) => record('ada', { cents })));
 const having = (...traits: Trait[]) => ({ traits: new Set(traits) });
 const offsets = (offset: number) => new Map([['orders-0', offset]]);
 /** The last of three records is delivered again. */
-const CRASH = { crash: { fetched: offsets(3), committed: offsets(2), resumed: offsets(2) } };
-const LOST_RESPONSE = having('call-unconfirmed');
+const CRASH = {
+  ...history(fetch(0, 2), commit(2), 'restarted', fetch(2), commit(3)),
+  crash: { fetched: offsets(3), committed: offsets(2), resumed: offsets(2) },
+};
+const LOST_RESPONSE = history(fetch(0, 2), called('response lost'), 'call-unconfirmed', commit(3));
 
 function judged(amounts: number[], versions: string[], found: string, facts: Partial<Evidence>) {
   const superseded = versions.slice(0, -1).flatMap((version) => rowsOf(version));
@@ -27,7 +31,7 @@ test.each([
   ['equals an earlier version', ['ada|300', 'ada|700'], 'ada|300', CRASH, /marked as done before/],
   ['lacks a committed amount', ['ada|700'], 'ada|500', CRASH, /^A total lacks the effect/],
   ['is the only column', ['700'], '800', {}, /^A total includes the effect of some input twice/],
-  ['is not the sum of its input', ['ada|55'], 'ada|66', LOST_RESPONSE, /do not show the cause/],
+  ['is not the sum of its input', ['ada|55'], 'ada|66', LOST_RESPONSE, /shows no cause/],
 ])('a total that %s gets the matching cause, and no advice to ignore it', (_, versions, found, facts, cause) => {
   expect(judged([100, 200, 400], versions, found, facts)).toMatchObject({
     status: 'failed',
@@ -38,12 +42,12 @@ test.each([
 
 test('no cause is named if a skipped withdrawal would look like a doubled deposit', () => {
   const { likelyMistake } = judged([100, -100, 400], ['ada|400'], 'ada|500', LOST_RESPONSE);
-  expect(likelyMistake).toMatch(/do not show the cause/);
+  expect(likelyMistake).toMatch(/shows no cause/);
 });
 
 test.each([
   [['ada|10', 'ada|8'], /^A total lacks the effect/],
-  [['ada|10', 'ada|12'], /do not show the cause/],
+  [['ada|10', 'ada|12'], /shows no cause/],
 ])(
   'a total of driven requests with the earlier versions %j is explained only if it moves one way',
   (earlier, cause) => {
@@ -81,7 +85,7 @@ describe('the form of the state', () => {
     [{ ada: 1100, bob: 50 }, CRASH, 'changed', /processing them twice/],
     [{ ada: 300, bob: 50 }, CRASH, 'lost', /marked as done before/],
     [{ ada: 500, bob: 50 }, CRASH, 'changed', /^A total lacks the effect/],
-    [{ ada: 700 }, having('dependency-down'), 'lost', /dependency is unreachable/],
+    [{ ada: 700 }, history('dependency-down', fetch(0, 3), commit(4)), 'lost', /dependency is unreachable/],
     [{ ada: 300, bob: 50 }, having('two-instances'), 'reordered', /paused instance/],
   ])('changes neither the verdict nor the cause for %j (%#)', (found, facts, problem, cause) => {
     const ofColumns = resultWith((totals) => Object.entries(totals).join('\n'), found, facts);
@@ -143,8 +147,8 @@ describe('a total in a topic', () => {
     [[450, 799], paused(), /^A total lacks the effect/],
     [[450, 1249, 450], paused('no-generation'), /group metadata/],
     [[450, 799], paused('streams'), /state store, not in a field.*changelog/],
-    [[450, 799], { ...having('streams', 'state-store'), ...CRASH }, /changelog.*processing\.guarantee/],
-    [[450, 1699], { ...having('streams', 'state-store'), ...CRASH }, /twice.*processing\.guarantee/],
+    [[450, 799], { ...CRASH, ...having('streams', 'state-store') }, /changelog.*processing\.guarantee/],
+    [[450, 1699], { ...CRASH, ...having('streams', 'state-store') }, /twice.*processing\.guarantee/],
     [[450, 1249, 450], having('streams', 'two-instances'), /old instance.*processing\.guarantee/],
   ])('gets advice that fits the application for %j (%#)', (values, facts, cause) => {
     expect(leaving(values, facts).likelyMistake).toMatch(cause);

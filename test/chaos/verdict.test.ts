@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
 import { summarize, whyUndecided } from '../../src/chaos/report/summary.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
-import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
 import { call, expecting, inTopic, record, verdict } from './items.ts';
+import { fetch, history } from './timelines.ts';
 
 const orders = inTopic('orders', record('ada', { item: 'tea' }), record('bob', { item: 'jam' }));
 const invoices = inTopic('invoices', record('ada', 'invoice for tea'), record('bob', 'invoice for jam'));
@@ -11,14 +11,7 @@ const withoutAda = [...orders, ...invoices.slice(1)];
 const rows = rowsOf('ada|tea\nbob|jam');
 const billing = [expecting(invoices)];
 const having = (...traits: Trait[]) => ({ traits: new Set(traits) });
-const rewoundTo = (offset: number) => ({ rewinds: new Map([['orders-0', new Set([offset])]]) });
-const crashAt = (committed: number, resumed = committed) => ({
-  crash: {
-    fetched: new Map([['orders-0', 2]]),
-    committed: new Map([['orders-0', committed]]),
-    resumed: new Map([['orders-0', resumed]]),
-  },
-});
+const CRASH = history(fetch(0, 1), 'restarted', fetch(0, 1));
 
 const failed = (problem: string) => ({ status: 'failed', problem });
 const warned = (problem: string) => ({ status: 'warning', problem });
@@ -219,64 +212,22 @@ describe('a request', () => {
   });
 });
 
-test.each<[string, Partial<Evidence>, RegExp]>([
-  ['a commit of that record', crashAt(1), /^Offsets are committed before/],
-  ['no commit', crashAt(0), /^The input is marked as done before/],
-  ['a failed call and a retry of that record', { ...having('call-failed'), ...rewoundTo(0) }, /^The input is marked/],
-  ['a failed call and a retry of another record', { ...having('call-failed'), ...rewoundTo(1) }, /^An HTTP error/],
-  ['an outage and a retry of that record', { ...having('dependency-down'), ...rewoundTo(0) }, /gives up/],
-  ['a lost response from the database', having('call-unconfirmed'), /do not show why: the connection error may be/],
-  ['a lost response and a retry of that record', { ...having('call-unconfirmed'), ...rewoundTo(0) }, /^The input is/],
-  [
-    'a share group that moves on',
-    { ...crashAt(0, 2), ...having('share-group', 'skipped-input') },
-    /^The share consumer/,
-  ],
-  [
-    'a share group that delivers some record again',
-    { ...crashAt(0), ...having('share-group') },
-    /do not show the cause/,
-  ],
-  ['a share group and a failed send', having('share-group', 'skipped-input', 'write-refused'), /^A failed send/],
-  ['a crash of a relay', { ...crashAt(0), ...having('write-dropped'), readTopics: new Set() }, /not sent again/],
-  ['no commit and no redelivery', crashAt(0, 2), /latest offset/],
-  ['a failed send', having('write-refused'), /^A failed send is ignored/],
-  ['a fetch beyond it', { ...crashAt(0), ...having('skipped-input') }, /latest offset/],
-  [
-    'a commit during a shutdown',
-    { ...crashAt(1), ...having('terminated', 'committed-in-shutdown') },
-    /cancelled write/,
-  ],
-  ['a commit during an outage', { ...crashAt(1), ...having('terminated', 'dependency-down') }, /do not show the cause/],
-  ['a backlog and a stall', { ...crashAt(1), ...having('backlog'), stall: 'no progress' }, /bounded queue/],
-  ['a backlog and a crash', { ...crashAt(1), ...having('backlog') }, /committed before the work/],
-  ['nothing unusual', {}, /do not show the cause/],
-])('the cause of a loss follows from a history with %s', (_, facts, cause) => {
-  expect(verdict(billing, withoutAda, facts).likelyMistake).toMatch(cause);
-});
-
-test('the commit of an earlier record is not blamed for a loss', () => {
-  expect(verdict(billing, [...orders, invoices[0]!], crashAt(1)).likelyMistake).toMatch(
-    /^The input is marked as done before/,
-  );
-});
-
 test('a relay that loses the event of an acknowledged request is not told to use an outbox', () => {
   const reference = [expecting([{ ...rows[0]!, request: 1 }]), expecting([{ ...invoices[0]!, request: 1 }])];
   const requests = new Map([[1, { isAcknowledged: true, attempts: 1 }]]);
 
-  expect(verdict(reference, [rows[0]!], { requests, ...crashAt(0) }).likelyMistake).toMatch(/relay must mark a row/);
+  expect(verdict(reference, [rows[0]!], { requests, ...CRASH }).likelyMistake).toMatch(/relay must mark a row/);
 });
 
 test('a longer timeout is advised next to the cause if it could change the verdict', () => {
-  const adviceWith = (items: Item[], facts: object = crashAt(0)) =>
+  const adviceWith = (items: Item[], facts: object = CRASH) =>
     verdict([...billing, expecting(rows)], items, facts, { state: ['cat'] }).likelyMistake;
 
   expect(adviceWith([...withoutAda, ...rows])).toContain('more than 20 s of silence, raise --timeout');
   expect(adviceWith([...invoices, ...rows, ...rowsOf('outbox|ada|leased')])).toContain('raise --timeout');
   expect(adviceWith([...invoices, ...rows], { stall: 'it made no progress' })).toContain('raise --timeout');
   // Without a database, a restarted application has nowhere to find the missing record.
-  expect(verdict(billing, withoutAda, crashAt(0)).likelyMistake).not.toContain('--timeout');
+  expect(verdict(billing, withoutAda, CRASH).likelyMistake).not.toContain('--timeout');
 });
 
 test('runs that were mostly skipped are not a pass', () => {
@@ -319,7 +270,7 @@ test('a total that counts a bad record is a question, which the printed line dec
 describe('a row with an earlier value', () => {
   const updates = inTopic('orders', record('ada', 'created'), record('ada', 'shipped'));
   const leaving = (state: string, trait: Trait) =>
-    verdict([expecting(rowsOf('ada|shipped'))], [...updates, ...rowsOf(state)], having(trait));
+    verdict([expecting(rowsOf('ada|shipped'))], [...updates, ...rowsOf(state)], history(trait, fetch(0, 1)));
 
   test('is a lost update after an outage', () => {
     const { summary, likelyMistake } = leaving('ada|created', 'dependency-down');

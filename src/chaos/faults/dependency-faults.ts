@@ -3,19 +3,20 @@
  * blocked on one would never call the others.
  */
 import { stateCommands } from '../options.ts';
-import { endOf } from '../processes/application.ts';
 import { routeOf } from '../reference/calls.ts';
 import type { Reference } from '../reference/reference.ts';
 import type { Call, RequestFault, ResponseFault } from '../run/http-api.ts';
 import type { Dependency } from '../run/network.ts';
-import { GRACE_MS, type Run } from '../run/run.ts';
+import type { Run } from '../run/run.ts';
 import type { Trial } from './plan.ts';
-import { endure, feedUntil, holdMs, type Inject, NOT_REACHED, restart, STILL_WAITING } from './steps.ts';
+import { endure, feedUntil, holdMs, type Inject, NOT_REACHED, restart, STILL_WAITING, terminate } from './steps.ts';
 
 /** Pools and HTTP clients often give up after exactly 30 or 60 s, so a fault lasts this much longer. */
 const MARGIN_MS = 5000;
 /** A `--state` command that takes longer is probably waiting for a lock of the application. */
 const PEEK_MS = 2000;
+/** A call that takes this long lets the application handle a signal, and stays below the usual timeouts. */
+const SLOW_CALL_MS = 1000;
 
 type Strike = (run: Run, dependency: Dependency, reference: Reference) => Promise<void>;
 /** Prepares a fault for a coming call. Resolves to a function that returns whether it has fired. */
@@ -117,6 +118,8 @@ const loseCommitResponse: Arm = async (run, { proxy }) => {
     isPeeking = false;
     if ((state ?? initial) === initial) return true;
     proxy.filter = undefined;
+    const text = `a write to port ${proxy.port} (response lost)`;
+    run.history.record({ text, isAction: false, call: { items: [], outcome: 'response lost' } }, 'chaos');
     return false;
   };
   return () => proxy.filter === undefined;
@@ -148,6 +151,30 @@ const killWhileHanging: Strike = async (run, dependency, reference) => {
 /** Kills the application when the API has applied a call, before the application can record that. */
 export const killAfterCall = atCall(onAppliedCall('response withheld'), killAndHeal);
 
+/** Sends SIGTERM while a call is on its way. The call then succeeds, unless the application has exited without it. */
+export const terminateAtCall: Inject = (run, trial, reference) => {
+  let resume: ((arrives: boolean) => void) | undefined;
+  const delay = (): Promise<boolean> => new Promise((resolve) => (resume = resolve));
+
+  const arm: Arm = async (_run, { api, proxy }) => {
+    if (api === undefined) {
+      proxy.filter = async (direction) => direction === 'response' || resume !== undefined || delay();
+    } else {
+      const isTarget = callCounter(trial);
+      api.filter = async (call) => !isTarget(call) || delay();
+    }
+    return () => resume !== undefined;
+  };
+
+  return atCall(arm, async () => {
+    await terminate(run, async () => {
+      await run.timing.hold(SLOW_CALL_MS);
+      resume!(run.app.exit === undefined);
+    });
+    await restart(run);
+  })(run, trial, reference);
+};
+
 export const DEPENDENCY_FAULTS = {
   'dependency-down': amidInput(async (run, { proxy }, reference) => {
     await run.act(`port ${proxy.port} is down`, 'dependency-down');
@@ -155,14 +182,14 @@ export const DEPENDENCY_FAULTS = {
     await endure(run, run.setup.outageMs + MARGIN_MS, reference);
     const hasWork = run.requests.current !== undefined || (await run.backlog()) !== undefined;
     if (hasWork && run.app.exit === undefined) run.notes.push(STILL_WAITING);
-    await run.act(`port ${proxy.port} is up`);
+    await run.act(`port ${proxy.port} is up`, 'outage-over');
     await proxy.open();
   }),
 
   // The broker stays available, so that the application can commit a record whose write the shutdown has cancelled.
   'terminate-in-outage': amidInput(async (run, dependency, reference) => {
     const { proxy } = dependency;
-    const { history, timing } = run;
+    const { timing } = run;
 
     // Close each connection when it is used, instead of refusing it. That shows when the first call has failed, so the
     // signal can arrive before the application runs out of retries.
@@ -175,15 +202,8 @@ export const DEPENDENCY_FAULTS = {
     await run.input.releaseDuringFault();
     await timing.hold(holdMs(run, reference), () => hasFailedCall && run.unfetched === undefined && timing.hasPaused);
 
-    if (run.app.exit === undefined) await run.act('SIGTERM', 'terminated');
-    else run.notes.push('the application exited before SIGTERM');
-    const before = new Map(history.offsets);
-    run.app.signal('SIGTERM');
-    await run.app.kill(GRACE_MS);
-    await run.act(`the application ${endOf(run.app)}`);
-    if (history.hasCommittedSince(before)) history.traits.add('committed-in-shutdown');
-
-    await run.act(`port ${proxy.port} is up`);
+    await terminate(run);
+    await run.act(`port ${proxy.port} is up`, 'outage-over');
     await heal(dependency);
     await restart(run);
   }),

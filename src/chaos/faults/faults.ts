@@ -11,12 +11,15 @@ import { HAS_SIGNALS } from '../processes/process-tree.ts';
 import type { Reference } from '../reference/reference.ts';
 import { GRACE_MS, type Run } from '../run/run.ts';
 import { route, tolerate } from '../test-broker.ts';
-import { DEPENDENCY_FAULTS, killAfterCall } from './dependency-faults.ts';
+import { DEPENDENCY_FAULTS, killAfterCall, terminateAtCall } from './dependency-faults.ts';
 import { type FaultName, MOMENTS, type Trial } from './plan.ts';
-import { endure, feedUntil, holdMs, type Inject, MAX_HOLD_MS, NOT_REACHED, restart } from './steps.ts';
+import { endure, feedUntil, holdMs, type Inject, MAX_HOLD_MS, NOT_REACHED, restart, terminate } from './steps.ts';
 import { FOREVER, Trap } from './trap.ts';
 
-/** How long the application works on a fetch response before a fault "after a fetch". */
+/**
+ * How long the application works on a fetch response before a fault "after a fetch". SIGTERM follows at once instead,
+ * because a short batch would be over by then.
+ */
 const PROCESSING_MS = 50;
 /** How long a request stays in flight after SIGTERM. An application that does not wait for it exits sooner. */
 const IN_FLIGHT_MS = 2000;
@@ -80,7 +83,7 @@ function atMoment(
     await signalled;
     if (isFetch) {
       await trap.remove();
-      await sleep(run.setup.clock, PROCESSING_MS);
+      if (trial.fault !== 'terminate') await sleep(run.setup.clock, PROCESSING_MS);
     }
     return (await strike(run, trap, trial, reference)) ?? undefined;
   };
@@ -93,7 +96,7 @@ async function withoutBroker(run: Run, work: () => Promise<unknown>): Promise<un
   const trap = await Trap.set(run, kafka === undefined ? [{ disconnect: true }] : []);
   await kafka?.close();
   await work();
-  await run.act('the broker is up');
+  await run.act('the broker is up', 'outage-over');
   await trap.remove();
   await kafka?.open();
 }
@@ -136,6 +139,17 @@ const killAfterCommit = atMoment(
   },
   'SIGSTOP',
 );
+
+const terminateAtRequest = atMoment(HOLD_ALL, async (run, trap) => {
+  await terminate(run, async () => {
+    const before = new Map(run.history.offsets);
+    await run.timing.hold(IN_FLIGHT_MS);
+    if (run.history.hasCommittedSince(before)) await run.timing.hold(EXITING_MS);
+    // Output that is still in flight when its producer exits may never arrive.
+    if (run.app.exit === undefined) await trap.remove();
+  });
+  await restart(run, trap);
+});
 
 /** Starts a rebalance of each group. The result settles when the extra member has left again. */
 async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unknown[]> }> {
@@ -187,18 +201,10 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     return (trial.moment === 'after-commit' && HAS_SIGNALS ? killAfterCommit : kill)(run, trial, reference);
   },
 
-  terminate: atMoment(HOLD_ALL, async (run, trap) => {
-    await run.act('SIGTERM', 'terminated');
-    const before = new Map(run.history.offsets);
-    run.app.signal('SIGTERM');
-    await run.timing.hold(IN_FLIGHT_MS);
-    if (run.history.hasCommittedSince(before)) await run.timing.hold(EXITING_MS);
-    // Output that is still in flight when its producer exits may never arrive.
-    if (run.app.exit === undefined) await trap.remove();
-    await run.app.kill(GRACE_MS);
-    await run.act(`the application ${endOf(run.app)}`);
-    await restart(run, trap);
-  }),
+  terminate: (run, trial, reference) => {
+    run.input.fillFirstBatch();
+    return (trial.moment === 'at-call' ? terminateAtCall : terminateAtRequest)(run, trial, reference);
+  },
 
   'hold-output': atMoment(HOLD_ALL, async (run, trap, _trial, reference) => {
     await run.act('the broker stops responding to Produce');
@@ -217,7 +223,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
   // Finds applications that carry on after a failed send, so that their next offset commit skips the failed record.
   'refuse-once': atMoment({ error: 'UNKNOWN_SERVER_ERROR' }, async (run, trap) => {
     await trap.remove();
-    await run.act('the broker refused one write', 'refused-once');
+    await run.act('the broker refused one write');
     await run.input.releaseDuringFault();
   }),
 

@@ -93,13 +93,14 @@ const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Pr
   ['refuse-writes', 'before-produce'],
   ['refuse-once', 'before-produce'],
   ['terminate', 'before-produce'],
+  ['terminate', 'at-call'],
+  ['terminate', 'after-fetch'],
   ['kill', 'in-transaction'],
   ['kill', 'after-transaction'],
   ['pause', 'before-produce'],
   ['kill', 'before-produce', ({ commits }) => !commits],
   ['kill', 'after-produce', ({ commits, requests }) => !commits || requests],
   ['kill', 'after-fetch', WITHOUT_PRODUCE],
-  ['terminate', 'after-fetch', WITHOUT_PRODUCE],
   ['lose-response', 'after-produce'],
   ['lose-response', 'after-commit', ON_REQUEST],
   ['lose-response', 'after-transaction', ON_REQUEST],
@@ -241,6 +242,9 @@ function firstRound(profile: Profile, kinds = KINDS): Trial[] {
 function dependenciesFor(fault: FaultName, moment: MomentName, { dependencies }: Profile): Trial['dependency'][] {
   if (moment === 'after-call') {
     return dependencies.filter(({ isApi }) => isApi);
+  }
+  if (fault === 'terminate' && moment === 'at-call') {
+    return [...dependencies];
   }
 
   const { affects }: Fault = FAULTS[fault];

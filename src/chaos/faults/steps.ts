@@ -1,6 +1,7 @@
 /** The steps that several faults share. */
+import { endOf } from '../processes/application.ts';
 import type { Reference } from '../reference/reference.ts';
-import type { Run } from '../run/run.ts';
+import { GRACE_MS, type Run } from '../run/run.ts';
 import type { Trial } from './plan.ts';
 import type { Trap } from './trap.ts';
 
@@ -36,6 +37,16 @@ export async function endure(run: Run, ms: number, { profile }: Reference): Prom
 
 export function holdMs({ timing }: Run, { workMs }: Reference): number {
   return Math.min(Math.max(workMs + timing.settleMs, MIN_HOLD_MS), MAX_HOLD_MS);
+}
+
+/** Stops the application as a deployment does. Its grace period starts after `meanwhile`. */
+export async function terminate(run: Run, meanwhile?: () => Promise<void>): Promise<void> {
+  if (run.app.exit === undefined) await run.act('SIGTERM', 'terminated');
+  else run.notes.push('the application exited before SIGTERM');
+  run.app.signal('SIGTERM');
+  await meanwhile?.();
+  await run.app.kill(GRACE_MS);
+  await run.act(`the application ${endOf(run.app)}`, 'exited');
 }
 
 /** Replaces an instance that has ended. Input keeps arriving while none is running. */

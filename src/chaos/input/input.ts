@@ -96,6 +96,13 @@ export class Input {
     this.#waves = evenWaves(this.#records, waves);
   }
 
+  /** If the first wave has a single record, adds those of the second, so that the application can be amid a batch. */
+  fillFirstBatch(): void {
+    const [first, second, ...rest] = this.#waves;
+    if (first?.records.length !== 1 || second === undefined) return;
+    this.#waves = [{ ...first, records: [...first.records, ...second.records] }, { ...second, records: [] }, ...rest];
+  }
+
   /** @param choose returns a map from an existing record to the extra record to insert before it */
   insert(choose: (records: readonly InputRecord[]) => ReadonlyMap<InputRecord, InputRecord>): void {
     const extra = choose(this.#records);

@@ -160,6 +160,7 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
       !profile.backlog &&
       `a backlog, and rebalances under load (declare ${BACKLOG_RECORDS} records or more, as with recordsFile)`,
     isUnproxied && 'a database outage (add --proxy)',
+    isUnproxied && profile.signals && 'SIGTERM during a database write (add --proxy)',
     isUnproxied && commitsRarely && 'whether a background commit can precede the database write (add --proxy)',
     profile.records &&
       !profile.requests &&

@@ -1,4 +1,5 @@
 /** Shortens the timeline of a run for "What happened". */
+import { isDeepStrictEqual } from 'node:util';
 import type { Item } from '../outputs/item.ts';
 import { COMMITS, type Entry } from '../run/history.ts';
 
@@ -12,8 +13,12 @@ export function excerptOf(timeline: readonly Entry[], suspects: readonly Item[])
   const firstAction = timeline.findIndex(({ isAction }) => isAction);
   // An injected error is recorded as an action only at the next poll, which can be many requests later.
   const firstError = timeline.find(({ hasFailed }) => hasFailed);
+  const failedCall = timeline.find(({ call }) => call !== undefined && typeof call.outcome !== 'number');
+  const retry = timeline.findLast(({ call }) => call && isDeepStrictEqual(call.items, failedCall?.call?.items));
   const shown = new Set([
     firstError,
+    failedCall,
+    retry,
     ...timeline.slice(0, Math.max(firstAction, 0)).slice(-REQUESTS_BEFORE),
     ...timeline.flatMap(({ isAction }, index) => (isAction ? timeline.slice(index, index + 1 + REQUESTS_AFTER) : [])),
     ...timeline.slice(-REQUESTS_AT_END),

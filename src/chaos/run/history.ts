@@ -1,10 +1,10 @@
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { isInternalTopic, SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Journal } from '../journal.ts';
+import type { CallEvent } from './http-api.ts';
 
 /** The kinds of requests that decide whether records are lost or repeated. */
 export type Step = 'fetch' | 'produce' | 'commit' | 'transaction';
@@ -57,14 +57,17 @@ export type Trait =
   | 'write-dropped'
   /** It has stalled while repeating an API call. */
   | 'retry-loop'
+  /** It has stalled in another way, or has failed its liveness probe. */
+  | 'stalled'
+  | 'exited'
+  | 'restarted'
   // The rest are recorded by faults.
   | 'response-lost'
-  | 'refused-once'
   | 'terminated'
-  | 'committed-in-shutdown'
   | 'two-instances'
   | 'broker-down'
   | 'dependency-down'
+  | 'outage-over'
   | 'call-failed'
   | 'call-unconfirmed'
   | 'call-timed-out'
@@ -93,7 +96,15 @@ export interface Entry {
   readonly isAction: boolean;
   readonly hasFailed?: boolean;
   /** Set for a Kafka request. */
-  readonly request?: Pick<TracedRequest, 'api' | 'partitions'>;
+  readonly request?: Pick<TracedRequest, 'api' | 'partitions' | 'outcome'> & {
+    readonly committed?: boolean | undefined;
+  };
+  /** Set for a call to a dependency. */
+  readonly call?: CallEvent | undefined;
+  /** The number of the `--drive` request that has ended. */
+  readonly driven?: number;
+  /** What an action means. */
+  readonly trait?: Trait | undefined;
 }
 
 const STEPS: Readonly<Record<string, Step>> = {
@@ -130,8 +141,6 @@ export class History {
   readonly namedTopics = new Set<string>();
   /** How far the latest instance has read, by partition name. */
   readonly positions = new Map<string, number>();
-  /** The offsets that it has gone back to after fetching beyond them, by partition name. */
-  readonly rewinds = new Map<string, Set<IntegerKey>>();
   /** The partitions whose committed offsets it has requested, with keys as in `offsets`. */
   readonly subscriptions = new Map<string, GroupPartition>();
   /** By transactional ID. */
@@ -213,12 +222,12 @@ export class History {
   }
 
   add(request: TracedRequest): void {
-    const { api, client, topics, partitions, transactionalId, error } = request;
+    const { api, client, topics, partitions, transactionalId, error, outcome, committed } = request;
     const isSystem = topics.length > 0 && topics.every((topic) => isInternalTopic(topic) || topic === SCHEMAS_TOPIC);
     if (isSystem) return;
 
     const step = STEPS[api];
-    const isApplied = error === null && request.outcome === 'completed';
+    const isApplied = error === null && outcome === 'completed';
     const isLatest = !this.#earlierConnections.has(client.connectionId);
 
     const text = describe(request);
@@ -243,9 +252,13 @@ export class History {
     }
     if (step === 'commit') this.commits++;
 
+    const entry = { text, isAction: false, hasFailed: !isApplied, request: { api, partitions, outcome, committed } };
+
     // Fetches, commits and transactions that cover no new record are not counted, so no fault is planned for them.
     if (!this.#isActivity(request, isApplied)) {
-      if (error !== null || api === 'LeaveGroup') this.#journal.add('kafka', text, request.timestampMs);
+      const isRedelivery = step === 'fetch' && partitions.some(({ records }) => records > 0);
+      if (isRedelivery) this.record(entry, 'kafka', request.timestampMs);
+      else if (error !== null || api === 'LeaveGroup') this.#journal.add('kafka', text, request.timestampMs);
       return;
     }
 
@@ -256,7 +269,6 @@ export class History {
     if (isApplied && COMMITS.includes(api)) this.evictions = 0;
     this.activity++;
     if (isApplied && step !== 'fetch' && api !== 'SyncGroup') this.progress++;
-    const entry = { text, isAction: false, hasFailed: !isApplied, request: { api, partitions } };
     this.record(entry, 'kafka', request.timestampMs);
   }
 
@@ -281,9 +293,6 @@ export class History {
       const name = partitionName(each);
       const start = each.offset ?? 0;
       if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
-      if (each.offset !== null && start < (this.positions.get(name) ?? 0)) {
-        getOrInsert(this.rewinds, name, () => new Set()).add(integerKey(start));
-      }
       this.readTopics.add(each.topic);
       const resumed = isLatest && each.offset !== null ? this.crash?.resumed : undefined;
       resumed?.set(name, Math.min(start, resumed.get(name) ?? start));

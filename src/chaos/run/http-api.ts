@@ -24,6 +24,14 @@ export type RequestFault = 'HTTP 500' | 'hangs';
 /** Affects a call that the API has applied. */
 export type ResponseFault = 'response lost' | 'response withheld';
 
+/** A call in the timeline. */
+export interface CallEvent {
+  /** Empty if its content is unknown, as for a database. */
+  readonly items: readonly Item[];
+  /** A number is the API's own status. `abandoned`: the application has closed the connection of a call that hung. */
+  readonly outcome: number | RequestFault | ResponseFault | 'abandoned' | 'never applied';
+}
+
 /** @param line starts with the method */
 export function isWrite(line: string): boolean {
   return !SAFE_METHODS.some((method) => line.startsWith(`${method} `));
@@ -41,11 +49,13 @@ export class HttpApi {
   hasInjected = false;
   /** Whether the application has given up on a call that hung. */
   hasAbandonedCall = false;
+  /** Each call waits for this. If it resolves to false, the call never reaches the API. */
+  filter: ((call: Call) => Promise<boolean>) | undefined;
   /** Chooses the fault for a call that has arrived. */
   requestFault: ((call: Call) => RequestFault | undefined) | undefined;
   /** Chooses the fault for a call that has succeeded. It never sees one that the API has declined. */
   responseFault: ((call: Call) => ResponseFault | undefined) | undefined;
-  onCall: (text: string) => void = () => {};
+  onCall: (text: string, call?: CallEvent) => void = () => {};
   /** Called for each write that has reached the API, even if it counts only once in `items`. */
   onWrite: (items: readonly Item[], isApplied: boolean) => void = () => {};
   readonly #flags: ChaosFlags;
@@ -81,23 +91,34 @@ export class HttpApi {
   async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const call = { line: `${incoming.method} ${incoming.url}`, body: await buffer(incoming) };
     const text = `${call.line} ${call.body.toString('utf8', 0, SHOWN_BYTES).replace(/\s+/g, ' ')}`.trim();
+    const parts = callsOf(this.name, call.line, isWrite(call.line) ? textOf(call.body, incoming) : '');
+    const report = (outcome: CallEvent['outcome']): void =>
+      this.onCall(`${text} (${outcome})`, { items: parts, outcome });
     this.lines.push(call.line);
+
+    if ((await this.filter?.(call)) === false) {
+      response.destroy();
+      return report('never applied');
+    }
 
     const requestFault = this.requestFault?.(call);
     if (requestFault === 'hangs') {
-      response.on('close', () => (this.hasAbandonedCall = true));
+      response.on('close', () => {
+        this.hasAbandonedCall = true;
+        report('abandoned');
+      });
     } else if (requestFault === 'HTTP 500') {
       response.writeHead(500, JSON_TYPE).end('{"error":"injected by samsa chaos"}');
     }
     if (requestFault !== undefined) {
       this.hasInjected = true;
-      return this.onCall(`${text} (${requestFault})`);
+      return report(requestFault);
     }
 
     const [status, headers, body] = await this.#respond(incoming, call.body);
     const isApplied = status < 400;
     if (isWrite(call.line)) {
-      const items = callsOf(this.name, call.line, textOf(call.body, incoming)).filter((item) => !this.#isIgnored(item));
+      const items = parts.filter((item) => !this.#isIgnored(item));
       if (isApplied) {
         this.#record(call, incoming, items);
       }
@@ -106,7 +127,7 @@ export class HttpApi {
 
     const fault = isApplied ? this.responseFault?.(call) : undefined;
     this.hasInjected ||= fault !== undefined;
-    this.onCall(`${text} (${fault ?? status})`);
+    report(fault ?? status);
 
     if (fault === 'response lost') {
       response.destroy();

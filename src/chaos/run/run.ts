@@ -140,7 +140,7 @@ export class Run {
       onOutcome: async (request, { isAcknowledged }) => {
         await this.refresh();
         const text = `request ${request} ${isAcknowledged ? 'is acknowledged' : 'fails'}`;
-        this.history.record({ text, isAction: false }, 'input');
+        this.history.record({ text, isAction: false, driven: request }, 'input');
         this.timing.noteProgress();
       },
     });
@@ -151,7 +151,7 @@ export class Run {
     };
 
     for (const api of network.dependencies.flatMap(({ api }) => api ?? [])) {
-      api.onCall = (text) => this.history.record({ text, isAction: false }, 'api');
+      api.onCall = (text, call) => this.history.record({ text, isAction: false, call }, 'api');
       api.onWrite = (items, isApplied) => this.#noteWrite(items, isApplied);
     }
 
@@ -264,7 +264,7 @@ export class Run {
   async restart(): Promise<void> {
     await this.stop();
     this.history.recordCrash();
-    await this.act('restart');
+    await this.act('restart', 'restarted');
     this.requests.awaitRecovery();
     await this.start();
   }
@@ -406,7 +406,7 @@ export class Run {
   /** Records an action in the timeline, after the requests that preceded it. */
   async act(text: string, trait?: Trait): Promise<void> {
     await this.refresh();
-    this.history.record({ text, isAction: true }, 'chaos');
+    this.history.record({ text, isAction: true, trait }, 'chaos');
     if (trait !== undefined) this.history.traits.add(trait);
     this.timing.noteProgress();
   }

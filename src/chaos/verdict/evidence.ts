@@ -1,8 +1,7 @@
 /** What a run leaves for the checkers. It is plain data, so a verdict needs no process and no broker. */
-import type { IntegerKey } from '../../common/collections/safe-keys.ts';
 import type { RequestOutcome } from '../input/requests.ts';
 import type { Item, Outputs } from '../outputs/item.ts';
-import type { Crash, Trait } from '../run/history.ts';
+import type { Crash, Entry, Trait } from '../run/history.ts';
 
 export interface Evidence {
   /** Every topic that the application has read or written, and the state unless its command failed. */
@@ -28,8 +27,7 @@ export interface Evidence {
   /** Undefined without `--check`. */
   readonly isCheckPassed: boolean | undefined;
   readonly traits: ReadonlySet<Trait>;
-  /** The offsets that the application has fetched again, as it does to retry a record. By partition name. */
-  readonly rewinds: ReadonlyMap<string, ReadonlySet<IntegerKey>>;
+  readonly timeline: readonly Entry[];
   /** The offsets when the application first had to be restarted. */
   readonly crash: Crash | undefined;
 }
