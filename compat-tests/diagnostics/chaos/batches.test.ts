@@ -9,7 +9,7 @@ import { describe, test } from 'vitest';
 import { folder } from '../../harness/install.ts';
 import { freePort } from '../../harness/ports.ts';
 import type { Version } from './applications.ts';
-import { assertFails, assertPasses, chaosWith, HERE, Project, type Result } from './support.ts';
+import { assertFails, assertPasses, HERE, Project, type Result } from './support.ts';
 
 /** With only three records, `samsa chaos` must release two at once to form a batch. */
 const ORDERS = ['ada', 'ada', 'bob'].map((key, index) => ({ key, value: { json: { id: `order-${index}` } } }));
@@ -20,6 +20,8 @@ interface Bug {
   readonly dependency?: 'api' | 'proxy';
   readonly config?: object;
   readonly fault: string;
+  /** More than one if no request marks the moment, so that the signal races with the application. */
+  readonly runs?: number;
   readonly cause: RegExp;
 }
 
@@ -27,13 +29,13 @@ const BUGS: Record<string, Bug> = {
   'stops-in-call': { dependency: 'api', fault: 'terminate:at-call:1', cause: ABANDONED },
   'stops-in-query': { dependency: 'proxy', config: ROWS, fault: 'terminate:at-call:1', cause: ABANDONED },
   'stops-in-produce': { fault: 'terminate:before-produce:1', cause: ABANDONED },
-  'stops-in-embedded': { config: ROWS, fault: 'terminate:after-fetch:1', cause: ABANDONED },
+  'stops-in-embedded': { config: ROWS, fault: 'terminate:after-fetch:1', runs: 3, cause: ABANDONED },
   'commits-on-close': { dependency: 'api', fault: 'fail-call:at-call:1', cause: /commits its record as it exits/ },
   'retries-later': { dependency: 'api', config: ROWS, fault: 'fail-call:at-call:1', cause: /still waits for a retry/ },
 };
 
 async function judge(design: string, version: Version): Promise<Result> {
-  const { dependency, config, fault } = BUGS[design]!;
+  const { dependency, config, fault, runs = 1 } = BUGS[design]!;
   const database = createServer((socket) => socket.on('error', () => {}).once('data', () => socket.end('ok')));
   await once(database.listen(0, '127.0.0.1'), 'listening');
 
@@ -46,7 +48,9 @@ async function judge(design: string, version: Version): Promise<Result> {
     ...(dependency && { [dependency]: ports[dependency] }),
     ...config,
   };
-  return new Project(options, { PORT }).report(chaosWith(fault)).finally(() => database.close());
+  return new Project(options, { PORT })
+    .report(`samsa chaos --replay ${fault} --runs ${runs}`)
+    .finally(() => database.close());
 }
 
 // The scenarios spend most of their time waiting.

@@ -56,7 +56,12 @@ function atMoment(
   signal?: 'SIGKILL' | 'SIGSTOP',
 ): Inject {
   return async (run, trial, reference) => {
-    const faults = trial.targets.map(({ step, api, topic }) => ({
+    // The broker applies a fault only to requests that arrive later, so the pending fetch of a consumer that is ready
+    // would escape it. SIGTERM needs that one, because it returns the largest batch.
+    const ofInput = trial.targets.filter(({ step, topic }) => step === 'fetch' && run.input.topics.has(topic!));
+    const needsFirstFetch = trial.fault === 'terminate' && ofInput.length > 0;
+    const startsLater = run.input.isUpfront || needsFirstFetch;
+    const faults = (needsFirstFetch ? ofInput : trial.targets).map(({ step, api, topic }) => ({
       api,
       topic,
       nth: trial.nth,
@@ -65,9 +70,9 @@ function atMoment(
       ...effect,
     }));
 
-    if (!run.input.isUpfront && !(await run.warmUp())) return NOT_REACHED;
+    if (!startsLater && !(await run.warmUp())) return NOT_REACHED;
     const trap = await Trap.set(run, faults);
-    if (run.input.isUpfront) await run.start();
+    if (startsLater && !(await run.warmUp())) return NOT_REACHED;
 
     const { app } = run;
     const isFetch = trial.targets[0]?.step === 'fetch';
