@@ -4,17 +4,19 @@
  */
 
 import { createHash } from 'node:crypto';
-import { bufferOf } from '../../common/collections/kept-copy.ts';
+import { bufferOf, keptCopy } from '../../common/collections/kept-copy.ts';
 import type { Task } from '../../common/platform/workers/sandbox.ts';
 import type { TaskCache } from '../../common/platform/workers/task-cache.ts';
 import { abridged } from '../../common/text/wording.ts';
 import { invalidSchema, messageOf, RegistryError } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
+import { Output, ValueTooLargeError } from './formats/bytes/output.ts';
 import { withTypedCells } from './formats/cells.ts';
-import { type Incompatibility, type ParsedSchema, type Source, ValueTooLargeError } from './formats/format.ts';
+import type { Incompatibility, ParsedSchema, Source } from './formats/format.ts';
 import { parseJsonSchema } from './formats/json/json.ts';
 import { parseProtobuf } from './formats/protobuf/protobuf.ts';
 import { exactText } from './formats/scalars.ts';
+import { countOf, type Packed } from './packed.ts';
 
 const FORMATS = new Map([
   ['JSON', parseJsonSchema],
@@ -31,6 +33,11 @@ const MAX_PRINTED_LENGTH = 4 * 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 4096;
 /** The approximate memory usage of a parsed schema, per source character. */
 const BYTES_PER_CHARACTER = 20;
+/** The JSON text of a small value may have at most `MIN_TEXT_BYTES`, plus this many for each byte of the encoded value. */
+const GROWTH = 64;
+const MIN_TEXT_BYTES = 16 * 1024;
+/** Protobuf's JSON text may be this many times as long, because default values take no bytes in the encoded value. */
+const PROTOBUF_FACTOR = 4;
 
 export interface SchemaSource extends Pick<Source, 'text' | 'references'> {
   readonly type: string;
@@ -41,15 +48,6 @@ export interface SchemaSource extends Pick<Source, 'text' | 'references'> {
  * references inlined.
  */
 export type IdentityKind = 'plain' | 'normalized' | 'resolved';
-
-export interface DecodedValue {
-  /** The value as JSON text. */
-  readonly text: string;
-  /** Protobuf only, and only for a search: the JSON text with the fields' declared names. */
-  readonly declared: string | undefined;
-  /** Protobuf only: the fully qualified name of the value's message type. */
-  readonly message: string | undefined;
-}
 
 export interface EncodeFailure {
   readonly kind: 'notJson' | 'tooLarge' | 'misfit';
@@ -147,35 +145,70 @@ export const compareSchemas = task(
 
 interface DecodeInput {
   readonly source: SchemaSource;
-  readonly values: readonly { readonly data: Uint8Array; readonly maxBytes: number }[];
+  readonly values: Packed;
+  /** The size of the schema ID at the start of each value. */
+  readonly prefixBytes: Uint8Array;
+  /** The limit on the JSON text of one value, however large the value is. */
+  readonly maxTextBytes: number;
+  /** Decoding stops after the value that brings the text to this size, including the text of values that failed. */
+  readonly budgetBytes: number;
   readonly isSearch: boolean;
 }
 
-/**
- * Decodes values to JSON text. The result for a value is undefined if it does not match the schema, or if its JSON is
- * larger than its `maxBytes`.
- */
-export const decodeValues = task('decode', ({ source, values, isSearch }: DecodeInput, cache) => {
-  const schema = parsed(source, cache);
-  return values.map(({ data, maxBytes }): DecodedValue | undefined => {
-    try {
-      const bytes = bufferOf(data);
-      const text = schema.decode(bytes, maxBytes);
-      if (Buffer.byteLength(text) > maxBytes) return undefined;
+export interface DecodedValues {
+  /** The JSON text of the first values. It is empty if the value does not match the schema, or exceeds its limit. */
+  readonly texts: Packed;
+  /** Protobuf only, and only for a search: the JSON texts with the fields' declared names. */
+  readonly declared: Packed | undefined;
+  /** Protobuf only: the name of the message type, by the index of the first value in each run of values of that type. */
+  readonly messages: ReadonlyMap<number, string | undefined>;
+}
 
-      const declared = isSearch ? schema.decodeWithDeclaredNames?.(bytes, maxBytes) : undefined;
-      return { text, declared, message: schema.messageIn?.(bytes) };
+/** Decodes values to JSON text: at least one, and then as many as fit the budget. */
+export const decodeValues = task('decode', (input: DecodeInput, cache): DecodedValues => {
+  const { source, values, prefixBytes, maxTextBytes } = input;
+  const schema = parsed(source, cache);
+  const factor = source.type === 'PROTOBUF' ? PROTOBUF_FACTOR : 1;
+  const bytes = bufferOf(values.bytes);
+  const texts = new Results(Math.min(3 * bytes.length, input.budgetBytes));
+  const declared = new Results(0);
+  const decode = schema.decoder(texts.output);
+  const decodeDeclared = input.isSearch ? schema.declaredNamesDecoder?.(declared.output) : undefined;
+  const messages = new Map<number, string | undefined>();
+
+  let lastMessage: string | undefined;
+  for (let index = 0, spentBytes = 0; index < countOf(values) && spentBytes < input.budgetBytes; index++) {
+    const start = values.bounds[index]! + prefixBytes[index]!;
+    const end = values.bounds[index + 1]!;
+    const maxBytes = Math.min(factor * (MIN_TEXT_BYTES + GROWTH * (end - start)), maxTextBytes);
+    texts.output.limitTo(maxBytes);
+    declared.output.limitTo(maxBytes);
+
+    let isDecoded = true;
+    try {
+      const message = decode(bytes, start, end);
+      texts.output.checkLimit();
+      decodeDeclared?.(bytes, start, end);
+      if (message !== lastMessage) messages.set(index, message);
+      lastMessage = message;
     } catch {
-      return undefined;
+      isDecoded = false;
     }
-  });
+
+    spentBytes += 2 * maxBytes - texts.output.bytesLeft - declared.output.bytesLeft;
+    texts.endValue(isDecoded);
+    declared.endValue(isDecoded);
+  }
+  return { texts: texts.packed(), declared: decodeDeclared && declared.packed(), messages };
 });
 
 interface EncodeInput {
   readonly source: SchemaSource;
   readonly message: string | undefined;
   /** The values as JSON text. */
-  readonly values: readonly Uint8Array[];
+  readonly values: Packed;
+  /** The schema ID to put before each value. It does not count towards `maxBytes`. */
+  readonly prefix: readonly number[];
   /** The limit on the total encoded size. */
   readonly maxBytes: number;
   /** Whether the values come from CSV, so that their strings may stand for other types. */
@@ -184,29 +217,67 @@ interface EncodeInput {
   readonly continues?: boolean | undefined;
 }
 
+export interface EncodedValues {
+  /** A value that failed is empty. */
+  readonly values: Packed;
+  /** The failures, by the index of the value. */
+  readonly failures: ReadonlyMap<number, EncodeFailure>;
+}
+
 /** Encodes JSON values with a schema. The results end with the first failure, unless `continues` is set. */
-export const encodeValues = task('encode', (input: EncodeInput, cache): (Uint8Array | EncodeFailure)[] => {
+export const encodeValues = task('encode', (input: EncodeInput, cache): EncodedValues => {
+  const { values, message } = input;
   const schema = parsed(input.source, cache);
-  const all: (Uint8Array | EncodeFailure)[] = [];
-  let bytesLeft = input.maxBytes;
-  for (const json of input.values) {
+  const json = bufferOf(values.bytes);
+  const prefix = Buffer.from(input.prefix);
+  const results = new Results(json.length + countOf(values) * prefix.length);
+  const { output } = results;
+  const encode = schema.encoder(output, message);
+  const encodeCells: typeof encode = (row, start, end) => {
+    const typed = Buffer.from(withTypedCells(schema, exactText(row.subarray(start, end)), message));
+    encode(typed, 0, typed.length);
+  };
+
+  const failures = new Map<number, EncodeFailure>();
+  for (let index = 0, bytesLeft = input.maxBytes; index < countOf(values); index++) {
     try {
-      const given = exactText(bufferOf(json));
-      const text = input.hasCells === true ? withTypedCells(schema, given, input.message) : given;
-      const data = schema.encode(text, input.message, bytesLeft);
-      bytesLeft -= data.length;
-      if (bytesLeft < 0) throw new ValueTooLargeError();
-      // Copy the bytes, because posting a view to another thread clones its whole buffer.
-      all.push(new Uint8Array(data));
+      output.limitTo(prefix.length + bytesLeft);
+      output.copy(prefix);
+      (input.hasCells === true ? encodeCells : encode)(json, values.bounds[index]!, values.bounds[index + 1]!);
+      output.checkLimit();
+      bytesLeft = output.bytesLeft;
+      results.endValue(true);
     } catch (cause) {
       const kind =
         cause instanceof ValueTooLargeError ? 'tooLarge' : cause instanceof SyntaxError ? 'notJson' : 'misfit';
-      all.push({ kind, why: cut(messageOf(cause)) });
+      failures.set(index, { kind, why: cut(messageOf(cause)) });
+      results.endValue(false);
       if (kind === 'tooLarge' || input.continues !== true) break;
     }
   }
-  return all;
+  return { values: results.packed(), failures };
 });
+
+/** Collects the converted values of one task. Its memory is new, so no other client's data can show through. */
+class Results {
+  readonly output: Output;
+  readonly #bounds = [0];
+
+  constructor(capacity: number) {
+    this.output = new Output(capacity);
+  }
+
+  /** Ends the current value, which becomes empty unless it is kept. */
+  endValue(isKept: boolean): void {
+    if (!isKept) this.output.length = this.#bounds.at(-1)!;
+    this.#bounds.push(this.output.length);
+  }
+
+  packed(): Packed {
+    const { bytes, length } = this.output;
+    return { bytes: keptCopy(bytes.subarray(0, length)), bounds: new Uint32Array(this.#bounds) };
+  }
+}
 
 function task<Input, Output>(name: string, run: Task<Input, Output>['run']): Task<Input, Output> {
   return {

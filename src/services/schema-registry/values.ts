@@ -9,20 +9,24 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from './errors.ts';
+import { countOf, pack, unpack } from './packed.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
 import type { SchemaVersion } from './store/records.ts';
 import { type RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
-import { decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
+import { type DecodedValues, decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
 import {
   type DecodedMessage,
   ID_BYTES,
   type MessagePart,
+  SCHEMA_ID_HEADERS,
   type SchemaChoice,
   type SchemaChoices,
+  type SchemaMark,
   schemaMark,
+  type UsedSchema,
 } from './wire.ts';
 
 export interface EncodeOptions {
@@ -48,11 +52,13 @@ interface DecodeOptions {
   readonly isSearch: boolean;
 }
 
-interface Encoded {
-  readonly at: number;
+/** The keys or the values of a batch that have the same schema. */
+interface Group {
+  readonly schema: SchemaVersion;
   readonly part: MessagePart;
-  readonly data: Buffer;
-  readonly maxBytes: number;
+  /** The position of each message in the batch. */
+  readonly positions: number[];
+  readonly marks: SchemaMark[];
 }
 
 const PARTS = ['key', 'value'] as const;
@@ -60,23 +66,13 @@ const PARTS = ['key', 'value'] as const;
 const DECODE_TIMEOUT_MS = 2000;
 /** A decoded value's JSON text may be at most this many times as large as the maximum size of an encoded value. */
 const MAX_GROWTH = 8;
-/**
- * The JSON text of a small value may have at most `MIN_TEXT_LENGTH` characters, plus this many for each byte of the
- * encoded value.
- */
-const GROWTH = 64;
-const MIN_TEXT_LENGTH = 16 * 1024;
-/** Protobuf's JSON text may be this many times as long, because default values take no bytes in the encoded value. */
-const PROTOBUF_FACTOR = 4;
-/**
- * The limits for one batch of values to decode: the largest possible size of the resulting JSON, and the number of
- * distinct schemas, each of which needs its own sandbox task.
- */
-const DECODE_BATCH_BYTES = 4 * 1024 * 1024;
-const DECODE_BATCH_SCHEMAS = 8;
-/** The limits for one batch of values to encode: the total size of their JSON, and the number of values. */
-const ENCODE_BATCH_BYTES = 256 * 1024;
-const ENCODE_BATCH_VALUES = 500;
+/** The limits for one batch of keys and values to encode or decode: their total size, and the number of messages. */
+const BATCH_BYTES = 256 * 1024;
+const BATCH_MESSAGES = 2000;
+/** A batch to decode also ends at this many groups, because each needs its own sandbox task. */
+const BATCH_GROUPS = 8;
+/** The JSON text that the groups of a batch may produce in total, apart from the last value of each. */
+const BATCH_TEXT_BYTES = 2 * 1024 * 1024;
 
 /** Encodes and decodes record keys and values, using the registry state that was read when the instance was created. */
 export class SchemaValues {
@@ -107,7 +103,11 @@ export class SchemaValues {
   ): Promise<SchemaValues> {
     const suffices = (state: RegistryState): boolean => {
       const schemaOf = schemaFinder(state);
-      return messages?.some((each) => (schemaOf(each, 'value') ?? schemaOf(each, 'key')) !== undefined) === true;
+      const isKnown = (message: ConsumedMessage, part: MessagePart): boolean => {
+        const mark = schemaMark(message, part);
+        return mark !== undefined && schemaOf(mark, message.topic, part) !== undefined;
+      };
+      return messages?.some((each) => isKnown(each, 'value') || isKnown(each, 'key')) === true;
     };
     return new SchemaValues(
       registry,
@@ -122,32 +122,12 @@ export class SchemaValues {
    * `hasFailed` set if the sandbox could not finish decoding the values of some schema.
    */
   async decodeBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean) {
-    const messages: DecodedMessage[] = [];
-    const bySchema = new Map<SchemaVersion, Encoded[]>();
-    for (let bytes = 0; from + messages.length < all.length; ) {
-      let message: DecodedMessage = all[from + messages.length]!;
-      for (const part of PARTS) {
-        const found = this.#schemaOf(message, part);
-        if (found === undefined) continue;
-        if (isSearch && part === 'key') message = { ...message, hasKeySchema: true };
-        if (found.data.length > this.#maxValueBytes) continue;
-
-        const { schema, data } = found;
-        const factor = schema.schemaType === 'PROTOBUF' ? PROTOBUF_FACTOR : 1;
-        const maxBytes = Math.min(factor * (MIN_TEXT_LENGTH + GROWTH * data.length), MAX_GROWTH * this.#maxValueBytes);
-        const value = { at: messages.length, part, data, maxBytes };
-        if (bySchema.get(schema)?.push(value) === undefined) bySchema.set(schema, [value]);
-        bytes += maxBytes;
-      }
-
-      messages.push(message);
-      if (bytes >= DECODE_BATCH_BYTES || bySchema.size >= DECODE_BATCH_SCHEMAS) break;
-    }
-
+    const { messages, groups } = this.#nextBatch(all, from, isSearch);
+    const budgetBytes = BATCH_TEXT_BYTES / groups.length;
     let hasFailed = false;
-    for (const [schema, values] of bySchema) {
+    for (const group of groups) {
       try {
-        await this.#decodeInto(messages, schema, values, isSearch);
+        await this.#decodeInto(messages, group, budgetBytes, isSearch);
       } catch (failure) {
         if (!(failure instanceof RegistryError || failure instanceof KafkaError)) throw failure;
         hasFailed ||= failure.cause instanceof SandboxError;
@@ -159,27 +139,45 @@ export class SchemaValues {
     return { messages, hasFailed };
   }
 
-  async #decodeInto(
-    messages: DecodedMessage[],
-    schema: SchemaVersion,
-    encoded: readonly Encoded[],
-    isSearch: boolean,
-  ): Promise<void> {
-    // Copy the bytes, because posting a view to another thread clones its whole buffer.
-    const values = encoded.map(({ data, maxBytes }) => ({ data: new Uint8Array(data), maxBytes }));
-    const decoded = await this.#parser.run(decodeValues, { source: sourceOf(this.#state, schema), values, isSearch });
-    const { id, schemaType: type, subject, version } = schema;
-    for (const [index, { at, part }] of encoded.entries()) {
-      const found = decoded[index];
-      if (found === undefined) continue;
-      const used = { id, type, subject, version, message: found.message };
-      messages[at] = {
-        ...messages[at]!,
-        [part]: Buffer.from(found.text),
-        [`${part}Schema`]: used,
-        [`${part}AsDeclared`]: found.declared,
-      };
+  #nextBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean) {
+    const messages: DecodedMessage[] = [];
+    const groups: Group[] = [];
+    const end = Math.min(all.length, from + BATCH_MESSAGES);
+    for (let at = from, bytes = 0; at < end && bytes < BATCH_BYTES && groups.length < BATCH_GROUPS; at++) {
+      let message: DecodedMessage = all[at]!;
+      for (const part of PARTS) {
+        const mark = schemaMark(message, part);
+        const schema = mark && this.#schemaOf(mark, message.topic, part);
+        if (mark === undefined || schema === undefined) continue;
+        if (isSearch && part === 'key') message = { ...message, hasKeySchema: true };
+        if (mark.bytes.length - mark.prefixBytes > this.#maxValueBytes) continue;
+
+        const group = groupOf(groups, schema, part);
+        group.positions.push(messages.length);
+        group.marks.push(mark);
+        bytes += mark.bytes.length;
+      }
+      messages.push(message);
     }
+    return { messages, groups };
+  }
+
+  /** Replaces the messages of a group. If the budget runs out, it removes the messages from the first one left over. */
+  async #decodeInto(messages: DecodedMessage[], group: Group, budgetBytes: number, isSearch: boolean): Promise<void> {
+    const count = group.positions.findLastIndex((at) => at < messages.length) + 1;
+    if (count === 0) return;
+
+    const marks = group.marks.slice(0, count);
+    const decoded = await this.#parser.run(decodeValues, {
+      source: sourceOf(this.#state, group.schema),
+      values: pack(marks.map(({ bytes }) => bytes)),
+      prefixBytes: new Uint8Array(marks.map(({ prefixBytes }) => prefixBytes)),
+      maxTextBytes: MAX_GROWTH * this.#maxValueBytes,
+      budgetBytes,
+      isSearch,
+    });
+    replaceDecoded(messages, group, decoded);
+    if (countOf(decoded.texts) < count) messages.length = group.positions[countOf(decoded.texts)]!;
   }
 
   /**
@@ -214,8 +212,8 @@ export class SchemaValues {
   ): Promise<number> {
     const schema = this.#choose(choice);
     const source = sourceOf(this.#state, schema);
-    const head = Buffer.alloc(ID_BYTES);
-    head.writeInt32BE(schema.id, 1);
+    const prefix = Buffer.alloc(ID_BYTES);
+    prefix.writeInt32BE(schema.id, 1);
     const { hasCells, onMisfit } = options;
     const reject = (at: number, failure: EncodeFailure): void => {
       const error = encodeError(options.where(at) + part, schema, failure, options.maxBytes);
@@ -224,39 +222,28 @@ export class SchemaValues {
     };
 
     let usedBytes = 0;
-    for (const given of batchesOf(messages, part)) {
-      const batch = given.filter(({ json }) => json.length <= this.#maxValueBytes);
-      for (const { at } of given.filter(({ json }) => json.length > this.#maxValueBytes)) {
-        reject(at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
-      }
+    for (const { positions, texts, tooLong } of batchesOf(messages, part, this.#maxValueBytes)) {
+      for (const at of tooLong) reject(at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
 
-      const results = await this.#parser.run(encodeValues, {
+      const { values, failures } = await this.#parser.run(encodeValues, {
         source,
         message: choice.message,
-        values: batch.map(({ json }) => json),
+        values: pack(texts),
+        prefix: [...prefix],
         maxBytes: maxBytes - usedBytes,
         hasCells,
         continues: onMisfit !== undefined,
       });
-      const encoded: { at: number; data: Uint8Array }[] = [];
-      for (const [index, result] of results.entries()) {
-        const { at } = batch[index]!;
-        if ('why' in result) reject(at, result);
-        else encoded.push({ at, data: result });
-      }
+      for (const [index, failure] of failures) reject(positions[index]!, failure);
 
-      const bytes = encoded.reduce((sum, { data }) => sum + data.length, 0);
+      const bytes = values.bytes.length - ID_BYTES * (countOf(values) - failures.size);
       options.reserve?.(bytes);
       usedBytes += bytes;
 
-      for (const { at, data } of encoded) {
-        // Remove any existing schema ID header. Deserializers give the header precedence, and would misread the new
-        // schema ID prefix as data.
-        const headers = headerEntries(messages[at]!.headers ?? []).flatMap(([key, value]) =>
-          key === `__${part}_schema_id` ? [] : { key, value },
-        );
-        messages[at] = { ...messages[at], headers, [part]: Buffer.concat([head, data]) };
-      }
+      unpack(values).forEach((encoded, index) => {
+        const at = positions[index]!;
+        if (encoded.length > 0) messages[at] = withEncoded(messages[at]!, part, encoded);
+      });
     }
 
     return usedBytes;
@@ -275,21 +262,62 @@ export class SchemaValues {
  * Groups the non-null keys or values into batches. If all are null, yields one empty batch, so that the schema is still
  * validated.
  */
-function* batchesOf(messages: readonly Message[], part: MessagePart) {
-  let batch: { readonly at: number; readonly json: Uint8Array }[] = [];
-  let bytes = 0;
-  for (const [at, { [part]: given = null }] of messages.entries()) {
-    if (given === null) continue;
-    if (bytes >= ENCODE_BATCH_BYTES || batch.length >= ENCODE_BATCH_VALUES) {
-      yield batch;
-      batch = [];
-      bytes = 0;
+function* batchesOf(messages: readonly Message[], part: MessagePart, maxValueBytes: number) {
+  let at = 0;
+  do {
+    const positions: number[] = [];
+    const texts: Buffer[] = [];
+    const tooLong: number[] = [];
+    for (let bytes = 0; at < messages.length && bytes < BATCH_BYTES && texts.length < BATCH_MESSAGES; at++) {
+      const text = toBytes(part, messages[at]![part]);
+      if (text === null) continue;
+      bytes += text.length;
+      if (text.length > maxValueBytes) {
+        tooLong.push(at);
+        continue;
+      }
+      positions.push(at);
+      texts.push(text);
     }
-    const json = new Uint8Array(toBytes(part, given)!);
-    batch.push({ at, json });
-    bytes += json.length;
-  }
-  yield batch;
+    yield { positions, texts, tooLong };
+  } while (at < messages.length);
+}
+
+function withEncoded(message: Message, part: MessagePart, encoded: Buffer): Message {
+  const copy = part === 'key' ? { ...message, key: encoded } : { ...message, value: encoded };
+  const entries = headerEntries(message.headers ?? []);
+  if (!entries.some(([key]) => key === SCHEMA_ID_HEADERS[part])) return copy;
+
+  // Remove the schema ID header. Deserializers give the header precedence, and would misread the new schema ID prefix
+  // as data.
+  const others = entries.filter(([key]) => key !== SCHEMA_ID_HEADERS[part]);
+  return { ...copy, headers: others.map(([key, value]) => ({ key, value })) };
+}
+
+function groupOf(groups: Group[], schema: SchemaVersion, part: MessagePart): Group {
+  for (const group of groups) if (group.schema === schema && group.part === part) return group;
+  const group: Group = { schema, part, positions: [], marks: [] };
+  groups.push(group);
+  return group;
+}
+
+function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }: Group, decoded: DecodedValues): void {
+  const { id, schemaType: type, subject, version } = schema;
+  const declared = decoded.declared && unpack(decoded.declared);
+  let used: UsedSchema = { id, type, subject, version, message: undefined };
+  unpack(decoded.texts).forEach((text, index) => {
+    if (decoded.messages.has(index)) used = { ...used, message: decoded.messages.get(index) };
+    if (text.length === 0) return;
+
+    const at = positions[index]!;
+    const asDeclared = declared?.[index]?.toString();
+    // Adding properties to a copy made with spread syntax is many times slower.
+    const message = Object.assign({}, messages[at]);
+    messages[at] =
+      part === 'key'
+        ? Object.assign(message, { key: text, keySchema: used, keyAsDeclared: asDeclared })
+        : Object.assign(message, { value: text, valueSchema: used, valueAsDeclared: asDeclared });
+  });
 }
 
 function encodeError(
@@ -329,12 +357,17 @@ function schemaFinder(state: RegistryState) {
     });
     return bySubject.get(subject) ?? first;
   };
-  return (message: ConsumedMessage, part: MessagePart) => {
-    const mark = schemaMark(message, part);
-    if (mark === undefined) return undefined;
-    const subject = `${message.topic}-${part}`;
-    const schema = typeof mark.id === 'number' ? withId(mark.id, subject) : withGuid(formatGuid(mark.id), subject);
-    return schema ? { schema, data: mark.data } : undefined;
+  const find = (id: SchemaMark['id'], subject: string) =>
+    (typeof id === 'number' ? withId(id, subject) : withGuid(formatGuid(id), subject)) ?? undefined;
+
+  // Nearly every message has the schema of the one before it.
+  const last = new Map<MessagePart, { id: SchemaMark['id']; topic: string; schema: SchemaVersion | undefined }>();
+  return ({ id }: SchemaMark, topic: string, part: MessagePart): SchemaVersion | undefined => {
+    const known = last.get(part);
+    if (known?.id === id && known.topic === topic) return known.schema;
+    const schema = find(id, `${topic}-${part}`);
+    last.set(part, { id, topic, schema });
+    return schema;
   };
 }
 

@@ -41,23 +41,31 @@ type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
 export const ID_BYTES = 5;
 const GUID_BYTES = 17;
 
+export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const;
+
 export interface SchemaMark {
   /** A schema ID, or the bytes of a GUID. */
   readonly id: number | Buffer;
-  readonly data: Buffer;
+  /** The ID followed by the data. */
+  readonly bytes: Buffer;
+  readonly prefixBytes: number;
 }
 
 /** Extracts the schema ID, which either precedes the data or is in a header. */
 export function schemaMark(message: Content, part: MessagePart): SchemaMark | undefined {
-  const bytes = message[part];
-  if (bytes === null) return undefined;
-  const header = message.headers.findLast(({ key }) => key === `__${part}_schema_id`)?.value;
-  const all = header ? Buffer.concat([header, bytes]) : bytes;
-  if (all[0] === 0 && all.length >= ID_BYTES) return { id: all.readInt32BE(1), data: all.subarray(ID_BYTES) };
-  if (all[0] === 1 && all.length >= GUID_BYTES) {
-    return { id: all.subarray(1, GUID_BYTES), data: all.subarray(GUID_BYTES) };
+  const stored = part === 'key' ? message.key : message.value;
+  if (stored === null) return undefined;
+  const header = message.headers.length > 0 ? idHeaderOf(message, part) : undefined;
+  const bytes = header ? Buffer.concat([header, stored]) : stored;
+  if (bytes.length >= ID_BYTES && bytes[0] === 0) return { id: bytes.readInt32BE(1), bytes, prefixBytes: ID_BYTES };
+  if (bytes.length >= GUID_BYTES && bytes[0] === 1) {
+    return { id: bytes.subarray(1, GUID_BYTES), bytes, prefixBytes: GUID_BYTES };
   }
   return undefined;
+}
+
+function idHeaderOf({ headers }: Content, part: MessagePart): Buffer | null | undefined {
+  return headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value;
 }
 
 export function mayHaveSchema(message: Content): boolean {

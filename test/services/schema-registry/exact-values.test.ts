@@ -9,6 +9,7 @@ import { parseAvro } from '../../../src/services/schema-registry/formats/avro/av
 import type { Parse, ParsedSchema } from '../../../src/services/schema-registry/formats/format.ts';
 import { parseJsonSchema } from '../../../src/services/schema-registry/formats/json/json.ts';
 import { parseProtobuf } from '../../../src/services/schema-registry/formats/protobuf/protobuf.ts';
+import { decode, encode } from './codecs.ts';
 
 const parsed = (parse: Parse, text: string) => parse({ text, references: [], isNew: true });
 const avro = (schema: unknown) => parsed(parseAvro, JSON.stringify(schema));
@@ -20,8 +21,8 @@ const proto = (fields: string, syntax = 'proto3') =>
     parseProtobuf,
     `syntax = "${syntax}"; ${IMPORTS} message M { ${fields.replaceAll('@', 'google.protobuf.')} } enum E { A = 0; B = 1; }`,
   );
-const shown = (schema: ParsedSchema, hex: string) => schema.decode(Buffer.from(hex, 'hex'), 1e6);
-const encoded = (schema: ParsedSchema, json: string) => schema.encode(json).toString('hex');
+const shown = (schema: ParsedSchema, hex: string) => decode(schema, Buffer.from(hex, 'hex'), 1e6);
+const encoded = (schema: ParsedSchema, json: string) => encode(schema, json).toString('hex');
 
 const RUNS = { numRuns: 300, seed: 57 };
 /**
@@ -82,7 +83,7 @@ describe('Avro', () => {
     [{ type: 'map', values: 'int' }, '{"a":1,"a":2}', 'the property a is repeated'],
     [events, '{"id":"7"}', 'matches both Created and Deleted; specify its type'],
   ])('%j: %s is rejected', (schema, json, message) => {
-    expect(() => avro(schema).encode(json)).toThrow(message);
+    expect(() => encode(avro(schema), json)).toThrow(message);
   });
 
   test.each([
@@ -238,7 +239,7 @@ describe('Protobuf', () => {
     ['int32 a = 1;', '{"@unknown":"CAE="}', 'fields that M does not declare'],
     ['int32 a = 1;', '{"@unknown":"EA=="}', 'fields that M does not declare'],
   ])('%s: %s is rejected', (fields, json, message) => {
-    expect(() => proto(fields).encode(json)).toThrow(message);
+    expect(() => encode(proto(fields), json)).toThrow(message);
   });
 
   test.each([
@@ -305,8 +306,8 @@ describe('Protobuf', () => {
     const hex = '0008001b08011c200120024801';
     const json = '{"a":0,"g":{"b":1},"r":[1,2],"[M.x]":true}';
     expect([shown(schema, hex), encoded(schema, json)]).toEqual([json, hex]);
-    expect(() => schema.encode('{}')).toThrow('a is missing');
-    expect(() => schema.encode('{"a":1,"e":7}')).toThrow('e must be one of A, B');
+    expect(() => encode(schema, '{}')).toThrow('a is missing');
+    expect(() => encode(schema, '{"a":1,"e":7}')).toThrow('e must be one of A, B');
     expect(() => shown(schema, '0008001007')).toThrow('E has no value 7');
   });
 
@@ -374,8 +375,8 @@ describe('JSON Schema', () => {
     ['1024', ['1152921504606846976'], ['1000']],
   ])('multipleOf %s accepts %j and rejects %j', (step, accepted, rejected) => {
     const schema = parsed(parseJsonSchema, `{"multipleOf":${step}}`);
-    for (const value of accepted) expect(String(schema.encode(value))).toBe(value);
-    for (const value of rejected) expect(() => schema.encode(value), value).toThrow(`must be multiple of ${step}`);
+    for (const value of accepted) expect(String(encode(schema, value))).toBe(value);
+    for (const value of rejected) expect(() => encode(schema, value), value).toThrow(`must be multiple of ${step}`);
   });
 
   const schema = parsed(parseJsonSchema, '{}');

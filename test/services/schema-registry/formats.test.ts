@@ -4,9 +4,11 @@
  */
 import { describe, expect, test } from 'vitest';
 import { parseAvro } from '../../../src/services/schema-registry/formats/avro/avro.ts';
-import { type Parse, ValueTooLargeError } from '../../../src/services/schema-registry/formats/format.ts';
+import { ValueTooLargeError } from '../../../src/services/schema-registry/formats/bytes/output.ts';
+import type { Parse } from '../../../src/services/schema-registry/formats/format.ts';
 import { parseJsonSchema } from '../../../src/services/schema-registry/formats/json/json.ts';
 import { parseProtobuf } from '../../../src/services/schema-registry/formats/protobuf/protobuf.ts';
+import { decode, encode } from './codecs.ts';
 
 const parser = (parse: Parse, textOf: (schema: unknown) => string) => (schema: unknown) =>
   parse({ text: textOf(schema), references: [], isNew: true });
@@ -149,14 +151,14 @@ describe('Avro values', () => {
     [{ type: 'long', logicalType: 'timestamp-micros' }, '1969-12-31T23:59:59.999999Z', '01'],
     ['bytes', 'AQI=', '0102'],
   ])('%j: %j round-trips as %s', (schema, value, hex) => {
-    expect(avro(schema).encode(JSON.stringify(value)).toString('hex')).toBe(hex);
-    expect(JSON.parse(avro(schema).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
+    expect(encode(avro(schema), JSON.stringify(value)).toString('hex')).toBe(hex);
+    expect(JSON.parse(decode(avro(schema), Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });
 
   test('default values keep their full precision and are used for missing fields', () => {
     const text = '{"type":"record","name":"R","fields":[{"name":"a","type":"long","default":9223372036854775807}]}';
     const schema = parser(parseAvro, String)(text);
-    expect([schema.text, schema.encode('{}').toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
+    expect([schema.text, encode(schema, '{}').toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
   });
 
   test.each([
@@ -165,7 +167,7 @@ describe('Avro values', () => {
     [{ item: [] }, 'item is not a field of R'],
   ])('%j is rejected with "%s"', (value, message) => {
     const schema = avro(record({ items: ['null', { type: 'array', items: record({ n: 'int' }, 'Item') }] }));
-    expect(() => schema.encode(JSON.stringify(value))).toThrow(message);
+    expect(() => encode(schema, JSON.stringify(value))).toThrow(message);
   });
 });
 
@@ -193,8 +195,8 @@ describe('Protobuf', () => {
     ['Order', { lines: { k: { counts: [], kind: 'USED' } } }, '020212070a016b12021001'],
     ['Order.Line', { counts: ['1', '2'], kind: 'NEW' }, '0402000a020102'],
   ])('with message type %s, %j round-trips as %s', (message, value, hex) => {
-    expect(proto(text).encode(JSON.stringify(value), message).toString('hex')).toBe(hex);
-    expect(JSON.parse(proto(text).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
+    expect(encode(proto(text), JSON.stringify(value), message).toString('hex')).toBe(hex);
+    expect(JSON.parse(decode(proto(text), Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });
 
   test.each([
@@ -206,7 +208,7 @@ describe('Protobuf', () => {
   ])('the descriptor and the text of %s count as the same schema', (file) => {
     const parse = parser(parseProtobuf, String);
     expect(parse(parse(file).serialized?.()).identity).toBe(parse(file).identity);
-    expect(parse(file).encode('{}')).toEqual(Buffer.alloc(1));
+    expect(encode(parse(file), '{}')).toEqual(Buffer.alloc(1));
   });
 
   test('a parse error includes the line number', () => {
@@ -230,8 +232,8 @@ test.each([
   ],
   [object({ a: { pattern: '^x' }, b: { pattern: '^y' } }), { a: 'x', b: 'y' }, { b: 'x' }, 'b must match pattern'],
 ])('the JSON Schema %j accepts %j and rejects %j', (schema, good, bad, message) => {
-  expect(JSON.parse(json(schema).encode(JSON.stringify(good)).toString())).toEqual(good);
-  expect(() => json(schema).encode(JSON.stringify(bad))).toThrow(message);
+  expect(JSON.parse(encode(json(schema), JSON.stringify(good)).toString())).toEqual(good);
+  expect(() => encode(json(schema), JSON.stringify(bad))).toThrow(message);
 });
 
 describe('hostile input', () => {
@@ -245,7 +247,7 @@ describe('hostile input', () => {
   test('deep nesting is rejected', () => {
     expect(() => parser(parseAvro, String)('['.repeat(100_000))).toThrow(/nested more than/);
     expect(() => proto('message M {'.repeat(1000) + '}'.repeat(1000))).toThrow(/^Invalid schema/);
-    expect(() => avro(record({ self: 'R' })).decode(Buffer.alloc(1), 1e6)).toThrow(/nested more than/);
+    expect(() => decode(avro(record({ self: 'R' })), Buffer.alloc(1), 1e6)).toThrow(/nested more than/);
   });
 
   test('comparing schemas does not take exponential time', () => {
@@ -253,11 +255,9 @@ describe('hostile input', () => {
   });
 
   test('simple regex patterns do not cause backtracking, and decoding stops when it reaches its limit', () => {
-    expect(() => json({ pattern: '^(a+)+$' }).encode(`"${'a'.repeat(100)}!"`)).toThrow(/must match/);
+    expect(() => encode(json({ pattern: '^(a+)+$' }), `"${'a'.repeat(100)}!"`)).toThrow(/must match/);
     const billionNulls = Buffer.from('80a8d6b90700', 'hex');
-    expect(() => avro({ type: 'array', items: 'null' }).decode(billionNulls, 1e6)).toThrow(
-      /more than 1000000 characters/,
-    );
+    expect(() => decode(avro({ type: 'array', items: 'null' }), billionNulls, 1e6)).toThrow(ValueTooLargeError);
   });
 
   test('encoding stops at its size limit, and union branches that did not match do not count towards that limit', () => {
@@ -266,8 +266,8 @@ describe('hostile input', () => {
     const schema = avro([branch('A', 'boolean'), branch('B', 'string'), branch('C', 'int')]);
     // The encoded value consists of the union branch index, a two-byte string length, the string itself and the field
     // `n`.
-    expect(schema.encode('{"n":1}', undefined, 104)).toHaveLength(104);
-    expect(() => schema.encode('{"n":1}', undefined, 103)).toThrow(ValueTooLargeError);
+    expect(encode(schema, '{"n":1}', undefined, 104)).toHaveLength(104);
+    expect(() => encode(schema, '{"n":1}', undefined, 103)).toThrow(ValueTooLargeError);
   });
 });
 
@@ -284,7 +284,7 @@ describe('a $ref without a target', () => {
     { $schema, properties: { c: { definitions: unused } } },
   ])('is accepted in %j', (more) => {
     const schema = json({ type: 'object', ...more });
-    expect(String(schema.encode('{}'))).toBe('{}');
+    expect(String(encode(schema, '{}'))).toBe('{}');
     expect(schema.problemsReading(schema)).toEqual([]);
   });
 

@@ -8,6 +8,7 @@ import {
   type SandboxErrorCode,
 } from '../../../src/common/platform/workers/sandbox.ts';
 import { WorkerSandbox } from '../../../src/common/platform/workers/worker-sandbox.ts';
+import { pack, unpack } from '../../../src/services/schema-registry/packed.ts';
 import { SchemaParser } from '../../../src/services/schema-registry/parser.ts';
 import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
 import { compareSchemas, encodeValues } from '../../../src/services/schema-registry/tasks.ts';
@@ -17,7 +18,8 @@ const source = (type: string, schema: unknown) => ({ type, text: JSON.stringify(
 const encoding = (type: string, schema: unknown, json: string) => ({
   source: source(type, schema),
   message: undefined,
-  values: [Buffer.from(json)],
+  values: pack([Buffer.from(json)]),
+  prefix: [],
   maxBytes: 1000,
 });
 
@@ -54,7 +56,7 @@ test.each<[string, (parser: SchemaParser) => Promise<unknown>]>([
     code: 'INVALID_SCHEMA',
     message: expect.stringContaining('too complex'),
   });
-  expect(await valid).toEqual([Uint8Array.of(2)]);
+  expect(unpack((await valid).values)).toEqual([Buffer.of(2)]);
 });
 
 /** Returns a function that computes the identity of one stored version, in a sandbox whose first task fails. */

@@ -6,14 +6,19 @@ import { batches } from '../../../../protocol/records/batch.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../../../client/messages.ts';
-import { type DecodedMessage, mayHaveSchema, type SchemaChoices } from '../../schema-registry/wire.ts';
+import {
+  type DecodedMessage,
+  mayHaveSchema,
+  SCHEMA_ID_HEADERS,
+  type SchemaChoices,
+} from '../../schema-registry/wire.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { NoMemory } from './message-memory.ts';
 
 /** The marks of a schema-encoded record; see `schemaMark`. */
 const MAGIC_BYTES = [0, 1];
-const SCHEMA_HEADERS = ['__key_schema_id', '__value_schema_id'].map((name) => Buffer.from(name));
+const SCHEMA_HEADERS = Object.values(SCHEMA_ID_HEADERS).map((name) => Buffer.from(name));
 
 /**
  * Keeps counting the request towards the in-flight limits until `work` settles. Otherwise a client could queue an

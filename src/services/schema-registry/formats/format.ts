@@ -2,7 +2,8 @@
  * The interface that the Avro, JSON Schema and Protobuf formats implement. Implementations run in the sandbox, which
  * limits their running time and heap size (ADR 0076).
  */
-import { invalidSchema, invalidValue, type RegistryError } from '../errors.ts';
+import { invalidSchema, type RegistryError } from '../errors.ts';
+import type { Output } from './bytes/output.ts';
 
 /** Describes one reason why data written with one schema cannot be read with another. */
 export interface Incompatibility {
@@ -16,6 +17,18 @@ export interface Incompatibility {
 export function problem(type: string, path: string, why: string): Incompatibility {
   return { type, path, why };
 }
+
+/**
+ * Converts a range of bytes, those after the schema ID, to JSON text. Throws if they do not match the schema. For
+ * Protobuf, it returns the name of the message type.
+ */
+export type Decode = (bytes: Buffer, start: number, end: number) => string | undefined;
+
+/**
+ * The inverse of `Decode`. Never rounds or drops anything: throws `RegistryError` with the path of the mismatch, or
+ * `SyntaxError` if the text is not JSON.
+ */
+export type Encode = (json: Buffer, start: number, end: number) => void;
 
 export interface ParsedSchema {
   /** The schema text as it is stored in the registry. */
@@ -42,28 +55,15 @@ export interface ParsedSchema {
    * such data. Both schemas must have the same format.
    */
   problemsReading(writer: ParsedSchema): readonly Incompatibility[];
+  /** Returns a function that appends to `output`. It keeps state, so each task needs its own, as with the two below. */
+  decoder(output: Output): Decode;
   /**
-   * Converts the bytes after the schema ID to JSON text. Throws if they do not match the schema or the text would be
-   * too long.
-   */
-  decode(bytes: Buffer, maxLength: number): string;
-  /**
-   * Protobuf only: like `decode`, but with the fields' declared names, such as `customer_id`, instead of their JSON
+   * Protobuf only: like `decoder`, but with the fields' declared names, such as `customer_id`, instead of their JSON
    * names. Returns undefined if these are the same throughout the schema.
    */
-  decodeWithDeclaredNames?(bytes: Buffer, maxLength: number): string | undefined;
-  /**
-   * The inverse of `decode`. Never rounds or drops anything: throws `RegistryError` with the path of the mismatch, or
-   * `SyntaxError` if the text is not JSON.
-   * @param message the Protobuf message type; default: the first in the schema
-   * @param maxBytes Avro only: throws `ValueTooLargeError` above this size, since defaults can expand without bound
-   */
-  encode(text: string, message?: string, maxBytes?: number): Buffer;
-  /**
-   * Protobuf only: returns the name of the message type that the bytes encode. The bytes must be valid input for
-   * `decode`.
-   */
-  messageIn?(bytes: Buffer): string;
+  declaredNamesDecoder?(output: Output): Decode | undefined;
+  /** @param message the Protobuf message type; default: the first in the schema */
+  encoder(output: Output, message?: string): Encode;
   /**
    * Avro only: the schema text with referenced types inlined.
    * @param isNormalized whether to return the normalized form
@@ -105,26 +105,6 @@ const MAX_PROBLEMS = 10;
  */
 export function checkDepth(depth: number, fail: (why: string) => RegistryError = invalidSchema): void {
   if (depth > MAX_DEPTH) throw fail(`it is nested more than ${MAX_DEPTH} levels deep`);
-}
-
-/** Limits the length of the JSON text that is produced while a value is decoded. */
-export class TextLimit {
-  readonly #maxLength: number;
-  #length = 0;
-
-  constructor(maxLength: number) {
-    this.#maxLength = maxLength;
-  }
-
-  add(length: number): void {
-    this.#length += length;
-    if (this.#length > this.#maxLength) throw invalidValue(`its JSON has more than ${this.#maxLength} characters`);
-  }
-}
-
-/** Thrown if a value exceeds its size limit while it is being encoded. */
-export class ValueTooLargeError extends Error {
-  override readonly name = 'ValueTooLargeError';
 }
 
 interface Verdict {

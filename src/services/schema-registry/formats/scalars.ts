@@ -20,6 +20,11 @@ const MAX_FLOAT = 3.4028234663852886e38;
 /** The maximum precision that `toPrecision` supports. */
 const MAX_DIGITS = 100;
 
+/** A decimal with at most this many digits survives the conversion to a float or double and back. */
+export const SAFE_DIGITS = { float: 6, double: 15 } as const;
+/** Parsed from text, because `**` need not be exact. */
+export const POWERS_OF_TEN = Float64Array.from({ length: 17 }, (_, exponent) => Number(`1e${exponent}`));
+
 function parseDecimal(text: string): Decimal | undefined {
   const [, whole, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? [];
   if (whole === undefined) return undefined;
@@ -59,7 +64,7 @@ export function isMultipleOf(value: number, step: number): boolean {
 export function exactFloat(text: string, kind: FloatKind): number | undefined {
   if (NON_FINITE.has(text)) return Number(text);
   const value = kind === 'float' ? Math.fround(Number(text)) : Number(text);
-  if (String(value) === text) return value;
+  if (String(value) === text || (kind === 'float' && floatText(value, kind) === text)) return value;
   const given = parseDecimal(text);
   if (given === undefined || !Number.isFinite(value)) return undefined;
   if (value === 0) return given.unscaled === 0n ? value : undefined;
@@ -110,6 +115,10 @@ export const WELL_FORMED = 'text without unpaired surrogates, which UTF-8 cannot
 
 /** Decodes UTF-8. Throws if the bytes are invalid, whereas `Buffer.toString` would silently substitute U+FFFD. */
 export function exactText(bytes: Buffer): string {
-  if (!isUtf8(bytes)) throw invalidValue('it contains text that is not UTF-8');
+  checkUtf8(bytes);
   return bytes.toString();
+}
+
+export function checkUtf8(bytes: Buffer): void {
+  if (!isUtf8(bytes)) throw invalidValue('it contains text that is not UTF-8');
 }

@@ -1,11 +1,12 @@
 import { javaDouble } from '../../../../common/config/value.ts';
 import { invalidSchema } from '../../errors.ts';
-import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
-import { type JsonMap, JsonNumber, type JsonTree, parseJson, parseValue, printJson } from '../json-tree.ts';
+import type { Output } from '../bytes/output.ts';
+import type { Decode, Encode, Incompatibility, ParsedSchema, Source } from '../format.ts';
+import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { avroProblems } from './compatibility.ts';
-import { decodeAvro } from './decode.ts';
-import { encodeAvro } from './encode.ts';
-import { decimalText, scaleOf } from './logical.ts';
+import { avroDecoder } from './decode.ts';
+import { avroEncoder } from './encode.ts';
+import { type Plan, planOf } from './plan.ts';
 import { type AvroType, type Field, type NamedType, TypeReader } from './types.ts';
 
 export function parseAvro({ text, references, isNew, tolerated }: Source): ParsedSchema {
@@ -42,6 +43,7 @@ class AvroSchema implements ParsedSchema {
   readonly #type: AvroType;
   /** The named types defined in this schema rather than in its references. */
   readonly #own: readonly NamedType[];
+  #plan: Plan | undefined;
 
   constructor(type: AvroType, own: readonly NamedType[], { text, identity, verbatim }: Texts) {
     this.text = text;
@@ -79,16 +81,14 @@ class AvroSchema implements ParsedSchema {
     return avroProblems(this.#type, writer.#type);
   }
 
-  decode(bytes: Buffer, maxLength: number): string {
-    if (this.#type.kind !== 'bytes') return decodeAvro(this.#type, bytes, maxLength);
-    // For a top-level `bytes` schema, Confluent's serializers omit the length prefix.
-    const scale = scaleOf(this.#type);
-    return JSON.stringify(scale === undefined ? bytes.toString('base64') : decimalText(this.#type, bytes, scale));
+  decoder(output: Output): Decode {
+    this.#plan ??= planOf(this.#type);
+    return avroDecoder(this.#plan, output);
   }
 
-  encode(text: string, _message?: string, maxBytes = Number.POSITIVE_INFINITY): Buffer {
-    const bytes = encodeAvro(this.#type, parseValue(text), maxBytes);
-    return this.#type.kind === 'bytes' ? bytes.subarray(bytes.findIndex((byte) => byte < 0x80) + 1) : bytes;
+  encoder(output: Output): Encode {
+    this.#plan ??= planOf(this.#type);
+    return avroEncoder(this.#plan, output);
   }
 }
 

@@ -2,160 +2,243 @@
  * Converts Avro's binary encoding to JSON text that round-trips through `encode.ts` (ADR 0074). Unions are unwrapped
  * unless that is ambiguous, bytes are base64, and integers too large for a JSON number are strings.
  */
+import { Token } from '../../../../common/json/json-scanner.ts';
 import { invalidValue } from '../../errors.ts';
-import { checkDepth, TextLimit } from '../format.ts';
-import { JsonNumber } from '../json-tree.ts';
-import { exactText, floatText } from '../scalars.ts';
-import { fits } from './encode.ts';
-import { decimalText, scaleOf, timeText } from './logical.ts';
-import { type AvroType, branchesOf, branchName } from './types.ts';
+import { JsonIndex } from '../bytes/json-index.ts';
+import { endMap, writeFloat, writeInteger, writeQuoted, writeString } from '../bytes/json-output.ts';
+import { Output } from '../bytes/output.ts';
+import { checkDepth, type Decode } from '../format.ts';
+import { Encoder } from './encode.ts';
+import { decimalText, writeDay, writeTimestamp } from './logical.ts';
+import type { Plan } from './plan.ts';
 
-const FIRST_KEY = /^\{("[^"\\]*(?:\\.[^"\\]*)*")/;
-
-export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): string {
-  const decoder = new Decoder(bytes, new TextLimit(maxLength));
-  const text = decoder.value(type, 0);
-  if (!decoder.isAtEnd) throw invalidValue('there are trailing bytes after the value');
-  return text;
+export function avroDecoder(plan: Plan, output: Output): Decode {
+  const decoder = new Decoder(output);
+  return (bytes, start, end) => {
+    decoder.decode(plan, bytes, start, end);
+    return undefined;
+  };
 }
 
-/** Reads Avro values sequentially from a buffer, and returns each as JSON text. */
+/** Reads Avro values sequentially from a buffer, and writes each as JSON text. */
 class Decoder {
-  readonly #bytes: Buffer;
-  /** Limits the length of the JSON output, because a few bytes of Avro can encode an array of billions of nulls. */
-  readonly #limit: TextLimit;
+  readonly #output: Output;
+  /** These find out which branch of a union the encoder would choose for a scalar. */
+  readonly #scalar = new JsonIndex();
+  readonly #trial = new Encoder(new Output());
+  #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
+  #end = 0;
 
-  constructor(bytes: Buffer, limit: TextLimit) {
+  constructor(output: Output) {
+    this.#output = output;
+  }
+
+  decode(plan: Plan, bytes: Buffer, start: number, end: number): void {
     this.#bytes = bytes;
-    this.#limit = limit;
+    this.#at = start;
+    this.#end = end;
+    // For a top-level `bytes` schema, Confluent's serializers omit the length prefix.
+    if (plan.kind === 'bytes') this.#binary(plan, end - start);
+    else this.#value(plan, 0);
+    if (this.#at !== end) throw invalidValue('there are trailing bytes after the value');
   }
 
-  get isAtEnd(): boolean {
-    return this.#at === this.#bytes.length;
-  }
-
-  value(type: AvroType, depth: number): string {
+  #value(plan: Plan, depth: number): void {
     checkDepth(depth, invalidValue);
-    this.#limit.add(4);
-
-    switch (type.kind) {
-      case 'null':
-        return 'null';
-      case 'boolean':
-        return this.#choose(['false', 'true'], this.#take(1)[0]!);
-      case 'int':
-      case 'long': {
-        const value = this.#long();
-        if (type.kind === 'int' && Number(value) !== (Number(value) | 0)) throw invalidValue('an int is too large');
-        const time = type.json.size > 0 ? timeText(type, BigInt(value)) : undefined;
-        if (time !== undefined) return this.#text(time);
-        return Number.isSafeInteger(Number(value)) ? String(value) : `"${value}"`;
-      }
-      case 'float':
-        return floatText(this.#take(4).readFloatLE(), 'float');
-      case 'double':
-        return floatText(this.#take(8).readDoubleLE(), 'double');
+    const { kind, type } = plan;
+    const output = this.#output;
+    switch (kind) {
       case 'string':
-        return this.#string();
-      case 'bytes':
-      case 'fixed': {
-        const bytes = this.#take(type.kind === 'fixed' ? type.size : Number(this.#long()));
-        const scale = scaleOf(type);
-        return this.#text(scale === undefined ? bytes.toString('base64') : decimalText(type, bytes, scale));
-      }
-      case 'enum':
-        return this.#text(this.#choose(type.symbols));
+        this.#string();
+        break;
+      case 'int':
+      case 'long':
+        this.#integer(plan);
+        break;
       case 'union':
-        return this.#union(type.branches, depth);
+        this.#union(plan, depth);
+        break;
+      case 'record':
+        this.#record(plan, depth);
+        break;
+      case 'null':
+        output.ascii('null');
+        break;
+      case 'boolean':
+        output.ascii(checkedIndex(this.#bytes[this.#take(1)]!, 2) === 1 ? 'true' : 'false');
+        break;
+      case 'float':
+        writeFloat(output, this.#bytes.readFloatLE(this.#take(4)), kind);
+        break;
+      case 'double':
+        writeFloat(output, this.#bytes.readDoubleLE(this.#take(8)), kind);
+        break;
+      case 'enum':
+        plan.names.writeString(output, checkedIndex(this.#count(), plan.names.all.length));
+        break;
       case 'array':
-        return `[${this.#blocks(() => this.value(type.items, depth + 1)).join()}]`;
-      case 'map': {
-        // If a map key occurs more than once, its last value is used, as in the Apache Avro libraries.
-        const entries = new Map(this.#blocks(() => [this.#string(), this.value(type.items, depth + 1)] as const));
-        return `{${Array.from(entries, ([key, value]) => `${key}:${value}`).join()}}`;
-      }
-      case 'record': {
-        const parts: string[] = [];
-        for (const field of type.fields.values()) {
-          parts.push(`${this.#text(field.name)}:${this.value(field.type, depth + 1)}`);
+      case 'map':
+        this.#items(plan.children[0]!, kind === 'map', depth);
+        break;
+      case 'bytes':
+      case 'fixed':
+        this.#binary(plan, type.kind === 'fixed' ? type.size : this.#count());
+        break;
+    }
+  }
+
+  #record({ children, names }: Plan, depth: number): void {
+    const output = this.#output;
+    output.byte(Token.BRACE);
+    for (let index = 0; index < children.length; index++) {
+      names.writeKey(output, index, index === 0);
+      this.#value(children[index]!, depth + 1);
+    }
+    output.byte(Token.END_BRACE);
+  }
+
+  #items(items: Plan, isMap: boolean, depth: number): void {
+    const output = this.#output;
+    const keys: number[] = [];
+    output.byte(isMap ? Token.BRACE : Token.BRACKET);
+    const first = output.length;
+    for (let count = this.#blockCount(); count > 0; count = this.#blockCount()) {
+      for (let index = 0; index < count; index++) {
+        if (output.length > first) output.byte(Token.COMMA);
+        if (isMap) {
+          const start = output.length;
+          this.#string();
+          keys.push(start, output.length);
+          output.byte(Token.COLON);
         }
-        return `{${parts.join()}}`;
+        this.#value(items, depth + 1);
       }
     }
+
+    if (isMap) endMap(output, keys);
+    else output.byte(Token.END_BRACKET);
   }
 
-  #union(types: readonly AvroType[], depth: number): string {
-    const type = this.#choose(types);
-    const text = this.value(type, depth);
-    return this.#isAmbiguous(types, type, text) ? `{${this.#text(branchName(type))}:${text}}` : text;
-  }
-
-  /** Whether encoding the decoded JSON text again might select a union branch other than `type`. */
-  #isAmbiguous(types: readonly AvroType[], type: AvroType, text: string): boolean {
-    if (type.kind === 'null' || type.kind === 'boolean' || type.kind === 'array') return false;
-    const { indexes, objects, others } = branchesOf(types);
-    if (type.kind === 'record' || type.kind === 'map') {
-      // When encoding, an object whose only property has the name of a union branch would be misread as a wrapper that
-      // selects that branch.
-      const isSingle = type.kind !== 'record' || type.fields.size === 1;
-      return objects.length > 1 || (isSingle && text !== '{}' && indexes.has(JSON.parse(FIRST_KEY.exec(text)![1]!)));
+  /** Names the branch if encoding the JSON text again might otherwise select another one. */
+  #union(union: Plan, depth: number): void {
+    const output = this.#output;
+    const index = checkedIndex(this.#count(), union.children.length);
+    const branch = union.children[index]!;
+    const isObject = branch.kind === 'record' || branch.kind === 'map';
+    if (!isObject || !this.#isAmbiguousObject(union, branch)) {
+      const from = this.#at;
+      const start = output.length;
+      this.#value(branch, depth);
+      if (isObject || !this.#fitsEarlierBranch(union, branch, start)) return;
+      this.#at = from;
+      output.length = start;
     }
-    for (const index of others) {
-      const rival = types[index]!;
-      if (rival === type) break;
+
+    output.byte(Token.BRACE);
+    union.names.writeKey(output, index, true);
+    this.#value(branch, depth);
+    output.byte(Token.END_BRACE);
+  }
+
+  /** An object whose only property has the name of a branch would be misread as a wrapper that selects that branch. */
+  #isAmbiguousObject({ branches }: Plan, { kind, fields }: Plan): boolean {
+    if (branches.objects.length > 1) return true;
+    if (kind === 'record') return fields.length === 1 && branches.indexes.has(fields[0]!.name);
+
+    const from = this.#at;
+    const key = this.#blockCount() > 0 ? this.#take(this.#count()) : undefined;
+    const isAmbiguous = key !== undefined && branches.indexes.has(this.#bytes.toString('utf8', key, this.#at));
+    this.#at = from;
+    return isAmbiguous;
+  }
+
+  /** Whether the value that was written from `start` fits a branch that the encoder tries before its own. */
+  #fitsEarlierBranch({ branches, children }: Plan, branch: Plan, start: number): boolean {
+    if (branch.kind === 'null' || branch.kind === 'boolean' || branch.kind === 'array') return false;
+    let isRead = false;
+    for (const index of branches.others) {
+      const rival = children[index]!;
+      if (rival === branch) break;
       if (rival.kind === 'null') continue;
-      if (fits(rival, text.startsWith('"') ? JSON.parse(text) : new JsonNumber(text))) return true;
+      if (!isRead) isRead = this.#scalar.read(this.#output.bytes, start, this.#output.length);
+      if (this.#trial.fits(rival, this.#scalar)) return true;
     }
     return false;
   }
 
-  #string(): string {
-    return this.#text(exactText(this.#take(Number(this.#long()))));
+  #integer({ kind, isDate, digits }: Plan): void {
+    const output = this.#output;
+    const value = this.#long();
+    const number = Number(value);
+    if (kind === 'int' && number !== (number | 0)) throw invalidValue('an int is too large');
+    if (isDate && writeDay(output, number)) return;
+    if (digits !== undefined && writeTimestamp(output, value, digits)) return;
+    if (Number.isSafeInteger(number)) writeInteger(output, number);
+    else writeQuoted(output, String(value));
   }
 
-  #text(text: string): string {
-    this.#limit.add(text.length);
-    return JSON.stringify(text);
+  #string(): void {
+    const start = this.#take(this.#count());
+    writeString(this.#output, this.#bytes, start, this.#at);
   }
 
-  #blocks<T>(item: () => T): T[] {
-    const parts: T[] = [];
-    for (let count = Number(this.#long()); count !== 0; count = Number(this.#long())) {
-      // In Avro's block encoding, a negative item count is followed by the block's size in bytes.
-      if (count < 0) this.#long();
-      this.#limit.add(Math.abs(count));
-      for (let left = Math.abs(count); left > 0; left--) parts.push(item());
-    }
-    return parts;
+  #binary({ type, scale }: Plan, length: number): void {
+    const start = this.#take(length);
+    const bytes = this.#bytes.subarray(start, this.#at);
+    writeQuoted(this.#output, scale === undefined ? bytes.toString('base64') : decimalText(type, bytes, scale));
   }
 
-  #choose<T>(choices: readonly T[], index = Number(this.#long())): T {
-    const choice = choices[index];
-    if (choice === undefined) throw invalidValue('a boolean, union or enum index is out of range');
-    return choice;
+  #blockCount(): number {
+    const count = this.#count();
+    // In Avro's block encoding, a negative item count is followed by the block's size in bytes.
+    if (count < 0) this.#long();
+    return Math.abs(count);
   }
 
-  #take(length: number): Buffer {
-    if (length < 0 || this.#at + length > this.#bytes.length) throw invalidValue('the value is truncated');
-    this.#at += length;
-    return this.#bytes.subarray(this.#at - length, this.#at);
+  /** Advances by `length` bytes, and returns where they start. */
+  #take(length: number): number {
+    const start = this.#at;
+    if (length < 0 || start + length > this.#end) throw invalidValue('the value is truncated');
+    this.#at = start + length;
+    return start;
   }
 
-  /** Reads a zigzag varint. Returns a number for up to seven bytes, and a bigint otherwise. */
+  /** Reads a length, a count or an index. Most have one byte. */
+  #count(): number {
+    const byte = this.#at < this.#end ? this.#bytes[this.#at]! : 0x80;
+    if (byte >= 0x80) return Number(this.#long());
+    this.#at++;
+    return (byte >> 1) ^ -(byte & 1);
+  }
+
+  /** Reads a zigzag varint. Returns a bigint if it has more than 53 bits. */
   #long(): number | bigint {
-    let low = 0;
-    let high = 0n;
-    for (let index = 0; index < 10 && !this.isAtEnd; index++) {
-      const byte = this.#bytes[this.#at++]!;
-      if (index < 7) low += (byte & 0x7f) * 128 ** index;
-      else high |= BigInt(byte & 0x7f) << BigInt(7 * index);
+    const bytes = this.#bytes;
+    const start = this.#at;
+    const end = Math.min(start + 10, this.#end);
+    let zigzag = 0;
+    for (let at = start, unit = 1; at < end; at++, unit *= 128) {
+      const byte = bytes[at]!;
+      zigzag += (byte & 0x7f) * unit;
       if (byte >= 0x80) continue;
-      if (index < 7) return low % 2 === 0 ? low / 2 : -(low + 1) / 2;
-      const all = high | BigInt(low);
-      if (all >> 64n !== 0n) throw invalidValue('a long is too large');
-      return (all >> 1n) ^ -(all & 1n);
+
+      this.#at = at + 1;
+      if (zigzag > Number.MAX_SAFE_INTEGER) return bigLong(bytes, start, at);
+      return (bytes[start]! & 1) === 0 ? zigzag / 2 : -(zigzag + 1) / 2;
     }
     throw invalidValue('a varint is not terminated');
   }
+}
+
+function bigLong(bytes: Buffer, first: number, last: number): bigint {
+  let zigzag = 0n;
+  for (let at = last; at >= first; at--) zigzag = (zigzag << 7n) | BigInt(bytes[at]! & 0x7f);
+  if (zigzag >> 64n !== 0n) throw invalidValue('a long is too large');
+  return (zigzag >> 1n) ^ -(zigzag & 1n);
+}
+
+function checkedIndex(index: number, count: number): number {
+  if (index < 0 || index >= count) throw invalidValue('a boolean, union or enum index is out of range');
+  return index;
 }

@@ -3,11 +3,14 @@
  * `decode.ts`. A union branch can be named as in Avro's JSON encoding: `{"long": 5}`.
  */
 import { invalidValue } from '../../errors.ts';
-import { checkDepth, ValueTooLargeError } from '../format.ts';
-import { JsonNumber, type JsonTree } from '../json-tree.ts';
-import { exactFloat, exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
-import { decimalOf, scaleOf, timeAdvice, timeOf } from './logical.ts';
-import { type AvroType, branchesOf, branchName, type RecordType } from './types.ts';
+import { indexing, JsonIndex, Kind, type Node, ROOT } from '../bytes/json-index.ts';
+import type { Output } from '../bytes/output.ts';
+import { firstRepeat } from '../bytes/repeats.ts';
+import { checkDepth, type Encode } from '../format.ts';
+import { printJson } from '../json-tree.ts';
+import { exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
+import { decimalOf, timeAdvice, timeOf } from './logical.ts';
+import type { Plan } from './plan.ts';
 
 const MAX_LISTED = 20;
 
@@ -21,206 +24,290 @@ interface Mismatch {
   readonly why: () => string;
 }
 
-export function encodeAvro(type: AvroType, value: JsonTree, maxBytes: number): Buffer {
-  const encoder = new Encoder(maxBytes);
-  const mismatch = encoder.write(type, value, 0, false);
-  if (mismatch !== null) throw invalidValue(`${mismatch.path.replace(/^\./, '') || 'the value'} ${mismatch.why()}`);
-  return encoder.bytes;
+const NOT_NULL = mustBe('null');
+/** `indexing` replaces this with a message that names the property. */
+const REPEATED = mustBe('free of repeated properties');
+
+export function avroEncoder(plan: Plan, output: Output): Encode {
+  const encoder = new Encoder(output);
+  return indexing((json) => {
+    const start = output.length;
+    const mismatch = encoder.encode(plan, json);
+    if (mismatch !== null) throw invalidValue(`${mismatch.path.replace(/^\./, '') || 'the value'} ${mismatch.why()}`);
+    if (plan.kind !== 'bytes') return;
+
+    // For a top-level `bytes` schema, Confluent's serializers omit the length prefix.
+    const prefixBytes = output.bytes.subarray(start).findIndex((byte) => byte < 0x80) + 1;
+    output.bytes.copyWithin(start, start + prefixBytes, output.length);
+    output.length -= prefixBytes;
+  });
 }
 
-/**
- * Whether a scalar value matches the type. No size limit is needed, because encoding a scalar never fills in field
- * defaults, which could be arbitrarily large.
- */
-export function fits(type: AvroType, value: JsonTree): boolean {
-  return new Encoder(Number.POSITIVE_INFINITY).write(type, value, 0, false) === null;
-}
+/** Writes Avro values. If a value does not match its type, the methods return the mismatch. */
+export class Encoder {
+  readonly #output: Output;
+  /** The text that nodes refer to: the given value, or the default of a field that it omits. */
+  #json = new JsonIndex();
+  /** In a default, bytes are Latin-1 text and floats may be rounded. */
+  #isDefault = false;
 
-/** Writes Avro values to a growable buffer. If a value does not match its type, `write` returns the mismatch. */
-class Encoder {
-  readonly #maxBytes: number;
-  #buffer = Buffer.allocUnsafe(256);
-  #length = 0;
-
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
+  constructor(output: Output) {
+    this.#output = output;
   }
 
-  get bytes(): Buffer {
-    return this.#buffer.subarray(0, this.#length);
+  encode(plan: Plan, json: JsonIndex): Mismatch | null {
+    this.#json = json;
+    this.#isDefault = false;
+    return this.#value(plan, ROOT, 0);
   }
 
-  /**
-   * @param isDefault whether the value is a schema default, in which bytes are Latin-1 text and floats may be rounded
-   */
-  write(type: AvroType, value: JsonTree, depth: number, isDefault: boolean): Mismatch | null {
+  /** Whether a scalar matches the type. It needs no size limit, because it has no fields whose defaults could be large. */
+  fits(plan: Plan, scalar: JsonIndex): boolean {
+    this.#output.length = 0;
+    return this.encode(plan, scalar) === null;
+  }
+
+  #value(plan: Plan, node: Node, depth: number): Mismatch | null {
     checkDepth(depth, invalidValue);
-    switch (type.kind) {
-      case 'null':
-        return value === null ? null : mustBe('null');
-      case 'boolean':
-        return typeof value === 'boolean' ? this.#add(Uint8Array.of(Number(value))) : mustBe('true or false');
+    const given = this.#json.kind(node);
+    switch (plan.kind) {
+      case 'string':
+        return given === Kind.STRING ? this.#string(node) : mustBe('a string');
       case 'int':
       case 'long':
-        return this.#integer(type, value);
+        return this.#integer(plan, node);
+      case 'union':
+        return this.#union(plan, node, depth);
+      case 'record':
+        return given === Kind.OBJECT ? this.#record(plan, node, depth) : mustBe('an object');
+      case 'null':
+        return given === Kind.NULL ? null : NOT_NULL;
+      case 'boolean':
+        if (given !== Kind.TRUE && given !== Kind.FALSE) return mustBe('true or false');
+        this.#output.byte(given === Kind.TRUE ? 1 : 0);
+        return null;
       case 'float':
       case 'double':
-        return this.#float(type.kind, value, isDefault);
-      case 'string':
-        return typeof value === 'string' ? this.#string(value) : mustBe('a string');
+        return this.#float(plan.kind, node);
+      case 'enum': {
+        const index = given === Kind.STRING ? plan.names.indexOf(this.#json, node, 0) : -1;
+        return index < 0 ? notASymbol(plan) : this.#long(index);
+      }
+      case 'array':
+        return given === Kind.ARRAY ? this.#array(plan.children[0]!, node, depth) : mustBe('a list');
+      case 'map':
+        return given === Kind.OBJECT ? this.#map(plan.children[0]!, node, depth) : mustBe('an object');
       case 'bytes':
       case 'fixed':
-        return this.#bytes(type, value, isDefault);
-      case 'enum': {
-        const index = typeof value === 'string' ? type.indexes.get(value) : undefined;
-        return index === undefined
-          ? mustBe(() => `one of ${type.symbols.slice(0, MAX_LISTED).join(', ')}`)
-          : this.#long(index);
-      }
-      case 'union':
-        return this.#union(type.branches, value, depth, isDefault);
-      case 'record':
-        return this.#record(type, value, depth, isDefault);
-      case 'array':
-        return Array.isArray(value) ? this.#items(type.items, value, depth, isDefault) : mustBe('a list');
-      case 'map':
-        return value instanceof Map ? this.#items(type.items, value, depth, isDefault) : mustBe('an object');
+        return this.#bytes(plan, node);
     }
   }
 
-  #items(
-    type: AvroType,
-    items: JsonTree[] | Map<string, JsonTree>,
-    depth: number,
-    isDefault: boolean,
-  ): Mismatch | null {
-    const count = items instanceof Map ? items.size : items.length;
-    if (count > 0) this.#long(count);
-    for (const [key, each] of items.entries()) {
+  #record(plan: Plan, object: Node, depth: number): Mismatch | null {
+    const json = this.#json;
+    const { children, names, fields } = plan;
+    const values = new Array<Node | undefined>(children.length);
+    const end = json.after(object);
+    for (let name = object + 1, index = -1; name < end; name = json.after(name + 1)) {
+      index = names.indexOf(json, name, index + 1);
+      if (index < 0 && this.#isDefault) continue;
+      if (index < 0) return notAField(plan, json.text(name));
+      if (values[index] !== undefined) return REPEATED;
+      values[index] = name + 1;
+    }
+
+    for (let index = 0; index < children.length; index++) {
+      const value = values[index];
       const mismatch =
-        (typeof key === 'string' ? this.#string(key) : null) ?? this.write(type, each, depth + 1, isDefault);
-      if (mismatch !== null) return { ...mismatch, path: `[${key}]${mismatch.path}` };
-    }
-    return this.#long(0);
-  }
-
-  #integer(type: AvroType, value: JsonTree): Mismatch | null {
-    const bits = type.kind === 'int' ? 32 : 64;
-    let integer = value instanceof JsonNumber ? exactInteger(value.text) : undefined;
-    // A string is treated as an integer only if it has 16 to 19 digits, so that a shorter numeric string selects the
-    // string branch of a union.
-    if (typeof value === 'string') integer = /^-?[1-9]\d{15,18}$/.test(value) ? BigInt(value) : timeOf(type, value);
-    if (integer !== undefined && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
-    return mustBe(timeAdvice(type) ?? `a ${bits}-bit integer`);
-  }
-
-  #float(kind: FloatKind, value: JsonTree, isDefault: boolean): Mismatch | null {
-    const text = value instanceof JsonNumber ? value.text : value;
-    if (typeof text !== 'string' || (typeof value === 'string' && !isNonFinite(value))) return mustBe('a number');
-    const number = isDefault ? Number(text) : exactFloat(text, kind);
-    if (number === undefined) return mustBe(() => floatAdvice(text, kind));
-    const bytes = Buffer.alloc(kind === 'float' ? 4 : 8);
-    if (kind === 'float') bytes.writeFloatLE(number);
-    else bytes.writeDoubleLE(number);
-    return this.#add(bytes);
-  }
-
-  #string(text: string): Mismatch | null {
-    return text.isWellFormed() ? this.#sized(Buffer.from(text)) : mustBe(WELL_FORMED);
-  }
-
-  #bytes(type: AvroType, value: JsonTree, isDefault: boolean): Mismatch | null {
-    const scale = isDefault ? undefined : scaleOf(type);
-    let bytes: Buffer | undefined;
-    if (scale !== undefined) {
-      const text = value instanceof JsonNumber ? value.text : value;
-      if (typeof text === 'string') bytes = decimalOf(type, text, scale);
-      if (bytes === undefined) {
-        return mustBe(`a decimal within its precision, with at most ${scale} digits after the point`);
-      }
-    } else {
-      if (typeof value === 'string') bytes = Buffer.from(value, isDefault ? 'latin1' : 'base64');
-      if (bytes === undefined || (!isDefault && bytes.toString('base64') !== value)) return mustBe('base64');
-    }
-    if (type.kind !== 'fixed') return this.#sized(bytes);
-    return bytes.length === type.size ? this.#add(bytes) : mustBe(`${type.size} bytes long`);
-  }
-
-  #union(types: readonly AvroType[], value: JsonTree, depth: number, isDefault: boolean): Mismatch | null {
-    const mismatches: Mismatch[] = [];
-    const attempt = (index: number, inner = value): boolean => {
-      const start = this.#length;
-      this.#long(index);
-      const mismatch = this.write(types[index]!, inner, depth, isDefault);
-      if (mismatch === null) return true;
-      this.#length = start;
-      if (types[index]!.kind !== 'null') mismatches.push(mismatch);
-      return false;
-    };
-
-    const { indexes, objects, others } = branchesOf(types);
-    if (isDefault) {
-      // Per the Avro specification, the default value of a union field is encoded with the first branch that it
-      // matches.
-      if (types.some((_type, index) => attempt(index))) return null;
-    } else if (value instanceof Map) {
-      const [name = ''] = value.size === 1 ? value.keys() : [];
-      const named = indexes.get(name);
-      if (named !== undefined && attempt(named, value.get(name))) return null;
-
-      const fitting = objects.find((index) => attempt(index));
-      const rival = fitting === undefined ? undefined : objects.find((index) => index > fitting && attempt(index));
-      if (fitting !== undefined && rival !== undefined) {
-        const [first, second] = [fitting, rival].map((index) => branchName(types[index]!));
-        return { path: '', why: () => `matches both ${first} and ${second}; specify its type, as in {"${second}": …}` };
-      }
-      if (fitting !== undefined) return null;
-      if (named !== undefined) return mismatches[0] ?? mustBe('null');
-    } else if (others.some((index) => attempt(index))) return null;
-
-    if (mismatches.length === 1) return mismatches[0]!;
-    const names = () => types.slice(0, MAX_LISTED).map(branchName).join(', ');
-    return mustBe(() => `one of ${names()}${value instanceof JsonNumber ? ', without rounding' : ''}`);
-  }
-
-  #record({ fields, name }: RecordType, value: JsonTree, depth: number, isDefault: boolean): Mismatch | null {
-    if (!(value instanceof Map)) return mustBe('an object');
-    const unknown = isDefault ? undefined : [...value.keys()].find((key) => !fields.has(key));
-    if (unknown !== undefined) return { path: `.${unknown}`, why: () => `is not a field of ${name}` };
-    for (const field of fields.values()) {
-      const isGiven = value.has(field.name);
-      const each = isGiven ? value.get(field.name) : field.json.get('default');
-      const mismatch = this.write(field.type, each ?? null, depth + 1, isDefault || !isGiven);
-      if (mismatch === null) continue;
-      return isGiven
-        ? { ...mismatch, path: `.${field.name}${mismatch.path}` }
-        : { path: `.${field.name}`, why: () => 'is missing' };
+        value === undefined ? this.#default(plan, index, depth + 1) : this.#value(children[index]!, value, depth + 1);
+      if (mismatch !== null) return inside(`.${fields[index]!.name}`, mismatch);
     }
     return null;
   }
 
+  /** Writes the value of an omitted field: its default, or else null. */
+  #default({ children, fields, defaults }: Plan, index: number, depth: number): Mismatch | null {
+    const json = this.#json;
+    const isDefault = this.#isDefault;
+    this.#json = defaults[index] ??= JsonIndex.of(printJson(fields[index]!.json.get('default') ?? null));
+    this.#isDefault = true;
+    const mismatch = this.#value(children[index]!, ROOT, depth);
+    this.#json = json;
+    this.#isDefault = isDefault;
+    return mismatch && { path: '', why: () => 'is missing' };
+  }
+
+  #array(items: Plan, array: Node, depth: number): Mismatch | null {
+    const json = this.#json;
+    const count = json.size(array);
+    if (count > 0) this.#long(count);
+    for (let index = 0, item = array + 1; index < count; index++, item = json.after(item)) {
+      const mismatch = this.#value(items, item, depth + 1);
+      if (mismatch !== null) return inside(`[${index}]`, mismatch);
+    }
+    return this.#long(0);
+  }
+
+  #map(values: Plan, object: Node, depth: number): Mismatch | null {
+    const json = this.#json;
+    const output = this.#output;
+    const keys: number[] = [];
+    if (json.size(object) > 0) this.#long(json.size(object));
+    for (let key = object + 1; key < json.after(object); key = json.after(key + 1)) {
+      const start = output.length;
+      let mismatch = this.#string(key);
+      keys.push(start, output.length);
+      mismatch ??= this.#value(values, key + 1, depth + 1);
+      if (mismatch !== null) return inside(`[${json.text(key)}]`, mismatch);
+    }
+    return firstRepeat(output.bytes, keys) < 0 ? this.#long(0) : REPEATED;
+  }
+
+  #union(union: Plan, node: Node, depth: number): Mismatch | null {
+    const given = this.#json.kind(node);
+    if (given === Kind.OBJECT && !this.#isDefault) return this.#objectInUnion(union, node, depth);
+
+    const { all, others } = union.branches;
+    let mismatches: Mismatch[] | undefined;
+    // Per the Avro specification, the default value of a union field is encoded with the first branch that it matches.
+    for (const index of this.#isDefault ? all : others) {
+      const mismatch = this.#branch(union, index, node, depth);
+      if (mismatch === null) return null;
+      if (mismatch === NOT_NULL) continue;
+      mismatches ??= [];
+      mismatches.push(mismatch);
+    }
+    return mismatches?.length === 1 ? mismatches[0]! : notABranch(union, given);
+  }
+
+  #objectInUnion(union: Plan, object: Node, depth: number): Mismatch | null {
+    const json = this.#json;
+    const mismatches: Mismatch[] = [];
+    const attempt = (index: number, node: Node): boolean => {
+      const mismatch = this.#branch(union, index, node, depth);
+      if (mismatch !== null && mismatch !== NOT_NULL) mismatches.push(mismatch);
+      return mismatch === null;
+    };
+
+    const named = json.size(object) === 1 ? union.names.indexOf(json, object + 1, 0) : -1;
+    if (named >= 0 && attempt(named, object + 2)) return null;
+
+    let fitting: number | undefined;
+    for (const index of union.branches.objects) {
+      if (!attempt(index, object)) continue;
+      if (fitting !== undefined) return matchesBoth(union, fitting, index);
+      fitting = index;
+    }
+
+    if (fitting !== undefined) return null;
+    if (named >= 0) return mismatches[0] ?? mustBe('null');
+    return mismatches.length === 1 ? mismatches[0]! : notABranch(union, Kind.OBJECT);
+  }
+
+  /** Writes nothing if the value does not match the branch. */
+  #branch({ children }: Plan, index: number, node: Node, depth: number): Mismatch | null {
+    const start = this.#output.length;
+    this.#long(index);
+    const mismatch = this.#value(children[index]!, node, depth);
+    if (mismatch !== null) this.#output.length = start;
+    return mismatch;
+  }
+
+  #integer(plan: Plan, node: Node): Mismatch | null {
+    const json = this.#json;
+    const bits = plan.kind === 'int' ? 32 : 64;
+    const given = json.kind(node);
+    let integer: number | bigint | undefined;
+    if (given === Kind.NUMBER) {
+      integer = json.safeInteger(node);
+      if (Number.isNaN(integer)) integer = exactInteger(json.text(node));
+    } else if (given === Kind.STRING) {
+      // A string is treated as an integer only if it has 16 to 19 digits, so that a shorter numeric string selects the
+      // string branch of a union.
+      const text = json.text(node);
+      integer = /^-?[1-9]\d{15,18}$/.test(text) ? BigInt(text) : timeOf(plan.type, text);
+    }
+
+    if (typeof integer === 'number' && (bits === 64 || integer === (integer | 0))) return this.#long(integer);
+    if (typeof integer === 'bigint' && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
+    return mustBe(timeAdvice(plan.type) ?? `a ${bits}-bit integer`);
+  }
+
+  #float(kind: FloatKind, node: Node): Mismatch | null {
+    const json = this.#json;
+    if (json.kind(node) !== Kind.NUMBER && !isNonFinite(json.text(node))) return mustBe('a number');
+    const number = this.#isDefault ? Number(json.text(node)) : json.float(node, kind);
+    if (number === undefined) return inexact(json.text(node), kind);
+    this.#output.float(number, kind);
+    return null;
+  }
+
+  #string(node: Node): Mismatch | null {
+    const json = this.#json;
+    if (json.isPlainString(node)) return this.#sized(json.bytes, json.start(node), json.end(node));
+    const text = json.text(node);
+    return text.isWellFormed() ? this.#sized(Buffer.from(text)) : mustBe(WELL_FORMED);
+  }
+
+  #bytes({ type, scale }: Plan, node: Node): Mismatch | null {
+    const isDefault = this.#isDefault;
+    const text = this.#json.text(node);
+    let bytes: Buffer | undefined;
+    if (scale !== undefined && !isDefault) {
+      bytes = decimalOf(type, text, scale);
+      if (bytes === undefined) {
+        return mustBe(`a decimal within its precision, with at most ${scale} digits after the point`);
+      }
+    } else {
+      if (this.#json.kind(node) === Kind.STRING) bytes = Buffer.from(text, isDefault ? 'latin1' : 'base64');
+      if (bytes === undefined || (!isDefault && bytes.toString('base64') !== text)) return mustBe('base64');
+    }
+
+    if (type.kind !== 'fixed') return this.#sized(bytes);
+    if (bytes.length !== type.size) return mustBe(`${type.size} bytes long`);
+    this.#output.copy(bytes);
+    return null;
+  }
+
   #long(value: number | bigint): null {
-    const bytes: number[] = [];
-    let rest = BigInt.asUintN(64, (BigInt(value) << 1n) ^ (BigInt(value) >> 63n));
-    for (; rest >= 0x80n; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
-    return this.#add(Uint8Array.of(...bytes, Number(rest)));
+    this.#output.zigzag(value);
+    return null;
   }
 
-  #sized(bytes: Buffer): null {
-    this.#long(bytes.length);
-    return this.#add(bytes);
-  }
-
-  #add(bytes: Uint8Array): null {
-    const end = this.#length + bytes.length;
-    if (end > this.#maxBytes) throw new ValueTooLargeError(`its encoding has more than ${this.#maxBytes} bytes`);
-    if (end > this.#buffer.length) this.#buffer = Buffer.concat([this.bytes], Math.min(2 * end, this.#maxBytes));
-    this.#buffer.set(bytes, this.#length);
-    this.#length = end;
+  #sized(bytes: Buffer, start = 0, end = bytes.length): null {
+    this.#output.varint(2 * (end - start));
+    this.#output.copy(bytes, start, end);
     return null;
   }
 }
 
 function mustBe(what: string | (() => string)): Mismatch {
   return { path: '', why: () => `must be ${typeof what === 'string' ? what : what()}` };
+}
+
+function inside(step: string, { path, why }: Mismatch): Mismatch {
+  return { path: step + path, why };
+}
+
+function inexact(text: string, kind: FloatKind): Mismatch {
+  return mustBe(() => floatAdvice(text, kind));
+}
+
+function notAField({ type }: Plan, name: string): Mismatch {
+  return { path: `.${name}`, why: () => `is not a field of ${'name' in type ? type.name : type.kind}` };
+}
+
+function notASymbol({ names }: Plan): Mismatch {
+  return mustBe(() => `one of ${names.all.slice(0, MAX_LISTED).join(', ')}`);
+}
+
+function notABranch({ names }: Plan, given: number): Mismatch {
+  const advice = given === Kind.NUMBER ? ', without rounding' : '';
+  return mustBe(() => `one of ${names.all.slice(0, MAX_LISTED).join(', ')}${advice}`);
+}
+
+function matchesBoth({ names }: Plan, index: number, otherIndex: number): Mismatch {
+  const first = names.all[index];
+  const second = names.all[otherIndex];
+  return { path: '', why: () => `matches both ${first} and ${second}; specify its type, as in {"${second}": …}` };
 }

@@ -1,11 +1,13 @@
 /** Converts Avro's logical types (decimals, dates and timestamps) to and from human-readable text. */
 import { parseDate, parseInstant } from '../../../../client/consume/iso-time.ts';
 import { invalidValue } from '../../errors.ts';
+import { writeDate, writeDateTime, writeFraction } from '../bytes/json-output.ts';
+import type { Output } from '../bytes/output.ts';
 import { numberOf } from '../json-tree.ts';
-import { exactInteger } from '../scalars.ts';
+import { exactInteger, POWERS_OF_TEN } from '../scalars.ts';
 import type { AvroType } from './types.ts';
 
-const DAY_MS = 86_400_000;
+const DAY_S = 86_400;
 /** The number of fractional-second digits for each logical timestamp type. */
 const DIGITS: ReadonlyMap<unknown, number> = new Map([
   ['timestamp-millis', 3],
@@ -16,40 +18,58 @@ const DIGITS: ReadonlyMap<unknown, number> = new Map([
 const MAX_DECIMAL_BYTES = 64;
 
 /** Per the Avro specification, a logical type on the wrong underlying type is ignored. */
-function isDate({ kind, json }: AvroType): boolean {
+export function isDate({ kind, json }: AvroType): boolean {
   return kind === 'int' && json.get('logicalType') === 'date';
 }
 
-function digitsOf({ kind, json }: AvroType): number | undefined {
+export function digitsOf({ kind, json }: AvroType): number | undefined {
   return kind === 'long' ? DIGITS.get(json.get('logicalType')) : undefined;
 }
 
-/** Formats a date or timestamp as ISO 8601. Returns undefined for other types, or for years outside 0 to 9999. */
-export function timeText(type: AvroType, value: bigint): string | undefined {
-  if (isDate(type)) return isoText(Number(value) * DAY_MS)?.slice(0, 10);
-  const digits = digitsOf(type);
-  if (digits === undefined) return undefined;
-  const unit = 10n ** BigInt(digits);
-  const fraction = ((value % unit) + unit) % unit;
-  const whole = isoText(Number((value - fraction) / unit) * 1000);
-  return whole && `${whole.slice(0, 19)}.${String(fraction).padStart(digits, '0')}Z`;
+/** Writes a date as an ISO 8601 string. Returns false for years outside 0 to 9999. */
+export function writeDay(output: Output, days: number): boolean {
+  if (!hasFourDigitYear(days * DAY_S)) return false;
+  output.ascii('"');
+  writeDate(output, days);
+  output.ascii('"');
+  return true;
 }
 
-function isoText(ms: number): string | undefined {
-  return ms >= -62_167_219_200_000 && ms < 253_402_300_800_000 ? new Date(ms).toISOString() : undefined;
+/** Writes a timestamp as an ISO 8601 string. Returns false for years outside 0 to 9999. */
+export function writeTimestamp(output: Output, value: number | bigint, digits: number): boolean {
+  const unit = POWERS_OF_TEN[digits]!;
+  const remainder = typeof value === 'number' ? value % unit : Number(value % BigInt(unit));
+  const truncated = typeof value === 'number' ? (value - remainder) / unit : Number(value / BigInt(unit));
+  const seconds = remainder < 0 ? truncated - 1 : truncated;
+  if (!hasFourDigitYear(seconds)) return false;
+
+  output.ascii('"');
+  writeDateTime(output, seconds);
+  writeFraction(output, remainder < 0 ? remainder + unit : remainder, digits);
+  output.ascii('Z"');
+  return true;
+}
+
+function hasFourDigitYear(seconds: number): boolean {
+  return seconds >= -62_167_219_200 && seconds < 253_402_300_800;
 }
 
 /**
- * Parses an ISO 8601 date or timestamp; the inverse of `timeText`. Returns undefined if the text is invalid or is more
+ * Parses an ISO 8601 date or timestamp. Returns undefined if the text is invalid or is more
  * precise than the type allows.
  */
-export function timeOf(type: AvroType, text: string): bigint | undefined {
+export function timeOf(type: AvroType, text: string): number | bigint | undefined {
   const days = isDate(type) ? parseDate(text) : undefined;
-  if (days !== undefined) return BigInt(days);
+  if (days !== undefined) return days;
   const digits = digitsOf(type);
   const instant = digits === undefined ? undefined : parseInstant(text);
-  if (digits === undefined || instant === undefined || instant.nanos % 10 ** (9 - digits) !== 0) return undefined;
-  return BigInt(instant.seconds) * 10n ** BigInt(digits) + BigInt(instant.nanos / 10 ** (9 - digits));
+  if (digits === undefined || instant === undefined) return undefined;
+
+  const unit = POWERS_OF_TEN[digits]!;
+  const fraction = instant.nanos / POWERS_OF_TEN[9 - digits]!;
+  if (!Number.isInteger(fraction)) return undefined;
+  const whole = instant.seconds * unit;
+  return Math.abs(whole) < 2 ** 52 ? whole + fraction : BigInt(instant.seconds) * BigInt(unit) + BigInt(fraction);
 }
 
 /**

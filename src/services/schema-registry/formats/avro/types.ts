@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidSchema } from '../../errors.ts';
 import { checkDepth } from '../format.ts';
 import { isStrings, type JsonMap, JsonNumber, type JsonTree, numberOf } from '../json-tree.ts';
@@ -236,7 +235,8 @@ function aliasesOf(json: JsonMap): string[] {
   return [...new Set(aliases)];
 }
 
-interface Branches {
+export interface Branches {
+  readonly all: readonly number[];
   /** Branch indexes, keyed by branch name. */
   readonly indexes: ReadonlyMap<string, number>;
   /** The indexes of the union's record and map branches. */
@@ -254,21 +254,18 @@ interface Branches {
  */
 const RANK: Partial<Record<AvroType['kind'], number>> = { enum: 0, string: 0, double: 2, float: 3 };
 
-const cache = new WeakMap<readonly AvroType[], Branches>();
-
 /**
  * Returns the lookup tables that determine which branch of a union a JSON value belongs to. The encoder and the decoder
  * share them, because both must choose the same branch (ADR 0074).
  */
 export function branchesOf(types: readonly AvroType[]): Branches {
-  return getOrInsert(cache, types, () => {
-    const isObject = (index: number): boolean => ['record', 'map'].includes(types[index]!.kind);
-    const rank = (index: number): number => RANK[types[index]!.kind] ?? 1;
-    const all = [...types.keys()];
-    return {
-      indexes: new Map(types.map((type, index) => [branchName(type), index])),
-      objects: all.filter(isObject),
-      others: all.filter((index) => !isObject(index)).sort((a, b) => rank(a) - rank(b)),
-    };
-  });
+  const isObject = (index: number): boolean => ['record', 'map'].includes(types[index]!.kind);
+  const rank = (index: number): number => RANK[types[index]!.kind] ?? 1;
+  const all = [...types.keys()];
+  return {
+    all,
+    indexes: new Map(types.map((type, index) => [branchName(type), index])),
+    objects: all.filter(isObject),
+    others: all.filter((index) => !isObject(index)).sort((a, b) => rank(a) - rank(b)),
+  };
 }

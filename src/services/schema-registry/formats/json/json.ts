@@ -1,7 +1,9 @@
 import { Ajv2019 } from 'ajv/dist/2019.js';
 import { invalidValue, messageOf } from '../../errors.ts';
 import { sortedJson } from '../../store/records.ts';
-import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
+import { JsonIndex } from '../bytes/json-index.ts';
+import type { Output } from '../bytes/output.ts';
+import type { Decode, Encode, Incompatibility, ParsedSchema, Source } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { exactText, isMultipleOf } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
@@ -70,16 +72,23 @@ class JsonSchema implements ParsedSchema {
     return jsonProblems(new Shapes(this.#graph).of(this.#root), new Shapes(writer.#graph).of(writer.#root));
   }
 
-  decode(bytes: Buffer): string {
-    const text = exactText(bytes);
-    JSON.parse(text);
-    return text;
+  decoder(output: Output): Decode {
+    const index = new JsonIndex();
+    return (bytes, start, end) => {
+      // The index is the faster check, but it also refuses deep nesting.
+      if (!index.read(bytes, start, end)) JSON.parse(exactText(bytes.subarray(start, end)));
+      output.copy(bytes, start, end);
+      return undefined;
+    };
   }
 
-  encode(text: string): Buffer {
-    this.#validate ??= compileValidator(this.#graph, this.#root);
-    this.#validate(JSON.parse(text));
-    return Buffer.from(text);
+  encoder(output: Output): Encode {
+    return (json, start, end) => {
+      const text = exactText(json.subarray(start, end));
+      this.#validate ??= compileValidator(this.#graph, this.#root);
+      this.#validate(JSON.parse(text));
+      output.copy(json, start, end);
+    };
   }
 }
 

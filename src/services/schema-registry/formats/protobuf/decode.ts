@@ -4,228 +4,291 @@
  * that JSON cannot represent losslessly (ADR 0074).
  */
 import protobuf from 'protobufjs';
+import { Token } from '../../../../common/json/json-scanner.ts';
 import { invalidValue } from '../../errors.ts';
-import { TextLimit } from '../format.ts';
-import { exactText, floatText } from '../scalars.ts';
+import { endMap, writeFloat, writeInteger, writeQuoted, writeString } from '../bytes/json-output.ts';
+import type { Output } from '../bytes/output.ts';
+import { MAX_MESSAGE_DEPTH, typeOfUrl, UNKNOWN_FIELDS, WireType } from './fields.ts';
 import {
-  allows,
+  type EnumPlan,
+  type FieldPlan,
   fieldOf,
-  fieldsOf,
-  INTEGERS,
-  isInteger,
-  MAX_MESSAGE_DEPTH,
-  typeOfUrl,
-  UNKNOWN_FIELDS,
-  type ValueType,
-  valueTypeOf,
-  WireType,
-  wireTypeOf,
-} from './fields.ts';
-import { TEXT_TYPES, wellKnownName } from './well-known.ts';
+  isPackable,
+  type MessagePlan,
+  messagePlanOf,
+  planOf,
+  type ValuePlan,
+} from './plan.ts';
+import { TEXT_TYPES, writeTimestamp } from './well-known.ts';
+import { aimed, merged, type Span, type WireField, wireFields } from './wire-fields.ts';
 
-/** One occurrence of a field in a message. */
-interface WireField {
-  readonly number: number;
-  readonly wireType: number;
-  /** The payload, without the tag, length or end-group tag. */
-  readonly value: Buffer;
-  /** The complete field, including the tag, length and end-group tag. */
-  readonly whole: Buffer;
-}
+/** Decodes Protobuf messages, including the well-known types, to JSON text. */
+export class Decoder {
+  readonly #output: Output;
+  readonly #usesDeclaredNames: boolean;
+  readonly #reader = protobuf.Reader.create(Buffer.alloc(0));
 
-const EMPTY = Buffer.alloc(0);
-/** The encoded form of a zero or empty value, indexed by wire type. */
-const ZEROS = [Buffer.alloc(1), Buffer.alloc(8), EMPTY, EMPTY, EMPTY, Buffer.alloc(4)];
-
-type NameOf = (field: protobuf.Field) => string;
-
-export function decodeProtobuf(type: protobuf.Type, bytes: Buffer, maxLength: number, nameOf: NameOf): string {
-  return new Decoder(new TextLimit(maxLength), nameOf).message(type, bytes, 0);
-}
-
-/** Splits an encoded message into its fields. Throws if the bytes are not valid Protobuf wire format. */
-export function* wireFields(bytes: Buffer): Generator<WireField> {
-  const reader = protobuf.Reader.create(bytes);
-  while (reader.pos < reader.len) {
-    const start = reader.pos;
-    const tag = reader.tag();
-    const number = tag >>> 3;
-    const wireType = tag & 7;
-    const afterTag = reader.pos;
-    if (wireType === WireType.LEN) reader.uint32();
-    const from = reader.pos;
-    reader.pos = afterTag;
-    reader.skipType(wireType, 0, number);
-    // Exclude a group's end tag from the payload. The end tag has the same length as the start tag.
-    const to = reader.pos - (wireType === WireType.START_GROUP ? afterTag - start : 0);
-    yield { number, wireType, value: bytes.subarray(from, to), whole: bytes.subarray(start, reader.pos) };
-  }
-}
-
-/** For each field that is present in an encoded message, lists all occurrences of that field. */
-type Occurrences = Map<protobuf.Field, WireField[]>;
-
-/** Decodes Protobuf messages, including the well-known types, to JSON text of limited length. */
-class Decoder {
-  /** Limits the length of the output, which can be much larger than the input because the JSON includes field names. */
-  readonly #limit: TextLimit;
-  readonly #nameOf: NameOf;
-
-  constructor(limit: TextLimit, nameOf: NameOf) {
-    this.#limit = limit;
-    this.#nameOf = nameOf;
+  constructor(output: Output, usesDeclaredNames: boolean) {
+    this.#output = output;
+    this.#usesDeclaredNames = usesDeclaredNames;
   }
 
-  message(type: protobuf.Type, bytes: Buffer, depth: number): string {
+  message(plan: MessagePlan, span: Span, depth: number): void {
     if (depth > MAX_MESSAGE_DEPTH) throw invalidValue(`it is nested more than ${MAX_MESSAGE_DEPTH} levels deep`);
-    const { known, unknown } = this.#split(type, bytes);
-    if (wellKnownName(type) !== undefined) {
-      if (unknown.length > 0) throw invalidValue(`a ${type.name} has unknown fields`);
-      return this.#wellKnown(type, known, depth);
+    const all = wireFields(this.#reader, span, plan.byNumber);
+    const known = isCanonical(all) ? all : canonical(all);
+    const unknown = known === all ? undefined : unknownBytes(all);
+    if (plan.wellKnown !== undefined) {
+      if (unknown !== undefined) throw invalidValue(`a ${plan.type.name} has unknown fields`);
+      this.#wellKnown(plan, known, depth);
+      return;
     }
 
-    const { required, withoutPresence } = fieldsOf(type);
-    const missing = required.find((field) => !known.has(field));
-    if (missing !== undefined) throw invalidValue(`the required field ${missing.name} is missing`);
-
-    const fields = [...known.keys(), ...withoutPresence.filter((field) => !known.has(field))];
-    const parts: string[] = [];
-    for (const field of fields.sort((a, b) => a.id - b.id)) {
-      parts.push(`${this.#text(this.#nameOf(field))}:${this.#field(field, known.get(field) ?? [], depth)}`);
+    const output = this.#output;
+    output.byte(Token.BRACE);
+    const start = output.length;
+    this.#fields(plan, known, depth);
+    if (unknown !== undefined) {
+      output.ascii(`${output.length > start ? ',' : ''}"${UNKNOWN_FIELDS}":`);
+      writeQuoted(output, unknown.toString('base64'));
     }
-    if (unknown.length > 0) parts.push(`"${UNKNOWN_FIELDS}":${this.#text(Buffer.concat(unknown).toString('base64'))}`);
-    return `{${parts.join()}}`;
+    output.byte(Token.END_BRACE);
   }
 
-  #split(type: protobuf.Type, bytes: Buffer): { readonly known: Occurrences; readonly unknown: Buffer[] } {
-    const known: Occurrences = new Map();
-    const unknown: Buffer[] = [];
-    const oneofs = new Map<protobuf.OneOf, protobuf.Field>();
-    for (const each of wireFields(bytes)) {
-      const field = type.fieldsById[each.number];
-      if (field === undefined) {
-        unknown.push(each.whole);
-        continue;
+  /** Writes the fields that are present and those without presence. Both lists are in the order of their numbers. */
+  #fields({ fields, names, required, withoutPresence }: MessagePlan, known: readonly WireField[], depth: number): void {
+    const firstName = this.#usesDeclaredNames ? fields.length : 0;
+    let requiredCount = 0;
+    for (let at = 0, implicit = 0; at < known.length || implicit < withoutPresence.length; ) {
+      const isFirst = at + implicit === 0;
+      let field = at < known.length ? known[at]!.field! : withoutPresence[implicit]!;
+      if (implicit < withoutPresence.length && withoutPresence[implicit]!.index <= field.index) {
+        field = withoutPresence[implicit++]!;
       }
-      if (field.partOf !== null) {
-        // If several fields of the same oneof are present, only the last one is kept.
-        const earlier = oneofs.get(field.partOf);
-        if (earlier !== undefined && earlier !== field) known.delete(earlier);
-        oneofs.set(field.partOf, field);
+
+      const from = at;
+      while (at < known.length && known[at]!.field === field) at++;
+      if (field.isRequired && at > from) requiredCount++;
+      names.writeKey(this.#output, firstName + field.index, isFirst);
+      this.#field(field, known, from, at, depth);
+    }
+    if (requiredCount < required.length) throw invalidValue('a required field is missing');
+  }
+
+  /** Writes the value of a field, whose occurrences are those of `all` from `from` up to `to`. */
+  #field(field: FieldPlan, all: readonly WireField[], from: number, to: number, depth: number): void {
+    const { key, value } = field;
+    if (key !== undefined) this.#map(key, value, all.slice(from, to), depth);
+    else if (field.isRepeated) this.#list(value, all, from, to, depth);
+    else this.#value(value, merged(value, all, from, to), depth);
+  }
+
+  #list(value: ValuePlan, all: readonly WireField[], from: number, to: number, depth: number): void {
+    const output = this.#output;
+    output.byte(Token.BRACKET);
+    const start = output.length;
+    for (let at = from; at < to; at++) {
+      // Parsers must accept both packed and unpacked encoding, regardless of what the schema declares.
+      if (all[at]!.wireType === WireType.LEN && isPackable(value)) {
+        for (const reader = aimed(this.#reader, all[at]!); reader.pos < reader.len; ) {
+          if (output.length > start) output.byte(Token.COMMA);
+          this.#number(value, reader);
+        }
+      } else {
+        if (output.length > start) output.byte(Token.COMMA);
+        this.#value(value, merged(value, all, at, at + 1), depth);
       }
-      if (known.get(field)?.push(each) === undefined) known.set(field, [each]);
     }
-    return { known, unknown };
+    output.byte(Token.END_BRACKET);
   }
 
-  #field(field: protobuf.Field, all: readonly WireField[], depth: number): string {
-    if (field instanceof protobuf.MapField) return this.#map(field, all, depth);
-    const type = valueTypeOf(field);
-    const wireType = field.delimited ? WireType.START_GROUP : wireTypeOf(type);
-    if (!field.repeated) return this.#value(type, merged(type, wireType, all), depth);
-    const items: string[] = [];
-    for (const each of all) {
-      if (each.wireType === WireType.LEN && wireType !== WireType.LEN && !field.delimited) {
-        // The field uses packed encoding. Parsers must accept both packed and unpacked encoding, regardless of what the
-        // schema declares.
-        const reader = protobuf.Reader.create(each.value);
-        while (reader.pos < reader.len) items.push(this.#number(type, reader));
-      } else items.push(this.#value(type, merged(type, wireType, [each]), depth));
+  #map(key: ValuePlan, value: ValuePlan, entries: readonly WireField[], depth: number): void {
+    const output = this.#output;
+    const needsQuotes = key.kind === 'bool' || (key.kind === 'integer' && key.plan.bits === 32);
+    const keys: number[] = [];
+    output.byte(Token.BRACE);
+    for (const entry of entries) {
+      if (entry.wireType !== WireType.LEN) throw invalidValue('a map entry is not a message');
+      const parts = wireFields(this.#reader, entry);
+      if (parts.length !== 2 || parts[0]!.number !== 1) parts.sort((a, b) => a.number - b.number);
+      if (parts.some(({ number }) => number > 2)) throw invalidValue('a map entry has unknown fields');
+      let keyCount = 0;
+      while (keyCount < parts.length && parts[keyCount]!.number === 1) keyCount++;
+
+      if (keys.length > 0) output.byte(Token.COMMA);
+      const start = output.length;
+      if (needsQuotes) output.byte(Token.STRING);
+      this.#value(key, merged(key, parts, 0, keyCount), depth);
+      if (needsQuotes) output.byte(Token.STRING);
+      keys.push(start, output.length);
+
+      output.byte(Token.COLON);
+      this.#value(value, merged(value, parts, keyCount, parts.length), depth);
     }
-    return `[${items.join()}]`;
+    endMap(output, keys);
   }
 
-  #map(field: protobuf.MapField, all: readonly WireField[], depth: number): string {
-    const entries = new Map<string, string>();
-    for (const each of all) {
-      const parts = [...wireFields(merged('bytes', WireType.LEN, [each]))];
-      if (parts.some(({ number }) => number > 2)) throw invalidValue(`an entry of ${field.name} has unknown fields`);
-      const [key = '', value = ''] = [field.keyType, valueTypeOf(field)].map((type, index) => {
-        const ofPart = parts.filter(({ number }) => number === index + 1);
-        return this.#value(type, merged(type, wireTypeOf(type), ofPart), depth);
-      });
-      entries.set(key.startsWith('"') ? key : `"${key}"`, value);
-    }
-    return `{${Array.from(entries, ([key, value]) => `${key}:${value}`).join()}}`;
+  #value(value: ValuePlan, span: Span, depth: number): void {
+    const { bytes, start, end } = span;
+    if (value.kind === 'string') writeString(this.#output, bytes, start, end);
+    else if (value.kind === 'message') this.message(messagePlanOf(value), span, depth + 1);
+    else if (value.kind === 'bytes') writeQuoted(this.#output, bytes.toString('base64', start, end));
+    else this.#number(value, aimed(this.#reader, span));
   }
 
-  #value(type: ValueType, bytes: Buffer, depth: number): string {
-    this.#limit.add(4);
-    if (type instanceof protobuf.Type) return this.message(type, bytes, depth + 1);
-    if (type === 'string') return this.#text(exactText(bytes));
-    if (type === 'bytes') return this.#text(bytes.toString('base64'));
-    return this.#number(type, protobuf.Reader.create(bytes));
+  #number(value: ValuePlan, reader: protobuf.Reader): void {
+    const output = this.#output;
+    if (value.kind === 'integer') this.#integer(reader[value.type]());
+    else if (value.kind === 'enum') this.#enum(value.plan, reader.int32());
+    else if (value.kind === 'float') writeFloat(output, reader.float(), 'float');
+    else if (value.kind === 'double') writeFloat(output, reader.double(), 'double');
+    else output.ascii(reader.bool() ? 'true' : 'false');
   }
 
-  #number(type: ValueType, reader: protobuf.Reader): string {
-    this.#limit.add(4);
-    if (type instanceof protobuf.Enum) {
-      const number = reader.int32();
-      if (!allows(type, number)) throw invalidValue(`${type.name} has no value ${number}`);
-      if (wellKnownName(type) === 'NullValue' && number === 0) return 'null';
-      const name = type.valuesById[number];
-      return name === undefined ? String(number) : this.#text(name);
+  /** An integer of a 64-bit type is written as a string. */
+  #integer(value: number | protobuf.Long): void {
+    const output = this.#output;
+    if (typeof value === 'number') {
+      writeInteger(output, value);
+      return;
     }
-    if (type === 'float' || type === 'double') return floatText(reader[type](), type);
-    if (typeof type !== 'string' || !isInteger(type)) return String(reader.bool());
-    return INTEGERS[type].bits === 64 ? `"${reader[type]()}"` : String(reader[type]());
+
+    const number = nearestNumber(value);
+    output.byte(Token.STRING);
+    if (Number.isSafeInteger(number)) writeInteger(output, number);
+    else output.ascii(String((BigInt(highOf(value)) << 32n) + BigInt(value.low >>> 0)));
+    output.byte(Token.STRING);
   }
 
-  #wellKnown(type: protobuf.Type, known: Occurrences, depth: number): string {
-    const field = (number: number): string => {
-      const declared = fieldOf(type, number);
-      return this.#field(declared, known.get(declared) ?? [], depth);
-    };
+  #enum({ name, names, indexes, isOpen, isNullValue }: EnumPlan, number: number): void {
+    const index = indexes.get(number);
+    if (index === undefined && !isOpen) throw invalidValue(`${name} has no value ${number}`);
+    if (isNullValue && number === 0) this.#output.ascii('null');
+    else if (index === undefined) writeInteger(this.#output, number);
+    else names.writeString(this.#output, index);
+  }
 
-    const textType = TEXT_TYPES.get(type.name);
-    if (textType !== undefined) {
-      const values = type.fieldsArray.slice(0, 2).map(({ id }): unknown => JSON.parse(field(id)));
-      const text = textType.print(values[0], values[1]);
-      // Check that the text parses back to the same value. Some values have no text form: `nanos` can be out of range,
-      // and a FieldMask path can contain uppercase letters.
-      const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
-      if (JSON.stringify(textType.parse(text)?.map(plain)) === JSON.stringify(values.map(plain))) {
-        return this.#text(text);
-      }
-      throw invalidValue(`invalid ${type.name} value`);
+  #wellKnown(plan: MessagePlan, known: readonly WireField[], depth: number): void {
+    if (plan.wellKnown === 'Timestamp') this.#timestamp(plan, known);
+    else if (TEXT_TYPES.has(plan.type.name)) this.#textType(plan, known, depth);
+    else if (plan.wellKnown === 'Any') this.#any(plan, known, depth);
+    else if (plan.wellKnown === 'Value') this.#jsonValue(plan, known, depth);
+    else this.#fieldByNumber(plan, 1, known, depth);
+  }
+
+  #timestamp({ fields }: MessagePlan, known: readonly WireField[]): void {
+    const secondsCount = known.findLastIndex(({ number }) => number === 1) + 1;
+    const seconds = aimed(this.#reader, merged(fields[0]!.value, known, 0, secondsCount)).int64();
+    const nanos = aimed(this.#reader, merged(fields[1]!.value, known, secondsCount, known.length)).int32();
+    writeTimestamp(this.#output, nearestNumber(seconds), nanos);
+  }
+
+  #textType(plan: MessagePlan, known: readonly WireField[], depth: number): void {
+    const textType = TEXT_TYPES.get(plan.type.name)!;
+    const values = plan.fields.slice(0, 2).map(({ number }) => this.#parsedField(plan, number, known, depth));
+    const text = textType.print(values[0], values[1]);
+    // Check that the text parses back to the same value. Some values have no text form: `nanos` can be out of range,
+    // and a FieldMask path can contain uppercase letters.
+    const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
+    if (JSON.stringify(textType.parse(text)?.map(plain)) !== JSON.stringify(values.map(plain))) {
+      throw invalidValue(`invalid ${plan.type.name} value`);
+    }
+    this.#output.copy(Buffer.from(JSON.stringify(text)));
+  }
+
+  #any(plan: MessagePlan, known: readonly WireField[], depth: number): void {
+    const output = this.#output;
+    if (known.length === 0) {
+      output.ascii('{}');
+      return;
     }
 
-    if (wellKnownName(type) === 'Any') {
-      if (known.size === 0) return '{}';
-      const url = field(1);
-      const inner = typeOfUrl(type, JSON.parse(url));
-      // An `Any` usually holds a type that the schema does not import, so none of its fields are known.
-      if (inner === undefined) return `{"@type":${url},"${UNKNOWN_FIELDS}":${field(2)}}`;
-      const text = this.message(inner, merged('bytes', WireType.LEN, known.get(fieldOf(type, 2)) ?? []), depth + 1);
-      if (wellKnownName(inner) !== undefined) return `{"@type":${url},"value":${text}}`;
-      return `{"@type":${url}${text === '{}' ? '' : ','}${text.slice(1)}`;
+    const url = this.#parsedField(plan, 1, known, depth);
+    if (typeof url !== 'string') throw invalidValue('the type URL of an Any is not a string');
+    output.copy(Buffer.from(`{"@type":${JSON.stringify(url)}`));
+
+    const type = typeOfUrl(plan.type, url);
+    // An `Any` usually holds a type that the schema does not import, so none of its fields are known.
+    if (type === undefined) {
+      output.ascii(`,"${UNKNOWN_FIELDS}":`);
+      this.#fieldByNumber(plan, 2, known, depth);
+      output.byte(Token.END_BRACE);
+      return;
     }
 
-    if (wellKnownName(type) !== 'Value') return field(1);
+    const inner = planOf(type);
+    const parts = known.filter(({ number }) => number === 2);
+    if (inner.wellKnown !== undefined) output.ascii(',"value":');
+    const start = output.length;
+    this.message(inner, merged(fieldOf(plan, 2).value, parts, 0, parts.length), depth + 1);
+    if (inner.wellKnown !== undefined) output.byte(Token.END_BRACE);
+    // The message's fields continue the object that has the type URL.
+    else if (output.length > start + '{}'.length) output.bytes[start] = Token.COMMA;
+    else output.bytes[--output.length - 1] = Token.END_BRACE;
+  }
 
-    const [kind] = known.keys();
-    const text = kind && field(kind.id);
+  #jsonValue(plan: MessagePlan, known: readonly WireField[], depth: number): void {
+    const number = known[0]?.number;
+    const start = this.#output.length;
+    if (number !== undefined) this.#fieldByNumber(plan, number, known, depth);
+    const first = String.fromCharCode(this.#output.bytes[start] ?? 0);
     // Reject values that would not survive a round trip through JSON: NaN would become a string, and an unknown
     // `NullValue` would become a number.
-    if (text === undefined || (kind?.id === 1 && text !== 'null') || (kind?.id === 2 && text.startsWith('"'))) {
+    if (number === undefined || (number === 1 && first !== 'n') || (number === 2 && first === '"')) {
       throw invalidValue('a google.protobuf.Value cannot be represented as JSON');
     }
-    return text;
   }
 
-  #text(text: string): string {
-    this.#limit.add(text.length);
-    return JSON.stringify(text);
+  #fieldByNumber(plan: MessagePlan, number: number, known: readonly WireField[], depth: number): void {
+    const own = known.filter((each) => each.number === number);
+    this.#field(fieldOf(plan, number), own, 0, own.length, depth);
+  }
+
+  /** Returns the value of a field, and leaves nothing in the output. */
+  #parsedField(plan: MessagePlan, number: number, known: readonly WireField[], depth: number): unknown {
+    const output = this.#output;
+    const start = output.length;
+    this.#fieldByNumber(plan, number, known, depth);
+    const text = output.bytes.toString('utf8', start, output.length);
+    output.length = start;
+    return JSON.parse(text);
   }
 }
 
-/**
- * Combines multiple occurrences of a singular field as the Protobuf specification requires: messages are merged, and
- * the last scalar value wins. If there are no occurrences, the result is the zero value.
- */
-function merged(type: ValueType, wireType: number, all: readonly WireField[]): Buffer {
-  const wrong = all.find((each) => each.wireType !== wireType);
-  if (wrong !== undefined) throw invalidValue(`field ${wrong.number} has unexpected wire type ${wrong.wireType}`);
-  if (type instanceof protobuf.Type && all.length > 1) return Buffer.concat(all.map(({ value }) => value));
-  return all.at(-1)?.value ?? ZEROS[wireType]!;
+/** Whether all fields are known and in order, and none can have replaced another of its oneof. */
+function isCanonical(all: readonly WireField[]): boolean {
+  let lastNumber = 0;
+  let oneofCount = 0;
+  for (const { field, number } of all) {
+    if (field === undefined || number < lastNumber) return false;
+    if (field.oneof !== undefined) oneofCount++;
+    lastNumber = number;
+  }
+  return oneofCount <= 1;
+}
+
+/** Returns the known fields in order. A field of a oneof replaces all earlier ones, unless they are the same field. */
+function canonical(all: readonly WireField[]): WireField[] {
+  const lastOf = new Map<protobuf.OneOf, FieldPlan | null>();
+  const kept = all.toReversed().filter(({ field }) => {
+    if (field?.oneof === undefined) return field !== undefined;
+    const isKept = !lastOf.has(field.oneof) || lastOf.get(field.oneof) === field;
+    lastOf.set(field.oneof, isKept ? field : null);
+    return isKept;
+  });
+  return kept.reverse().sort((a, b) => a.number - b.number);
+}
+
+function unknownBytes(all: readonly WireField[]): Buffer | undefined {
+  const unknown = all.filter(({ field }) => field === undefined);
+  if (unknown.length === 0) return undefined;
+  return Buffer.concat(unknown.map(({ bytes, tagStart, fieldEnd }) => bytes.subarray(tagStart, fieldEnd)));
+}
+
+function highOf({ high, unsigned }: protobuf.Long): number {
+  return unsigned ? high >>> 0 : high;
+}
+
+function nearestNumber(value: protobuf.Long): number {
+  return highOf(value) * 2 ** 32 + (value.low >>> 0);
 }

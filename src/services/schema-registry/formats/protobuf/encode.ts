@@ -3,279 +3,401 @@
  * output of `decode.ts`. Fields are written in field number order, and map entries in the given order.
  */
 import protobuf from 'protobufjs';
-import { invalidValue, type RegistryError } from '../../errors.ts';
-import { type JsonMap, JsonNumber, type JsonTree } from '../json-tree.ts';
-import { exactFloat, exactInteger, floatAdvice, WELL_FORMED } from '../scalars.ts';
-import { wireFields } from './decode.ts';
+import { uvarintSize } from '../../../../../protocol/wire/writer.ts';
+import { invalidValue } from '../../errors.ts';
+import { JsonIndex, Kind, type Node, ROOT } from '../bytes/json-index.ts';
+import type { Output } from '../bytes/output.ts';
+import { firstRepeat } from '../bytes/repeats.ts';
+import { exactInteger, type FloatKind, floatAdvice, WELL_FORMED } from '../scalars.ts';
+import { INTEGERS, MAX_MESSAGE_DEPTH, typeOfUrl, UNKNOWN_FIELDS, WireType } from './fields.ts';
 import {
-  allows,
+  type EnumPlan,
+  type FieldPlan,
   fieldOf,
-  fieldsOf,
-  INTEGERS,
-  isInteger,
-  MAX_MESSAGE_DEPTH,
-  typeOfUrl,
-  UNKNOWN_FIELDS,
-  type ValueType,
-  valueTypeOf,
-  WireType,
-  wireTypeOf,
-} from './fields.ts';
-import { TEXT_TYPES, wellKnownName } from './well-known.ts';
+  type IntegerPlan,
+  type MessagePlan,
+  messagePlanOf,
+  planOf,
+  type ValuePlan,
+} from './plan.ts';
+import { parseTimestamp, TEXT_TYPES, TIMESTAMP_ADVICE } from './well-known.ts';
+import { wireFields } from './wire-fields.ts';
 
-type Scalar = bigint | number | boolean | string | Buffer;
-
-/** A field with its value, and the name to use in error messages. */
+/** A property of a JSON object, and the field that it names. */
 interface Given {
-  readonly field: protobuf.Field;
-  readonly value: JsonTree;
-  readonly name?: string;
+  readonly field: FieldPlan;
+  readonly name: Node;
 }
 
-/** Encodes a JSON value as a Protobuf message and appends it to `writer`. */
-export function encodeProtobuf(type: protobuf.Type, value: JsonTree, writer: protobuf.Writer): void {
-  new Encoder(writer).message(type, value, 0);
+/** Thrown if a value does not match its type. Each enclosing value adds its step to the path. */
+class Mismatch extends Error {
+  path: string;
+
+  constructor(why: string, property?: string) {
+    super(why);
+    this.path = property === undefined ? '' : `.${property}`;
+  }
 }
 
-/** Validates JSON values against their Protobuf types, and writes them to a protobufjs writer. */
+/** The number of the `google.protobuf.Value` field that stores each kind of JSON value. */
+const VALUE_FIELDS: Readonly<Record<number, number>> = {
+  [Kind.NULL]: 1,
+  [Kind.NUMBER]: 2,
+  [Kind.STRING]: 3,
+  [Kind.FALSE]: 4,
+  [Kind.TRUE]: 4,
+  [Kind.OBJECT]: 5,
+  [Kind.ARRAY]: 6,
+};
+
+export function encodeProtobuf(plan: MessagePlan, json: JsonIndex, output: Output): void {
+  try {
+    new Encoder(json, output).message(plan, ROOT, 0);
+  } catch (failure) {
+    if (!(failure instanceof Mismatch)) throw failure;
+    throw invalidValue(`${failure.path.replace(/^\./, '') || 'the value'} ${failure.message}`);
+  }
+}
+
+/** Validates the values of one JSON text against their Protobuf types, and writes them. */
 class Encoder {
-  readonly #writer: protobuf.Writer;
-  /** The path to the current value, for error messages. */
-  readonly #path: string[] = [];
+  readonly #json: JsonIndex;
+  readonly #output: Output;
 
-  constructor(writer: protobuf.Writer) {
-    this.#writer = writer;
+  constructor(json: JsonIndex, output: Output) {
+    this.#json = json;
+    this.#output = output;
   }
 
-  message(type: protobuf.Type, value: JsonTree, depth: number): void {
+  /** @param typeUrl the value of the `@type` property, if the message is inside an `Any` */
+  message(plan: MessagePlan, node: Node, depth: number, typeUrl?: Node): void {
     if (depth > MAX_MESSAGE_DEPTH) throw invalidValue(`it is nested more than ${MAX_MESSAGE_DEPTH} levels deep`);
-    if (wellKnownName(type) === 'Any') this.#any(type, this.#object(value), depth);
-    else if (wellKnownName(type) !== undefined) this.#fields(this.#wellKnown(type, value), depth);
-    else {
-      const object = this.#object(value);
-      this.#fields(this.#declared(type, object), depth);
-      if (object.has(UNKNOWN_FIELDS)) this.#unknown(type, object.get(UNKNOWN_FIELDS) ?? null);
-    }
+    if (plan.wellKnown === undefined) this.#declared(plan, this.#object(node), depth, typeUrl);
+    else if (plan.wellKnown === 'Any') this.#any(plan, this.#object(node), depth);
+    else if (plan.wellKnown === 'Timestamp') this.#timestamp(plan, node);
+    else if (TEXT_TYPES.has(plan.wellKnown)) this.#textType(plan, node, depth);
+    else this.#field(fieldOf(plan, plan.wellKnown === 'Value' ? VALUE_FIELDS[this.#json.kind(node)]! : 1), node, depth);
   }
 
-  #declared(type: protobuf.Type, object: JsonMap): Given[] {
-    const { byName, required } = fieldsOf(type);
+  #declared(plan: MessagePlan, object: Node, depth: number, typeUrl: Node | undefined): void {
+    const json = this.#json;
     const all: Given[] = [];
-    const names = new Map<protobuf.Field | protobuf.OneOf, string>();
-    for (const [name, value] of object) {
-      if (name === UNKNOWN_FIELDS) continue;
-      const field = byName.get(name);
-      if (field === undefined) throw this.#mismatch(`is not a field of ${type.name}`, name);
-      const isNullable =
-        !field.repeated && !field.map && ['Value', 'NullValue'].includes(wellKnownName(field.resolvedType) ?? '');
-      if (value === null && !isNullable) continue;
-      const other = names.get(field.partOf ?? field);
-      if (other !== undefined) throw this.#mismatch(`cannot be set together with ${other}`, name);
-      names.set(field.partOf ?? field, name);
-      all.push({ field, value, name });
-    }
-    const missing = required.find((field) => !names.has(field));
-    if (missing !== undefined) throw this.#mismatch('is missing', missing.name);
-    return all.sort((a, b) => a.field.id - b.field.id);
-  }
-
-  #wellKnown(type: protobuf.Type, value: JsonTree): Given[] {
-    const textType = TEXT_TYPES.get(type.name);
-    if (textType === undefined) {
-      return [{ field: fieldOf(type, wellKnownName(type) === 'Value' ? kindOf(value) : 1), value }];
-    }
-    const values = typeof value === 'string' ? textType.parse(value) : undefined;
-    if (values === undefined) throw this.#mismatch(`must be ${textType.advice}`);
-    return values.map((each, index) => ({ field: fieldOf(type, index + 1), value: each }));
-  }
-
-  #any(type: protobuf.Type, object: JsonMap, depth: number): void {
-    if (object.size === 0) return;
-    const url = object.get('@type');
-    if (typeof url !== 'string') throw this.#mismatch('must be the URL of a message type', '@type');
-    const rest = new Map(object);
-    rest.delete('@type');
-    const bytes = this.#packed(typeOfUrl(type, url), url, rest, depth);
-    if (url !== '') this.#fields([{ field: fieldOf(type, 1), value: url }], depth);
-    if (bytes.length > 0) this.#tag(2, WireType.LEN).bytes(bytes);
-  }
-
-  /** Encodes the message inside an `Any`. A type that the schema lacks can be given only as bytes. */
-  #packed(inner: protobuf.Type | undefined, url: string, rest: JsonMap, depth: number): Uint8Array {
-    if (inner === undefined) {
-      const bytes = rest.size === 1 ? bytesOf(rest.get(UNKNOWN_FIELDS) ?? null) : undefined;
-      if (bytes !== undefined) return bytes;
-      throw invalidValue(`the schema has no message for the @type ${url}; give only ${UNKNOWN_FIELDS}, in base64`);
-    }
-    const isWrapped = wellKnownName(inner) !== undefined;
-    if (isWrapped && (rest.size !== 1 || !rest.has('value'))) throw this.#mismatch('must have only @type and value');
-    const encoder = new Encoder(protobuf.Writer.create());
-    encoder.#path.push(...this.#path);
-    encoder.message(inner, isWrapped ? (rest.get('value') ?? null) : rest, depth + 1);
-    return encoder.#writer.finish();
-  }
-
-  #unknown(type: protobuf.Type, value: JsonTree): void {
-    const bytes = bytesOf(value);
-    try {
-      if (bytes !== undefined && [...wireFields(bytes)].every(({ number }) => type.fieldsById[number] === undefined)) {
-        this.#writer.raw(bytes);
-        return;
+    let unknown: Node | undefined;
+    let lastIndex = -1;
+    let oneofCount = 0;
+    let isInOrder = true;
+    for (let name = object + 1, found = -1; name < json.after(object); name = json.after(name + 1)) {
+      if (name + 1 === typeUrl) continue;
+      found = plan.names.indexOf(json, name, found + 1);
+      if (found < 0) {
+        if (unknown !== undefined || json.text(name) !== UNKNOWN_FIELDS) {
+          throw new Mismatch(`is not a field of ${plan.type.name}`, json.text(name));
+        }
+        unknown = name + 1;
+        continue;
       }
-    } catch {
-      // The bytes are not valid wire format.
+
+      const field = plan.named[found]!;
+      isInOrder &&= field.index > lastIndex;
+      lastIndex = field.index;
+      if (json.kind(name + 1) === Kind.NULL && !field.isNullable) continue;
+      if (field.oneof !== undefined) oneofCount++;
+      all.push({ field, name });
     }
-    throw this.#mismatch(`must be base64 of fields that ${type.name} does not declare`, UNKNOWN_FIELDS);
+
+    if (!isInOrder || oneofCount > 1 || plan.required.length > 0) this.#checkAndSort(plan, object, all);
+    for (const { field, name } of all) {
+      try {
+        this.#field(field, name + 1, depth);
+      } catch (failure) {
+        throw inside(`.${json.text(name)}`, failure);
+      }
+    }
+    if (unknown !== undefined) this.#unknown(plan, unknown);
   }
 
-  #fields(all: readonly Given[], depth: number): void {
-    for (const { field, value, name } of all) {
-      this.#path.push(name === undefined ? '' : `.${name}`);
-      if (field instanceof protobuf.MapField) this.#map(field, this.#object(value), depth);
-      else if (field.repeated) this.#list(field, value, depth);
-      else this.#single(field.id, valueTypeOf(field), value, depth, field);
-      this.#path.pop();
+  /** Checks that no field or oneof is set twice and that no required field is missing. */
+  #checkAndSort({ required }: MessagePlan, object: Node, all: Given[]): void {
+    const json = this.#json;
+    // A repeated property that is null or unknown is not in the list.
+    if (all.length < json.size(object)) json.properties(object);
+
+    const names = new Map<FieldPlan | protobuf.OneOf, Node>();
+    for (const { field, name } of all) {
+      const other = names.get(field.oneof ?? field);
+      if (other !== undefined) throw new Mismatch(`cannot be set together with ${json.text(other)}`, json.text(name));
+      names.set(field.oneof ?? field, name);
+    }
+
+    const missing = required.find((field) => !names.has(field));
+    if (missing !== undefined) throw new Mismatch('is missing', missing.name);
+    all.sort((a, b) => a.field.index - b.field.index);
+  }
+
+  #timestamp({ fields }: MessagePlan, node: Node): void {
+    const { seconds, nanos } = parseTimestamp(this.#json.text(node)) ?? mustBe(TIMESTAMP_ADVICE);
+    if (seconds !== 0 || fields[0]!.hasPresence) this.#tag(1, WireType.VARINT).#varint(seconds);
+    if (nanos !== 0 || fields[1]!.hasPresence) this.#tag(2, WireType.VARINT).#varint(nanos);
+  }
+
+  #textType(plan: MessagePlan, node: Node, depth: number): void {
+    const textType = TEXT_TYPES.get(plan.type.name)!;
+    const values = this.#json.kind(node) === Kind.STRING ? textType.parse(this.#json.text(node)) : undefined;
+    if (values === undefined) mustBe(textType.advice);
+    for (const [index, value] of values.entries()) {
+      new Encoder(JsonIndex.of(JSON.stringify(value)), this.#output).#field(fieldOf(plan, index + 1), ROOT, depth);
     }
   }
 
-  #map(field: protobuf.MapField, entries: JsonMap, depth: number): void {
-    const { keyType } = field;
-    const keys = new Set<Scalar>();
-    for (const [name, value] of entries) {
-      this.#path.push(`[${name}]`);
-      const given = keyType === 'bool' && (name === 'true' || name === 'false') ? name === 'true' : name;
-      const key = this.#scalar(keyType, given);
-      // Compare parsed keys, since "1" and "01" are the same integer key.
-      if (keys.has(key)) throw this.#mismatch('is a duplicate map key');
-      keys.add(key);
-      this.#tag(field.id, WireType.LEN).fork();
-      this.#single(1, keyType, given, depth);
-      this.#single(2, valueTypeOf(field), value, depth);
-      this.#writer.ldelim();
-      this.#path.pop();
+  #any(plan: MessagePlan, object: Node, depth: number): void {
+    const json = this.#json;
+    const properties = json.properties(object);
+    if (properties.size === 0) return;
+    const typeUrl = properties.get('@type');
+    if (typeUrl === undefined || json.kind(typeUrl) !== Kind.STRING) {
+      throw new Mismatch('must be the URL of a message type', '@type');
     }
+
+    const url = json.text(typeUrl);
+    if (url !== '') this.#field(fieldOf(plan, 1), typeUrl, depth);
+    const tagStart = this.#output.length;
+    const start = this.#open(2);
+    const type = typeOfUrl(plan.type, url);
+    const inner = type && planOf(type);
+    const onlyOther = (name: string) => (properties.size === 2 ? properties.get(name) : undefined);
+    if (inner === undefined) {
+      // A type that the schema lacks can be given only as bytes.
+      const bytes = this.#bytesOf(onlyOther(UNKNOWN_FIELDS));
+      if (bytes === undefined) {
+        throw invalidValue(`the schema has no message for the @type ${url}; give only ${UNKNOWN_FIELDS}, in base64`);
+      }
+      this.#output.copy(bytes);
+    } else {
+      const value = inner.wellKnown === undefined ? object : onlyOther('value');
+      if (value === undefined) throw new Mismatch('must have only @type and value');
+      this.message(inner, value, depth + 1, typeUrl);
+    }
+
+    if (this.#close(start) === 0) this.#output.length = tagStart;
   }
 
-  #list(field: protobuf.Field, items: JsonTree, depth: number): void {
-    if (!Array.isArray(items)) throw this.#mismatch('must be a list');
-    const type = valueTypeOf(field);
-    const isPacked = field.packed && wireTypeOf(type) !== WireType.LEN && items.length > 0;
-    if (isPacked) this.#tag(field.id, WireType.LEN).fork();
-    for (const [index, item] of items.entries()) {
-      this.#path.push(`[${index}]`);
-      if (isPacked) this.#write(type, this.#scalar(type, item));
-      else this.#single(field.id, type, item, depth, field);
-      this.#path.pop();
+  #unknown({ type, byNumber }: MessagePlan, node: Node): void {
+    const bytes = this.#bytesOf(node);
+    if (bytes === undefined || !hasOnlyUnknownFields(bytes, byNumber)) {
+      throw new Mismatch(`must be base64 of fields that ${type.name} does not declare`, UNKNOWN_FIELDS);
     }
-    if (isPacked) this.#writer.ldelim();
+    this.#output.copy(bytes);
   }
 
-  /**
-   * Writes a single value.
-   * @param field undefined for the key and value of a map entry, which are written even if they have the default value
-   */
-  #single(number: number, type: ValueType, value: JsonTree, depth: number, field?: protobuf.Field): void {
-    if (!(type instanceof protobuf.Type)) {
-      const scalar = this.#scalar(type, value);
-      if (field !== undefined && !field.repeated && !field.hasPresence && isZero(scalar)) return;
-      this.#tag(number, wireTypeOf(type));
-      this.#write(type, scalar);
-    } else if (field?.delimited) {
+  #field(field: FieldPlan, node: Node, depth: number): void {
+    if (field.key !== undefined) this.#map(field, field.key, this.#object(node), depth);
+    else if (field.isRepeated) this.#list(field, node, depth);
+    else this.#single(field.number, field.value, node, depth, field.hasPresence);
+  }
+
+  #map({ number, value }: FieldPlan, key: ValuePlan, object: Node, depth: number): void {
+    const json = this.#json;
+    const output = this.#output;
+    const names: Node[] = [];
+    const keys: number[] = [];
+    for (let name = object + 1; name < json.after(object); name = json.after(name + 1)) {
+      try {
+        const start = this.#open(number);
+        if (key.kind === 'bool') this.#boolKey(json.text(name));
+        else this.#single(1, key, name, depth, true);
+        const keyBytes = output.length - start;
+        this.#single(2, value, name + 1, depth, true);
+        const entryBytes = this.#close(start);
+        names.push(name);
+        keys.push(output.length - entryBytes, output.length - entryBytes + keyBytes);
+      } catch (failure) {
+        throw inside(`[${json.text(name)}]`, failure);
+      }
+    }
+
+    // Compare encoded keys, since "1" and "01" are the same integer key.
+    const repeat = firstRepeat(output.bytes, keys);
+    if (repeat >= 0) throw inside(`[${json.text(names[repeat]!)}]`, new Mismatch('is a duplicate map key'));
+  }
+
+  #boolKey(name: string): void {
+    if (name !== 'true' && name !== 'false') throw new Mismatch('must be true or false');
+    this.#tag(1, WireType.VARINT).#varint(name === 'true' ? 1 : 0);
+  }
+
+  #list({ number, value, isPacked }: FieldPlan, array: Node, depth: number): void {
+    const json = this.#json;
+    if (json.kind(array) !== Kind.ARRAY) throw new Mismatch('must be a list');
+    const count = json.size(array);
+    const start = isPacked && count > 0 ? this.#open(number) : undefined;
+    for (let index = 0, item = array + 1; index < count; index++, item = json.after(item)) {
+      try {
+        if (isPacked) this.#scalar(value, item);
+        else this.#single(number, value, item, depth, true);
+      } catch (failure) {
+        throw inside(`[${index}]`, failure);
+      }
+    }
+    if (start !== undefined) this.#close(start);
+  }
+
+  /** Writes a value with its tag. */
+  #single(number: number, value: ValuePlan, node: Node, depth: number, keepsDefault: boolean): void {
+    const output = this.#output;
+    if (value.kind !== 'message') {
+      const tagStart = output.length;
+      this.#tag(number, value.wireType);
+      const start = output.length;
+      this.#scalar(value, node);
+      if (!keepsDefault && isDefault(output, start)) output.length = tagStart;
+    } else if (value.wireType === WireType.START_GROUP) {
       this.#tag(number, WireType.START_GROUP);
-      this.message(type, value, depth + 1);
+      this.message(messagePlanOf(value), node, depth + 1);
       this.#tag(number, WireType.END_GROUP);
     } else {
-      this.#tag(number, WireType.LEN).fork();
-      this.message(type, value, depth + 1);
-      this.#writer.ldelim();
+      const start = this.#open(number);
+      this.message(messagePlanOf(value), node, depth + 1);
+      this.#close(start);
     }
   }
 
-  #scalar(type: ValueType, value: JsonTree): Scalar {
-    // Protobuf's JSON mapping also allows numbers to be written as strings.
-    const text = value instanceof JsonNumber ? value.text : typeof value === 'string' ? value : '';
-    const checked = (scalar: Scalar | undefined, expected: () => string): Scalar => {
-      if (scalar === undefined) throw this.#mismatch(`must be ${expected()}`);
-      return scalar;
-    };
-    if (type instanceof protobuf.Enum) {
-      return checked(enumNumber(type, value), () => `one of ${Object.keys(type.values).slice(0, 20).join(', ')}`);
+  #scalar(value: ValuePlan, node: Node): void {
+    const given = this.#json.kind(node);
+    if (value.kind === 'string') this.#string(node);
+    else if (value.kind === 'integer') this.#integer(value, node);
+    else if (value.kind === 'enum') this.#enum(value.plan, node);
+    else if (value.kind === 'float' || value.kind === 'double') this.#float(value.kind, node);
+    else if (value.kind === 'bytes') this.#sized(this.#bytesOf(node) ?? mustBe('base64'));
+    else if (given === Kind.TRUE || given === Kind.FALSE) this.#output.byte(given === Kind.TRUE ? 1 : 0);
+    else mustBe('true or false');
+  }
+
+  #string(node: Node): void {
+    const json = this.#json;
+    if (json.isPlainString(node)) {
+      this.#sized(json.bytes, json.start(node), json.end(node));
+      return;
     }
-    if (type === 'float' || type === 'double') {
-      return checked(exactFloat(text, type), () => (text === '' ? 'a number' : floatAdvice(text, type)));
+
+    const text = json.kind(node) === Kind.STRING ? json.text(node) : mustBe('a string');
+    this.#sized(text.isWellFormed() ? Buffer.from(text) : mustBe(WELL_FORMED));
+  }
+
+  #integer({ type, plan, wireType }: Extract<ValuePlan, { kind: 'integer' }>, node: Node): void {
+    const output = this.#output;
+    const integer = this.#integerOf(node, plan) ?? mustBe(`an integer of type ${type}`);
+    if (wireType === WireType.I32) {
+      output.length = output.reserve(4).writeInt32LE(Number(integer) | 0, output.length);
+    } else if (wireType === WireType.I64) {
+      output.length = output.reserve(8).writeBigUInt64LE(BigInt.asUintN(64, BigInt(integer)), output.length);
+    } else if (type === 'sint32' || type === 'sint64') output.zigzag(integer);
+    else this.#varint(integer);
+  }
+
+  /** Protobuf's JSON mapping also allows numbers to be written as strings. */
+  #integerOf(node: Node, { bits, isSigned }: IntegerPlan): number | bigint | undefined {
+    const json = this.#json;
+    if (json.kind(node) !== Kind.NUMBER && json.kind(node) !== Kind.STRING) return undefined;
+    const safe = json.safeInteger(node);
+    if (bits === 64 ? (isSigned ? !Number.isNaN(safe) : safe >= 0) : safe === (isSigned ? safe | 0 : safe >>> 0)) {
+      return safe;
     }
-    if (type === 'bytes') return checked(bytesOf(value), () => 'base64');
-    if (type === 'string') {
-      if (typeof value !== 'string') throw this.#mismatch('must be a string');
-      return checked(value.isWellFormed() ? value : undefined, () => WELL_FORMED);
+
+    const integer = exactInteger(json.text(node));
+    if (integer === undefined) return undefined;
+    return (isSigned ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer)) === integer ? integer : undefined;
+  }
+
+  #enum(plan: EnumPlan, node: Node): void {
+    this.#varint(this.#enumNumber(plan, node) ?? mustBe(`one of ${plan.names.all.slice(0, 20).join(', ')}`));
+  }
+
+  #enumNumber({ names, numbers, indexes, isOpen, isNullValue }: EnumPlan, node: Node): number | undefined {
+    const given = this.#json.kind(node);
+    if (given === Kind.NULL) return isNullValue ? 0 : undefined;
+    if (given === Kind.STRING) return numbers[names.indexOf(this.#json, node, 0)];
+    const number = this.#integerOf(node, INTEGERS.int32);
+    return number !== undefined && (isOpen || indexes.has(Number(number))) ? Number(number) : undefined;
+  }
+
+  #float(kind: FloatKind, node: Node): void {
+    const json = this.#json;
+    const number = json.float(node, kind);
+    if (number === undefined) mustBe(json.text(node) === '' ? 'a number' : floatAdvice(json.text(node), kind));
+    this.#output.float(number, kind);
+  }
+
+  /** Accepts standard or URL-safe base64, with or without padding. `Buffer.from` alone would skip invalid characters. */
+  #bytesOf(node: Node | undefined): Buffer | undefined {
+    if (node === undefined || this.#json.kind(node) !== Kind.STRING) return undefined;
+    const text = this.#json.text(node);
+    const bytes = Buffer.from(text, 'base64');
+    const canonical = bytes.toString('base64');
+    const given = text.replaceAll('-', '+').replaceAll('_', '/');
+    return given === canonical || given === canonical.replaceAll('=', '') ? bytes : undefined;
+  }
+
+  #object(node: Node): Node {
+    return this.#json.kind(node) === Kind.OBJECT ? node : mustBe('an object');
+  }
+
+  #sized(bytes: Buffer, start = 0, end = bytes.length): void {
+    this.#output.varint(end - start);
+    this.#output.copy(bytes, start, end);
+  }
+
+  #varint(value: number | bigint): void {
+    if (typeof value === 'number' && value >= 0) this.#output.varint(value);
+    else this.#output.bigVarint(BigInt(value));
+  }
+
+  #tag(number: number, wireType: number): this {
+    this.#output.varint(number * 8 + wireType);
+    return this;
+  }
+
+  /** Starts a length-delimited field, with one byte for its length. Returns where its payload starts. */
+  #open(number: number): number {
+    this.#tag(number, WireType.LEN);
+    this.#output.byte(0);
+    return this.#output.length;
+  }
+
+  /** Fills in the length of the payload that was written since `#open`, and returns it. */
+  #close(start: number): number {
+    const output = this.#output;
+    const length = output.length - start;
+    const shift = uvarintSize(length) - 1;
+    if (shift > 0) output.reserve(shift).copyWithin(start + shift, start, output.length);
+    for (let at = 0; at <= shift; at++) {
+      output.bytes[start - 1 + at] = ((length >>> (7 * at)) & 0x7f) | (at < shift ? 0x80 : 0);
     }
-    if (typeof type !== 'string' || !isInteger(type)) {
-      return checked(typeof value === 'boolean' ? value : undefined, () => 'true or false');
-    }
-    return checked(integerOf(text, INTEGERS[type]), () => `an integer of type ${type}`);
-  }
-
-  #write(type: ValueType, scalar: Scalar): void {
-    const writer = this.#writer;
-    if (typeof scalar === 'boolean') writer.bool(scalar);
-    else if (typeof scalar === 'string') writer.string(scalar);
-    else if (typeof scalar === 'object') writer.bytes(scalar);
-    else if (type === 'float' || type === 'double') writer[type](Number(scalar));
-    else if (typeof type !== 'string' || !isInteger(type)) writer.int32(Number(scalar));
-    else if (is64(type)) writer[type](String(scalar));
-    else writer[type](Number(scalar));
-  }
-
-  #tag(number: number, wireType: number): protobuf.Writer {
-    return this.#writer.uint32(number * 8 + wireType);
-  }
-
-  #object(value: JsonTree): JsonMap {
-    if (value instanceof Map) return value;
-    throw this.#mismatch('must be an object');
-  }
-
-  #mismatch(why: string, property?: string): RegistryError {
-    const path = this.#path.join('') + (property === undefined ? '' : `.${property}`);
-    return invalidValue(`${path.replace(/^\./, '') || 'the value'} ${why}`);
+    output.length += shift;
+    return length;
   }
 }
 
-function is64(type: keyof typeof INTEGERS): type is Extract<keyof typeof INTEGERS, `${string}64`> {
-  return INTEGERS[type].bits === 64;
+function mustBe(what: string): never {
+  throw new Mismatch(`must be ${what}`);
 }
 
-/** Returns the number of the `google.protobuf.Value` field that stores this kind of JSON value. */
-function kindOf(value: JsonTree): number {
-  if (value === null) return 1;
-  if (value instanceof JsonNumber) return 2;
-  if (typeof value === 'object') return value instanceof Map ? 5 : 6;
-  return typeof value === 'string' ? 3 : 4;
+function inside(step: string, failure: unknown): unknown {
+  if (failure instanceof Mismatch) failure.path = step + failure.path;
+  return failure;
 }
 
-/** Whether the scalar equals its type's default value. Negative zero does not count as the default. */
-function isZero(scalar: Scalar): boolean {
-  return typeof scalar === 'object' ? scalar.length === 0 : !scalar && !Number.isNaN(scalar) && !Object.is(scalar, -0);
+/** Whether the scalar that was written from `start` is its type's default value, which has only zero bytes. */
+function isDefault({ bytes, length }: Output, start: number): boolean {
+  for (let at = start; at < length; at++) if (bytes[at] !== 0) return false;
+  return true;
 }
 
-function integerOf(text: string, { bits, isSigned }: (typeof INTEGERS)[keyof typeof INTEGERS]): bigint | undefined {
-  const integer = exactInteger(text);
-  if (integer === undefined) return undefined;
-  return (isSigned ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer)) === integer ? integer : undefined;
-}
-
-function enumNumber(type: protobuf.Enum, value: JsonTree): number | undefined {
-  if (value === null) return wellKnownName(type) === 'NullValue' ? 0 : undefined;
-  if (typeof value === 'string') return Object.hasOwn(type.values, value) ? type.values[value] : undefined;
-  const number = value instanceof JsonNumber ? integerOf(value.text, INTEGERS.int32) : undefined;
-  return number !== undefined && allows(type, Number(number)) ? Number(number) : undefined;
-}
-
-/** Accepts standard or URL-safe base64, with or without padding. `Buffer.from` alone would skip invalid characters. */
-function bytesOf(value: JsonTree): Buffer | undefined {
-  if (typeof value !== 'string') return undefined;
-  const bytes = Buffer.from(value, 'base64');
-  const canonical = bytes.toString('base64');
-  const given = value.replaceAll('-', '+').replaceAll('_', '/');
-  return given === canonical || given === canonical.replaceAll('=', '') ? bytes : undefined;
+function hasOnlyUnknownFields(bytes: Buffer, byNumber: MessagePlan['byNumber']): boolean {
+  try {
+    const all = wireFields(protobuf.Reader.create(bytes), { bytes, start: 0, end: bytes.length }, byNumber);
+    return all.every(({ field }) => field === undefined);
+  } catch {
+    // The bytes are not valid wire format.
+    return false;
+  }
 }

@@ -1,18 +1,21 @@
 import protobuf from 'protobufjs';
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidValue } from '../../errors.ts';
-import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
-import { parseValue } from '../json-tree.ts';
+import { indexing } from '../bytes/json-index.ts';
+import type { Output } from '../bytes/output.ts';
+import type { Decode, Encode, Incompatibility, ParsedSchema, Source } from '../format.ts';
 import { protobufProblems } from './compatibility.ts';
-import { decodeProtobuf } from './decode.ts';
+import { Decoder } from './decode.ts';
 import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
 import { encodeProtobuf } from './encode.ts';
-import { declaredNameOf, fieldsOf, jsonNameOf } from './fields.ts';
 import { Linker } from './link.ts';
 import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
+import { type MessagePlan, planOf } from './plan.ts';
 import { printFile } from './print.ts';
 import { decodeDescriptor, encodeDescriptor, identityOf } from './serialized.ts';
 import { BUILT_IN_OPTIONS } from './standard-imports.ts';
+import { aimed, type Span } from './wire-fields.ts';
 
 /** The parsed and linked form of `BUILT_IN_OPTIONS`. It is created on first use and never modified. */
 let builtIn: Linker | undefined;
@@ -53,6 +56,12 @@ function withEntriesLast(message: MessageDescriptor): MessageDescriptor {
   return { ...message, nestedType: nested.sort((a, b) => Number(isMapEntry(a)) - Number(isMapEntry(b))) };
 }
 
+interface MessageType {
+  /** The fully qualified name. */
+  readonly name: string;
+  readonly plan: MessagePlan;
+}
+
 /** A parsed Protobuf schema: a file descriptor and the declarations that its type names resolve to. */
 class ProtobufSchema implements ParsedSchema {
   readonly text: string;
@@ -62,6 +71,7 @@ class ProtobufSchema implements ParsedSchema {
   readonly #missingImports: ReadonlySet<string>;
   readonly #skippedOptions: readonly string[];
   readonly #root: protobuf.Root;
+  readonly #types = new Map<MessageDescriptor, MessageType>();
   #hasRenamedFields: boolean | undefined;
 
   constructor(text: string, file: FileDescriptor, linker: Linker, skippedOptions: readonly string[], identity: string) {
@@ -99,77 +109,86 @@ class ProtobufSchema implements ParsedSchema {
     return encodeDescriptor(this.file, this.#missingImports);
   }
 
-  /**
-   * Splits the bytes into the message type and the payload. The type is given by a prefix of message indexes: a count
-   * followed by that many indexes. If the count is 0, or the prefix is invalid or absent (as in data from
-   * `@kafkajs/confluent-schema-registry`), the first message type is used.
-   */
-  #split(bytes: Buffer): { readonly name: string; readonly data: Buffer } {
-    const scope = scopeOf(this.file);
-    const whole = { name: `${scope}.${this.file.messageType?.[0]?.name}`, data: bytes };
-    if (bytes[0] === 0) return { ...whole, data: bytes.subarray(1) };
-    const reader = protobuf.Reader.create(bytes);
-    const next = (): number => (reader.pos < reader.len ? reader.sint32() : -1);
-    const count = next();
-    let name = scope;
-    let messages = this.file.messageType;
-    for (let level = 0; level < count; level++) {
-      const message = messages?.[next()];
-      if (message === undefined) return whole;
-      name = `${name}.${message.name}`;
-      messages = message.nestedType;
-    }
-    return count > 0 ? { name, data: bytes.subarray(reader.pos) } : whole;
+  decoder(output: Output): Decode {
+    return this.#decoder(new Decoder(output, false));
   }
 
-  messageIn(bytes: Buffer): string {
-    return this.#split(bytes).name.slice(1);
-  }
-
-  decode(bytes: Buffer, maxLength: number): string {
-    const { name, data } = this.#split(bytes);
-    return decodeProtobuf(this.#type(name), data, maxLength, jsonNameOf);
-  }
-
-  decodeWithDeclaredNames(bytes: Buffer, maxLength: number): string | undefined {
-    const { name, data } = this.#split(bytes);
+  declaredNamesDecoder(output: Output): Decode | undefined {
     this.#hasRenamedFields ??= [...this.declarations.values()].some(({ message }) =>
       message?.field?.some(({ name = '', jsonName }) => (jsonName ?? camelCase(name)) !== name),
     );
-    return this.#hasRenamedFields ? decodeProtobuf(this.#type(name), data, maxLength, declaredNameOf) : undefined;
+    return this.#hasRenamedFields ? this.#decoder(new Decoder(output, true)) : undefined;
+  }
+
+  #decoder(decoder: Decoder): Decode {
+    const reader = protobuf.Reader.create(Buffer.alloc(0));
+    return (bytes, start, end) => {
+      const { name, plan } = this.#typeAt(this.#readPath(reader, { bytes, start, end }));
+      decoder.message(plan, { bytes, start: reader.pos, end }, 0);
+      return name;
+    };
+  }
+
+  /**
+   * Reads the prefix of message indexes: a count followed by that many indexes. Returns the messages that they select,
+   * outermost first, and leaves the reader at the payload. If the count is 0, or the prefix is invalid or absent (as in
+   * data from `@kafkajs/confluent-schema-registry`), the first message type is used.
+   */
+  #readPath(reader: protobuf.Reader, span: Span): MessageDescriptor[] {
+    const next = (): number => (reader.pos < reader.len ? reader.sint32() : -1);
+    aimed(reader, span);
+    const count = next();
+    const path: MessageDescriptor[] = [];
+    while (path.length < count) {
+      const message = (path.length === 0 ? this.file.messageType : path.at(-1)!.nestedType)?.[next()];
+      if (message === undefined) break;
+      path.push(message);
+    }
+    if (count > 0 && path.length === count) return path;
+
+    if (count !== 0 || span.bytes[span.start] !== 0) reader.pos = span.start;
+    const first = this.file.messageType?.[0];
+    if (first === undefined) throw invalidValue('the schema has no message');
+    return [first];
   }
 
   cellTypes(field: string | undefined, message?: string): string[] {
     // Protobuf's JSON format accepts numbers as text.
-    const type = fieldsOf(this.#message(message).type).byName.get(field ?? '')?.type;
-    return type === 'bool' ? ['boolean'] : type === 'string' ? [type] : [];
+    const { names, named } = this.#message(message).plan;
+    const kind = named[names.find(field ?? '')]?.value.kind;
+    return kind === 'bool' ? ['boolean'] : kind === 'string' ? [kind] : [];
   }
 
-  encode(text: string, message?: string): Buffer {
-    const { type, indexes } = this.#message(message);
-    const writer = protobuf.Writer.create();
-    for (const each of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(each);
-    encodeProtobuf(type, parseValue(text), writer);
-    return Buffer.from(writer.finish());
+  encoder(output: Output, message?: string): Encode {
+    let found: { plan: MessagePlan; prefix: number[] } | undefined;
+    return indexing((json) => {
+      found ??= this.#message(message);
+      for (const each of found.prefix) output.zigzag(each);
+      encodeProtobuf(found.plan, json, output);
+    });
   }
 
-  /** Finds a message type by its name, with the indexes that identify it in an encoded value. */
-  #message(given: string | undefined): { type: protobuf.Type; indexes: number[] } {
+  /** Finds a message type by its name, with the prefix that identifies it in an encoded value. */
+  #message(given: string | undefined): { plan: MessagePlan; prefix: number[] } {
     const message = given || (this.file.messageType?.[0]?.name ?? '');
     const scope = scopeOf(this.file);
     const local = `.${message}`.startsWith(`${scope}.`) ? message.slice(scope.length) : message;
-    let messages = this.file.messageType ?? [];
+    const path: MessageDescriptor[] = [];
     const indexes = local.split('.').map((name) => {
+      const messages = (path.length === 0 ? this.file.messageType : path.at(-1)!.nestedType) ?? [];
       const index = messages.findIndex((each) => each.name === name);
       if (index < 0) throw invalidValue(`the schema has no message ${message}`);
-      messages = messages[index]!.nestedType ?? [];
+      path.push(messages[index]!);
       return index;
     });
-    return { type: this.#type(`${scope}.${local}`), indexes };
+    return { plan: this.#typeAt(path).plan, prefix: indexes.join() === '0' ? [0] : [indexes.length, ...indexes] };
   }
 
-  #type(fullName: string): protobuf.Type {
-    this.#root.resolveAll();
-    return this.#root.lookupType(fullName);
+  #typeAt(path: readonly MessageDescriptor[]): MessageType {
+    return getOrInsert(this.#types, path.at(-1)!, () => {
+      const fullName = [scopeOf(this.file), ...path.map(({ name }) => name)].join('.');
+      this.#root.resolveAll();
+      return { name: fullName.slice(1), plan: planOf(this.#root.lookupType(fullName)) };
+    });
   }
 }

@@ -1,9 +1,11 @@
 /** The `google.protobuf` well-known types that have a special JSON representation. */
 import type protobuf from 'protobufjs';
 import { parseInstant } from '../../../../client/consume/iso-time.ts';
-import type { JsonTree } from '../json-tree.ts';
+import { invalidValue } from '../../errors.ts';
+import { writeDateTime, writeFraction } from '../bytes/json-output.ts';
+import type { Output } from '../bytes/output.ts';
 
-/** A well-known type, such as `Timestamp`, whose JSON representation is a string. */
+/** A well-known type whose JSON representation is a string. `Timestamp` is so common that it has faster functions. */
 interface TextType {
   /** Describes the valid input, for use in a "must be …" error message. */
   readonly advice: string;
@@ -11,7 +13,7 @@ interface TextType {
    * Parses the JSON string into the message's field values, in field number order. Returns undefined if the string is
    * invalid.
    */
-  parse(text: string): JsonTree[] | undefined;
+  parse(text: string): (string | string[])[] | undefined;
   /** Formats the message as a string, given the values of its first two fields as parsed JSON. */
   print(first: unknown, second: unknown): string;
 }
@@ -24,19 +26,29 @@ const MAX_DURATION_S = 315_576_000_000;
 /** Formats nanoseconds as a fraction of a second with 0, 3, 6 or 9 digits. */
 const fractionOf = (nanos: number): string => `.${String(nanos).padStart(9, '0')}`.replace(/\.?(000)+$/, '');
 
+export const TIMESTAMP_ADVICE = 'a valid timestamp, such as "2024-02-29T12:00:00Z"';
+
+export function parseTimestamp(text: string): ReturnType<typeof parseInstant> {
+  const instant = parseInstant(text);
+  return instant !== undefined && isInRange(instant.seconds) ? instant : undefined;
+}
+
+/** Writes a timestamp as a string, with 0, 3, 6 or 9 digits after the point. Throws if it is out of range. */
+export function writeTimestamp(output: Output, seconds: number, nanos: number): void {
+  if (!isInRange(seconds) || nanos < 0 || nanos >= 1e9) throw invalidValue('invalid Timestamp value');
+  output.ascii('"');
+  writeDateTime(output, seconds);
+  if (nanos % 1e3 !== 0) writeFraction(output, nanos, 9);
+  else if (nanos % 1e6 !== 0) writeFraction(output, nanos / 1e3, 6);
+  else if (nanos !== 0) writeFraction(output, nanos / 1e6, 3);
+  output.ascii('Z"');
+}
+
+function isInRange(seconds: number): boolean {
+  return seconds >= MIN_TIMESTAMP_S && seconds <= MAX_TIMESTAMP_S;
+}
+
 export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextType>([
-  [
-    'Timestamp',
-    {
-      advice: 'a valid timestamp, such as "2024-02-29T12:00:00Z"',
-      parse(text) {
-        const { seconds = Number.NaN, nanos } = parseInstant(text) ?? {};
-        return seconds >= MIN_TIMESTAMP_S && seconds <= MAX_TIMESTAMP_S ? [`${seconds}`, `${nanos}`] : undefined;
-      },
-      print: (seconds = 0, nanos = 0) =>
-        `${new Date(Number(seconds) * 1000).toISOString().slice(0, -5)}${fractionOf(Number(nanos))}Z`,
-    },
-  ],
   [
     'Duration',
     {
@@ -64,6 +76,7 @@ export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextTyp
 
 /** Wrapper types, which are represented in JSON by their first field. */
 const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/;
+const OTHERS = ['Timestamp', 'Value', 'NullValue', 'Any'];
 
 /**
  * Returns the unqualified name of a well-known type, or undefined for other types. It does not use protobufjs's
@@ -75,5 +88,5 @@ export function wellKnownName(type: protobuf.ReflectionObject | null): string | 
     return undefined;
   }
   const { name } = type;
-  return TEXT_TYPES.has(name) || WRAPPER.test(name) || ['Value', 'NullValue', 'Any'].includes(name) ? name : undefined;
+  return TEXT_TYPES.has(name) || WRAPPER.test(name) || OTHERS.includes(name) ? name : undefined;
 }

@@ -1,0 +1,63 @@
+/** What the encoder and the decoder need to know about each type, worked out once instead of for each value. */
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
+import type { JsonIndex } from '../bytes/json-index.ts';
+import { Names } from '../bytes/names.ts';
+import { digitsOf, isDate, scaleOf } from './logical.ts';
+import { type AvroType, type Branches, branchesOf, branchName, type Field } from './types.ts';
+
+/** All plans have the same properties, whatever their kind, which keeps V8's access to them fast. */
+export interface Plan {
+  readonly type: AvroType;
+  readonly kind: AvroType['kind'];
+  /** The types of a record's fields, a union's branches, or the one type of the items of an array or map. */
+  readonly children: Plan[];
+  /** The names of a record's fields, an enum's symbols or a union's branches. */
+  readonly names: Names;
+  readonly fields: readonly Field[];
+  /** The default values of the fields. The encoder fills them in when it first needs them. */
+  readonly defaults: (JsonIndex | undefined)[];
+  readonly branches: Branches;
+  readonly isDate: boolean;
+  /** A timestamp's number of digits after the point. */
+  readonly digits: number | undefined;
+  /** A decimal's number of digits after the point. */
+  readonly scale: number | undefined;
+}
+
+const NO_NAMES = new Names([]);
+const NO_BRANCHES = branchesOf([]);
+
+export function planOf(root: AvroType): Plan {
+  const plans = new Map<AvroType, Plan>();
+  const find = (type: AvroType): Plan => getOrInsert(plans, type, () => withoutChildren(type));
+  const plan = find(root);
+  // The loop also visits the plans that it adds. A chain of named types can be too long for recursion.
+  for (const { type, fields, children } of plans.values()) {
+    if ('items' in type) children.push(find(type.items));
+    for (const child of type.kind === 'union' ? type.branches : fields.map((field) => field.type)) {
+      children.push(find(child));
+    }
+  }
+  return plan;
+}
+
+function withoutChildren(type: AvroType): Plan {
+  return {
+    type,
+    kind: type.kind,
+    children: [],
+    names: namesOf(type),
+    fields: type.kind === 'record' ? [...type.fields.values()] : [],
+    defaults: [],
+    branches: type.kind === 'union' ? branchesOf(type.branches) : NO_BRANCHES,
+    isDate: isDate(type),
+    digits: digitsOf(type),
+    scale: scaleOf(type),
+  };
+}
+
+function namesOf(type: AvroType): Names {
+  if (type.kind === 'record') return new Names([...type.fields.keys()]);
+  if (type.kind === 'union') return new Names(type.branches.map(branchName));
+  return type.kind === 'enum' ? new Names(type.symbols) : NO_NAMES;
+}
