@@ -198,9 +198,9 @@ export class RecordCursor {
     return false;
   }
 
-  /** @internal A zero-copy view of the current record's key. */
-  get key(): Buffer | null {
-    return this.hasKey ? this.#bytes.subarray(this.#keyStart, this.#keyEnd) : null;
+  /** @internal Where the current record's key is, which is cheaper than a view of it. Empty if it has none. */
+  get key(): { readonly bytes: Buffer; readonly start: number; readonly end: number } {
+    return { bytes: this.#bytes, start: this.#keyStart, end: this.#keyEnd };
   }
 
   /** @internal Whether the current record's value is null. */

@@ -37,7 +37,9 @@ function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
   const rows: Row[] = [];
   try {
     for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
-      rows.push([batch.baseOffset + cursor.offsetDelta, cursor.timestamp, cursor.key, cursor.isTombstone]);
+      const { bytes, start, end } = cursor.key;
+      const key = cursor.hasKey ? bytes.subarray(start, end) : null;
+      rows.push([batch.baseOffset + cursor.offsetDelta, cursor.timestamp, key, cursor.isTombstone]);
     }
     return rows;
   } catch (failure) {

@@ -13,11 +13,14 @@ import { freeMemory } from '../../../common/platform/free-memory.ts';
 import type { Wait } from '../../../common/platform/workers/executor.ts';
 import { expansionError, SHARED_THREAD_BYTES } from '../../../common/records/decompression.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
+import type { ObsoleteOffsets } from './obsolete-offsets.ts';
 import type { OffsetMap } from './offset-map.ts';
 import type { TransactionTracker } from './transaction-tracker.ts';
 
 /** The number of records processed between yields (about 0.5 ms of work). */
 const RECORDS_PER_STEP = 256;
+/** Records of up to this total size need no step of their own to be decompressed, and are not worth freeing. */
+const SMALL_BODY_BYTES = 8 * 1024;
 
 export type Steps<T> = Generator<Wait | undefined, T>;
 
@@ -35,6 +38,7 @@ type Body = Buffer | readonly Record[];
 
 export interface IndexOptions {
   readonly map: OffsetMap;
+  readonly obsolete: ObsoleteOffsets;
   readonly transactions: TransactionTracker;
   /** The first offset that has not been compacted yet. */
   readonly startOffset: number;
@@ -56,17 +60,19 @@ export function* indexBatch(batch: BatchView, options: IndexOptions): Steps<bool
   return false;
 }
 
-function* indexRecords(batch: BatchView, body: Body, { map, startOffset, maxKeys }: IndexOptions): Steps<boolean> {
-  const { baseOffset } = batch;
+function* indexRecords(batch: BatchView, body: Body, options: IndexOptions): Steps<boolean> {
+  const { map, obsolete, startOffset, maxKeys } = options;
+  const { baseOffset, lastOffset } = batch;
   let count = 0;
   for (const cursor = cursorOver(batch, body); cursor.next(); ) {
     if (++count % RECORDS_PER_STEP === 0) yield;
-    const { key } = cursor;
     const offset = baseOffset + cursor.offsetDelta;
-    if (key === null || offset < startOffset) continue;
+    if (!cursor.hasKey || offset < startOffset) continue;
     if (map.size >= maxKeys) return true;
     if (map.needsGrowth) yield* map.grow();
-    map.put(key, offset);
+    if (offset < baseOffset || offset > lastOffset) obsolete.disable();
+    const previous = map.put(cursor.key, offset);
+    if (previous < offset) obsolete.add(previous);
   }
   return false;
 }
@@ -79,6 +85,7 @@ export interface LastRecord {
 
 export interface FilterOptions {
   readonly map: OffsetMap;
+  readonly obsolete: ObsoleteOffsets;
   readonly transactions: TransactionTracker;
   readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord>;
   /**
@@ -107,13 +114,13 @@ export interface FilterOptions {
  * once it has passed.
  */
 export function* filterBatch(batch: BatchView, options: FilterOptions): Steps<Buffer | undefined> {
-  const { transactions, lastRecords, highWatermark } = options;
+  const { transactions, obsolete, lastRecords, highWatermark } = options;
   const { isControl } = batch;
   const isObsolete = transactions.pass(batch);
   const dropsRecords = isObsolete && (!isControl || hasExpired(batch, options));
   const staysEmpty =
     batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(integerKey(batch.producerId)));
-  if (dropsRecords) return staysEmpty ? emptied(batch) : undefined;
+  if (dropsRecords || obsolete.hasAll(batch)) return staysEmpty ? emptied(batch) : undefined;
 
   const kept = yield* withBody(batch, options.limits, (body) => filterRecords(batch, body, isObsolete, options));
   return kept ?? (staysEmpty ? emptied(batch) : undefined);
@@ -154,34 +161,29 @@ function* filterRecords(
   return buildFiltered(batch, body, isKept, header, maxBytes, () => free(batch, body));
 }
 
-/** Runs `work` on a batch's records, as a large job if they decompress to more than a shared thread may hold. */
-function* withBody<T>(batch: BatchView, limits: BatchLimits, work: (body: Body) => Steps<T>): Steps<T> {
-  const { maxBatchBytes, maxRecordBytes } = limits;
-  const done =
-    (yield* tryWithBody(batch, SHARED_THREAD_BYTES, maxRecordBytes, work)) ??
-    (yield* limits.asLargeJob(tryWithBody(batch, maxBatchBytes, maxRecordBytes, work)));
-  if (done === undefined) throw expansionError(`the batch that ends at offset ${batch.lastOffset}`, maxBatchBytes);
-  return done.result;
+/**
+ * Runs `work` on a batch's records, as a large job if they decompress to more than a shared thread may hold. This is
+ * not a generator itself, because each level of delegation costs about as much as a record.
+ */
+function withBody<T>(batch: BatchView, limits: BatchLimits, work: (body: Body) => Steps<T>): Steps<T> {
+  const body = bodyOf(batch, SHARED_THREAD_BYTES, limits.maxRecordBytes);
+  if (body === undefined) return limits.asLargeJob(withLargeBody(batch, limits, work));
+  return Buffer.isBuffer(body) && body.length <= SMALL_BODY_BYTES ? work(body) : thenFree(batch, body, work);
 }
 
-/**
- * Returns undefined if the batch decompresses to more than `maxBytes`. This is not a closure in `withBody`, because
- * creating a generator function costs more than compacting a small batch.
- */
-function* tryWithBody<T>(
-  batch: BatchView,
-  maxBytes: number,
-  maxRecordBytes: number,
-  work: (body: Body) => Steps<T>,
-): Steps<{ readonly result: T } | undefined> {
-  const body = bodyOf(batch, maxBytes, maxRecordBytes);
-  if (body === undefined) return undefined;
+function* withLargeBody<T>(batch: BatchView, limits: BatchLimits, work: (body: Body) => Steps<T>): Steps<T> {
+  const { maxBatchBytes, maxRecordBytes } = limits;
+  const body = bodyOf(batch, maxBatchBytes, maxRecordBytes);
+  if (body === undefined) throw expansionError(`the batch that ends at offset ${batch.lastOffset}`, maxBatchBytes);
+  return yield* thenFree(batch, body, work);
+}
 
-  // Let the thread collect the codec's garbage before a rebuild adds more.
-  if (body.length > SHARED_THREAD_BYTES) yield;
+function* thenFree<T>(batch: BatchView, body: Body, work: (body: Body) => Steps<T>): Steps<T> {
+  // Decompressing was a step of its own. The thread may collect the codec's garbage before a rebuild adds more.
+  if (batch.compression !== 'none') yield;
   const result = yield* work(body);
   free(batch, body);
-  return { result };
+  return result;
 }
 
 /** Returns undefined if the batch decompresses to more than `maxBytes`. */
@@ -216,10 +218,9 @@ function isLastOf(batch: BatchView, last: LastRecord | undefined): boolean {
 
 function shouldRetainRecord(cursor: RecordCursor, batch: BatchView, options: FilterOptions): boolean {
   const { map, keepsLegacyTombstones } = options;
-  const { key } = cursor;
   const offset = batch.baseOffset + cursor.offsetDelta;
   if (offset > map.latestOffset) return true;
-  if (key === null || offset < map.get(key)) return false;
+  if (!cursor.hasKey || offset < map.get(cursor.key)) return false;
   if (!cursor.isTombstone) return true;
   return batch.magic < 2 ? keepsLegacyTombstones : !hasExpired(batch, options);
 }

@@ -20,6 +20,7 @@ import {
   type LastRecord,
   type Steps,
 } from './batch-steps.ts';
+import { ObsoleteOffsets } from './obsolete-offsets.ts';
 import { OffsetMap } from './offset-map.ts';
 import { TransactionTracker } from './transaction-tracker.ts';
 
@@ -92,6 +93,10 @@ export const compactionJob: Job<CompactionInput, void> = {
 
 /** The batches of one chunk can be far larger once they have been compressed again. */
 const MAX_UNSENT_BYTES = 1024 ** 2;
+/** The number of small compressed batches between yields. Larger batches yield by themselves. */
+const BATCHES_PER_STEP = 8;
+/** The size of `ObsoleteOffsets`, relative to the offset map. By default, it covers 33 million offsets. */
+const BITMAP_SHARE = 1 / 32;
 
 /** The state of one compaction job, and the steps that process its incoming commands and batches. */
 class CompactionSteps {
@@ -99,6 +104,7 @@ class CompactionSteps {
   readonly #output: ChannelWriter<CompactionResponse>;
   readonly #permits: ChannelReader<null>;
   readonly #map: OffsetMap;
+  readonly #obsolete: ObsoleteOffsets;
   readonly #nowMs: number;
   readonly #indexing: IndexOptions;
   readonly #transactions = new TransactionTracker();
@@ -108,6 +114,7 @@ class CompactionSteps {
   /** The filter options while a segment is being filtered. Undefined during the earlier pass that collects keys. */
   #filtering: FilterOptions | undefined;
   #isFull = false;
+  #compressedCount = 0;
 
   constructor(input: CompactionInput) {
     const { inbound, outbound, mapBytes, mapLoadFactor, startOffset, nowMs, maxRecordBytes, maxBatchBytes } = input;
@@ -115,11 +122,12 @@ class CompactionSteps {
     this.#output = new ChannelWriter(outbound);
     this.#permits = new ChannelReader(input.permits);
     this.#map = new OffsetMap(mapBytes);
+    this.#obsolete = new ObsoleteOffsets(startOffset, Math.floor(mapBytes * BITMAP_SHARE));
     this.#nowMs = nowMs;
     const transactions = new TransactionTracker();
     const maxKeys = Math.floor(this.#map.slots * mapLoadFactor);
     const limits = { maxRecordBytes, maxBatchBytes, asLargeJob: this.#asLargeJob.bind(this) };
-    this.#indexing = { map: this.#map, transactions, startOffset, maxKeys, limits };
+    this.#indexing = { map: this.#map, obsolete: this.#obsolete, transactions, startOffset, maxKeys, limits };
     this.#transactions.onAborted = (transaction) => this.#aborted.push(transaction);
   }
 
@@ -140,6 +148,7 @@ class CompactionSteps {
     this.#input.close();
     this.#output.close();
     this.#map.free();
+    this.#obsolete.free();
   }
 
   *#handleCommand(command: CompactionCommand): Steps<void> {
@@ -176,6 +185,7 @@ class CompactionSteps {
         const { highWatermark, deleteRetentionMs, isUnderReplicated, keepsLegacyTombstones } = command;
         this.#filtering = {
           map: this.#map,
+          obsolete: this.#obsolete,
           transactions: this.#transactions,
           lastRecords: this.#lastRecords,
           nowMs: this.#nowMs,
@@ -205,7 +215,7 @@ class CompactionSteps {
   *#index(): Steps<void> {
     for (const batch of this.#cut.take()) {
       if (this.#isFull) continue;
-      if (batch.compression !== 'none') yield;
+      if (batch.compression !== 'none' && ++this.#compressedCount % BATCHES_PER_STEP === 0) yield;
       this.#isFull = yield* indexBatch(batch, this.#indexing);
       if (this.#isFull) yield* this.#response({ type: 'full' });
     }
@@ -216,9 +226,9 @@ class CompactionSteps {
     const measures: number[] = [];
     let keptBytes = 0;
     for (const batch of this.#cut.take()) {
-      if (batch.compression !== 'none') yield;
+      if (batch.compression !== 'none' && ++this.#compressedCount % BATCHES_PER_STEP === 0) yield;
       const bytes = yield* filterBatch(batch, options);
-      for (const transaction of this.#aborted.splice(0)) yield* this.#response({ type: 'aborted', transaction });
+      while (this.#aborted.length > 0) yield* this.#response({ type: 'aborted', transaction: this.#aborted.shift()! });
       if (bytes === undefined) continue;
       const { lastOffset, maxTimestamp } = new BatchView(bytes);
       measures.push(bytes.length, lastOffset, maxTimestamp);

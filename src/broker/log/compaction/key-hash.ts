@@ -6,6 +6,13 @@ const COMPRESSION_ROUNDS = 2;
 const FINAL_ROUNDS = 4;
 const MAX_BYTES = 128;
 
+/** A record's key, which is `bytes[start, end)`. */
+export interface Key {
+  readonly bytes: Buffer;
+  readonly start: number;
+  readonly end: number;
+}
+
 /**
  * Hashes keys to 128 bits by applying HalfSipHash-2-4 (Aumasson and Bernstein) twice, each time with a random secret.
  * Collisions cannot be crafted without the secrets. Among 10^9 keys, the collision probability is 10^-21. For short
@@ -21,10 +28,10 @@ export class KeyHash {
   }
 
   /** Hashes a key. The returned array is reused by every call. */
-  of(key: Buffer): Uint32Array {
+  of(key: Key): Uint32Array {
     const words = this.#words;
-    if (key.length > MAX_BYTES) {
-      const digest = hash('sha256', key, 'buffer');
+    if (key.end - key.start > MAX_BYTES) {
+      const digest = hash('sha256', key.bytes.subarray(key.start, key.end), 'buffer');
       for (let at = 0; at < words.length; at++) words[at] = digest.readUInt32LE(4 * at);
       return words;
     }
@@ -36,11 +43,11 @@ export class KeyHash {
 }
 
 /**
- * Hashes `data`, and writes the two 32-bit result words to the array `into`, starting at index `at`. The hash state is
+ * Hashes a key, and writes the two 32-bit result words to the array `into`, starting at index `at`. The hash state is
  * kept in local variables, which is twice as fast as using fields.
  */
-function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at: number): void {
-  const { length } = data;
+function halfSipHash({ bytes: data, start, end }: Key, k0: number, k1: number, into: Uint32Array, at: number): void {
+  const length = end - start;
   const wholeWords = length >> 2;
 
   let v0 = k0;
@@ -53,11 +60,11 @@ function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at
     let word = 0;
     let rounds = COMPRESSION_ROUNDS;
     if (step < wholeWords) {
-      const from = step * 4;
+      const from = start + step * 4;
       word = data[from]! | (data[from + 1]! << 8) | (data[from + 2]! << 16) | (data[from + 3]! << 24);
     } else if (step === wholeWords) {
       word = length << 24;
-      for (let from = wholeWords * 4; from < length; from++) word |= data[from]! << (8 * (from & 3));
+      for (let from = wholeWords * 4; from < length; from++) word |= data[start + from]! << (8 * (from & 3));
     } else {
       rounds = FINAL_ROUNDS;
       if (step === wholeWords + 1) v2 ^= OUTPUT_64;

@@ -1,5 +1,5 @@
 import { freeMemory } from '../../../common/platform/free-memory.ts';
-import { KeyHash } from './key-hash.ts';
+import { type Key, KeyHash } from './key-hash.ts';
 
 /** The size of one entry, which consists of a 128-bit hash and an offset. Kafka's entries are the same size. */
 const ENTRY_BYTES = 24;
@@ -69,21 +69,24 @@ export class OffsetMap {
     freeMemory(this.#table.offsets);
   }
 
-  put(key: Buffer, offset: number): void {
+  /** Returns the key's previous offset, or −1 if it is new. */
+  put(key: Key, offset: number): number {
     if (this.#size >= this.slots) throw new RangeError(`the offset map is full (${this.slots} slots)`);
     const words = this.#hash.of(key);
     const { hashes, offsets } = this.#table;
     const slot = find(this.#table, words);
-    if (offsets[slot] === 0) {
+    const previous = offsets[slot]! - 1;
+    if (previous === -1) {
       hashes.set(words, slot * WORDS);
       this.#size++;
     }
     offsets[slot] = offset + 1;
     this.latestOffset = offset;
+    return previous;
   }
 
   /** Returns the offset of the latest record with this key, or −1 if the key is not in the map. */
-  get(key: Buffer): number {
+  get(key: Key): number {
     return this.#table.offsets[find(this.#table, this.#hash.of(key))]! - 1;
   }
 }

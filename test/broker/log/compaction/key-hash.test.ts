@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { KeyHash } from '../../../../src/broker/log/compaction/key-hash.ts';
+import { keyOf } from './keys.ts';
 
 /**
  * The first test vectors of the HalfSipHash-2-4 reference implementation. The input bytes are 0, 1, 2 and so on, and
@@ -21,7 +22,7 @@ const VECTORS = [
 const KEY = [0x03020100, 0x07060504] as const;
 
 const hex = (words: Uint32Array) => Buffer.from(words.buffer, 0, 16).toString('hex');
-const counting = (bytes: number) => Buffer.from(Array.from({ length: bytes }, (_, at) => at & 0xff));
+const counting = (bytes: number) => keyOf(Buffer.from(Array.from({ length: bytes }, (_, at) => at & 0xff)));
 
 describe('KeyHash', () => {
   it('matches the HalfSipHash test vectors with either half of its secret as the hash key', () => {
@@ -39,7 +40,9 @@ describe('KeyHash', () => {
 
   it('uses a prefix of the SHA-256 digest as the hash of a long key', () => {
     const key = counting(129);
-    expect(hex(new KeyHash().of(key))).toBe(createHash('sha256').update(key).digest('hex').slice(0, 32));
+    expect(hex(new KeyHash().of(key))).toBe(
+      createHash('sha256').update(key.bytes.subarray(key.start, key.end)).digest('hex').slice(0, 32),
+    );
   });
 
   it('uses a different secret for each instance', () => {

@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OffsetMap } from '../../../../src/broker/log/compaction/offset-map.ts';
+import { keyOf } from './keys.ts';
 
-function put(map: OffsetMap, key: Buffer, offset: number): void {
+function put(map: OffsetMap, key: Buffer, offset: number): number {
   if (map.needsGrowth) for (const _ of map.grow());
-  map.put(key, offset);
+  return map.put(keyOf(key), offset);
 }
 
 describe('OffsetMap', () => {
@@ -18,13 +19,13 @@ describe('OffsetMap', () => {
         const map = new OffsetMap(slots * 24);
         const model = new Map<string, number>();
         for (const { key, offset } of puts) {
-          put(map, Buffer.from(`${key}`), offset);
+          expect(put(map, Buffer.from(`${key}`), offset)).toBe(model.get(`${key}`) ?? -1);
           model.set(`${key}`, offset);
           expect(map.latestOffset).toBe(offset);
         }
         expect([map.size, map.slots]).toEqual([model.size, slots]);
         for (let key = 0; key <= 2100; key++) {
-          expect(map.get(Buffer.from(`${key}`))).toBe(model.get(`${key}`) ?? -1);
+          expect(map.get(keyOf(Buffer.from(`${key}`)))).toBe(model.get(`${key}`) ?? -1);
         }
       }),
       { numRuns: 20 },
@@ -40,7 +41,7 @@ describe('OffsetMap', () => {
     while (map.size < 0.6 * map.slots) {
       if (map.needsGrowth) for (const _ of map.grow()) peak = Math.max(peak, process.memoryUsage().arrayBuffers);
       key.writeInt32BE(map.size);
-      map.put(key, map.size);
+      map.put({ bytes: key, start: 0, end: 4 }, map.size);
     }
     expect(peak - before).toBeLessThan(1.25 * maxBytes);
   });
@@ -49,7 +50,7 @@ describe('OffsetMap', () => {
     const map = new OffsetMap(24 * 10 + 23);
     for (let key = 0; key < 10; key++) put(map, Buffer.from([key]), key);
     expect(() => put(map, Buffer.from([10]), 10)).toThrow(RangeError);
-    expect(map.get(Buffer.from([9]))).toBe(9);
-    expect(map.get(Buffer.from([10]))).toBe(-1);
+    expect(map.get(keyOf(Buffer.from([9])))).toBe(9);
+    expect(map.get(keyOf(Buffer.from([10])))).toBe(-1);
   });
 });
