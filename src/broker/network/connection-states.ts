@@ -24,7 +24,7 @@ export type ReadingState =
   | 'reading'
   /**
    * Reading is paused. No new request can be dispatched until an in-flight request completes, the client reads its
-   * pending responses, or throttling ends.
+   * pending responses, throttling ends, or the next event loop iteration begins.
    */
   | 'blocked'
   /** Requests are waiting for the connection's next time slice on the event loop. */

@@ -52,6 +52,9 @@ export class ResponseSender implements InFlightRequests, WriterListener {
   get acceptsFileRegions(): boolean {
     return this.#writer.acceptsFileRegions;
   }
+  get inFlight(): number {
+    return this.#requestCount;
+  }
   /** Whether no request is in flight. */
   get isIdle(): boolean {
     return this.#requestCount === 0;

@@ -22,6 +22,11 @@ const CLOSE_MS = 5_000;
  * received during that time is discarded.
  */
 const LINGER_MS = 1_000;
+/**
+ * How many requests a connection may add to those in flight in one event loop iteration. Their work, such as the write
+ * of an append, comes after the time slice, and other clients wait for all of it.
+ */
+const REQUESTS_PER_SLICE = 16;
 
 /** A client connection: passes requests from `RequestReader` to the handler, and manages closing. */
 export class SocketConnection implements Connection, RequestReaderListener, ResponseSenderListener {
@@ -167,11 +172,16 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   #startRequests(): 'reading' | 'blocked' | 'yielding' {
     if (this.#reader.state === 'yielding') return 'yielding';
     const endMs = this.#lastActiveMs + SLICE_MS;
+    const maxInFlight = this.#sender.inFlight + REQUESTS_PER_SLICE;
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
       // Check for buffered data first. There is usually none, in which case the cost of reading the clock is avoided.
       const hasMore = !isFirst && this.#reader.hasMore;
       if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
+      if (hasMore && this.#sender.inFlight >= maxInFlight) {
+        this.scheduleSlice();
+        return 'blocked';
+      }
       let frame: Buffer | null;
       try {
         frame = this.#reader.next();

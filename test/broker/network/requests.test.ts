@@ -288,6 +288,32 @@ describe('requests', () => {
     expect(both.join('')).toMatch(/^1?(01)*0?$/);
   });
 
+  test('of a deep pipeline start 16 per event loop iteration, and do not wait for responses', async () => {
+    const startedPerIteration: number[] = [];
+    const responses: (() => void)[] = [];
+    let started = 0;
+    const handler: FrameHandler = (frame) => {
+      const response = new SyncPromise<Buffer[]>();
+      responses.push(() => response.resolve([Buffer.from(frame)]));
+      if (started++ > 0) return response;
+      setImmediate(() => {
+        startedPerIteration.push(started);
+        started = 0;
+        if (responses.length === 40) for (const respond of responses) respond();
+      });
+      return response;
+    };
+    // The simulated clock is frozen, so no time slice ends.
+    const { port } = await startServer(handler, { clock: new SimulatedClock() });
+    const client = await TestClient.connect(port);
+    const bodies = Array.from({ length: 40 }, (_, index) => `${index}`);
+
+    client.send(Buffer.concat(bodies.map(framed)));
+
+    for (const body of bodies) expect(await client.text()).toBe(body);
+    expect(startedPerIteration).toEqual([16, 16, 8]);
+  });
+
   test('are allowed to build their response once all earlier requests have completed, and their handler is notified when the response has been sent', async () => {
     const held = new HeldRequests();
     const events: string[] = [];
