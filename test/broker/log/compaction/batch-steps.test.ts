@@ -132,7 +132,7 @@ it('knowing the obsolete offsets does not change the result', () => {
 
 // Kafka stores some batches whose offset deltas do not count up.
 it.each([
-  { what: 'a record of the same batch', batches: [{ old: 0, only: 0 }, { old: 0 }] },
+  { what: 'a record of the same batch', batches: [{ old: 0, only: 0 }, { old: 0 }, { old: 0 }] },
   { what: 'a record of an earlier batch', batches: [{ old: 1 }, { only: 0 }, { old: 0 }] },
   { what: 'a record of a later batch', batches: [{ only: 0 }, { old: -1 }, { old: 0 }] },
 ])('a record stays if $what has its offset, and is obsolete', ({ batches }) => {
