@@ -1,9 +1,9 @@
 import { count } from '../common/text/wording.ts';
 import { inShard, plan, replay, type Trial } from './faults/plan.ts';
-import { type Setup, splitScope } from './options.ts';
+import { type Setup, splitIgnore } from './options.ts';
 import { countItems, fieldsOf, isRecord, isWithin } from './outputs/item.ts';
 import { ignoredPaths } from './outputs/scope.ts';
-import { runControl } from './reference/control.ts';
+import { runControl, type Suspects } from './reference/control.ts';
 import {
   confirmReference,
   establishBacklogReference,
@@ -151,10 +151,7 @@ export class Campaign {
     return reference;
   }
 
-  /**
-   * Judges a run. Before changed or unexpected output counts, runs without faults must show that it does not occur
-   * anyway.
-   */
+  /** Judges a run. Before a failure or a question counts, runs without faults must show that it does not occur anyway. */
   async #judge(outcome: RecordedOutcome, initial: Reference) {
     let reference = initial;
     const setup = this.#setup;
@@ -168,16 +165,16 @@ export class Campaign {
       result = against(reference.outputs);
     }
 
-    // The output of an application that did not finish is not judged.
-    if (outcome.evidence?.isUnfinished) return result;
-    if (suspectOutputs(result).size > 0) {
+    // The output of an application that did not finish is not judged, so its control only has to finish.
+    const suspects = (): Suspects => (outcome.evidence?.isUnfinished ? new Map() : suspectOutputs(result));
+    // A value or an order may have agreed so far by chance.
+    if ([...suspects().values()].some((kinds) => kinds.length === 0 || kinds.includes('unexpected'))) {
       setup.onProgress('Running without faults again, to find out whether values change by themselves');
       reference = this.#adopt(await confirmReference(setup, reference));
       result = against(reference.outputs);
     }
-    const suspects = suspectOutputs(result);
-    if (suspects.size > 0) {
-      reference = this.#adopt(await runControl(setup, reference, outcome.conditions, suspects));
+    if (preventsPass(result)) {
+      reference = this.#adopt(await runControl(setup, reference, outcome.conditions, suspects()));
       result = against(reference.outputs);
     }
     return result;
@@ -204,7 +201,7 @@ function unusedIgnores({ outputs }: Reference, ignore: readonly string[] = []): 
   const items = outputs.flatMap((expected) => expected.items);
   const isUsed = (entry: string): boolean =>
     items.some((item) => fieldsOf(item).some(([path]) => isWithin(path, ignoredPaths(item, [entry]))));
-  const namesField = (entry: string): boolean => /^\w+\./.test(splitScope(entry).subject);
+  const namesField = (entry: string): boolean => /^\w+\./.test(splitIgnore(entry).subject);
   return ignore.filter((entry) => namesField(entry) && !isUsed(entry));
 }
 

@@ -67,7 +67,7 @@ export interface ChaosFlags {
   readonly check?: string;
   readonly output?: readonly string[];
   readonly deadLetters?: readonly string[];
-  /** Each is `FIELD`, `FIELD in OUTPUT`, or the method and path of a call. */
+  /** Each is `FIELD`, optionally followed by `in OUTPUT` and `= VALUES`, or the method and path of a call. */
   readonly ignore?: readonly string[];
   readonly exactlyOnce?: boolean;
   readonly strict?: boolean;
@@ -141,6 +141,12 @@ export function hasDatabase({ before, state, check, proxy }: ChaosFlags): boolea
 export function splitScope(entry: string): { subject: string; output: string | undefined } {
   const [, subject = entry, output] = /^(.+) in (.+)$/.exec(entry) ?? [];
   return { subject, output };
+}
+
+/** Splits an `ignore` entry, which may end with the values that it allows, as in `state.3 = 0..3600`. */
+export function splitIgnore(entry: string): ReturnType<typeof splitScope> & { values: string | undefined } {
+  const [, scoped = entry, values] = /^(.+?) = (.+)$/.exec(entry) ?? [];
+  return { ...splitScope(scoped), values };
 }
 
 export function parseAccept(entry: string) {

@@ -18,7 +18,7 @@ test('a total that continues from the previous run is blamed on local state, and
 });
 
 test('the only field of a value is not ignored unasked', () => {
-  expect(() => ignoredBetween({ id: 'a' }, { id: 'b' })).toThrow('ignore: [value.id in t]');
+  expect(() => ignoredBetween({ id: 'a' }, { id: 'b' })).toThrow('ignore: [value.id in t = a|b]');
 });
 
 test('a field with dots in its name can be ignored', () => {
@@ -89,11 +89,11 @@ test('only the generated ID in a path is masked', () => {
 });
 
 test.each([
-  ['ada|1680', 'ada|1120', 'state.2'],
-  ['1680|ada\n450|bob', '1120|ada\n450|bob', 'state.1'],
-  ['ada|168000000', 'ada|112000000', 'state.2'],
-  ['ada|approved', 'ada|declined', 'state.2'],
-  ['ada|approved at 10:00', 'ada|declined at 10:01', 'state.2'],
+  ['ada|1680', 'ada|1120', 'state.2 = 100..10000'],
+  ['1680|ada\n450|bob', '1120|ada\n450|bob', 'state.1 = 100..10000'],
+  ['ada|168000000', 'ada|112000000', 'state.2 = 10000000..1000000000'],
+  ['ada|approved', 'ada|declined', 'state.2 = approved|declined'],
+  ['ada|approved at 10:00', 'ada|declined at 10:01', 'state.2 = approved at *|declined at *'],
 ])('the difference between %j and %j is not ignored unasked', (first, second, path) => {
   expect(() => agree(expecting(rowsOf(first)), rowsOf(second), new Set())).toThrow(`ignore: [${path}]`);
 });
@@ -109,7 +109,7 @@ test('an ID from the input is not generated, even if it varies', () => {
   const first = sale('123e4567-e89b-12d3-a456-426614174000');
   const second = sale('223e4567-e89b-12d3-a456-426614174000');
   const expected = expecting(first, { inputValues: valuesIn([...first, ...second]) });
-  expect(() => agree(expected, second, new Set())).toThrow('ignore: [value.customerId in t]');
+  expect(() => agree(expected, second, new Set())).toThrow('ignore: [value.customerId in t = *]');
 });
 
 test('ignoring the path of one endpoint does not hide a call to another', () => {

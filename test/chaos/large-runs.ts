@@ -72,6 +72,21 @@ export const LARGE_RUNS: Record<string, (count: number) => LargeRun> = {
     const updates = () => topic('updates', count, (index) => record(`k${index >> 1}`, { id: `order-${index}` }));
     return { reference: [expecting(updates())], items: [...orders(count), ...updates().reverse()], status: 'warning' };
   },
+  'every history reordered': (count) => {
+    const events = topic('orders', count, (index) => record(`k${index >> 1}`, { event: `e${index}` }));
+    const history = times(count, (index) => ({ event: `e${index}` }));
+    const items = [...events, ...rowsOf(JSON.stringify(history.toReversed()))];
+    return { reference: [expecting(rowsOf(JSON.stringify(history)))], items, status: 'failed' };
+  },
+  'every ignored value out of range': (count) => {
+    const reference = [
+      expecting(
+        rows(count, (index) => `hold|${index}`),
+        { ignored: ['state.2 = 0..1000000'] },
+      ),
+    ];
+    return { reference, items: [...orders(count), ...rows(count, () => 'hold|-1')], status: 'undecided' };
+  },
   'half of the PUTs skipped': (count) => {
     const puts = () => times(count, (index) => call(`PUT /orders/${index % (count / 2)}`, { version: index }));
     return { reference: [expecting(puts())], items: [...orders(count), ...secondHalf(puts())], status: 'undecided' };

@@ -24,12 +24,12 @@ const SERVICES = [
   {
     design: 'signed',
     fault: PAUSE,
-    line: /^ignore: \[value\.by in reservations] .*/m,
+    line: /^ignore: \[value\.by in reservations = worker-\*] .*/m,
     bug: { fault: PAUSE, problem: 'changed' },
   },
 ];
 
-function projectOf(design: string, version: Version, line = ''): Project {
+function projectOf(design: string, version: Version, line = '', env = {}): Project {
   const records = ['tea', 'milk', 'jam'].map((value, index) => ({ key: `order-${index + 1}`, value }));
   const topics = [
     { name: 'orders', records },
@@ -37,11 +37,20 @@ function projectOf(design: string, version: Version, line = ''): Project {
   ];
   const lines = [
     `command: ${JSON.stringify(['python', folder(HERE, 'reservations.py'), design, version])}`,
-    'before: rm -f deadlines.db*',
+    `before: rm -f deadlines.db*; ${sql('CREATE TABLE holds (id PRIMARY KEY, due)')}`,
     `topics: ${JSON.stringify(topics)}`,
     line,
   ];
-  return new Project(lines.join('\n'));
+  return new Project(lines.join('\n'), env);
+}
+
+function sql(statement: string): string {
+  const rows = `sqlite3.connect('deadlines.db', 60, isolation_level=None).execute('${statement}')`;
+  return `python -c "import sqlite3, time; [print(*row, sep='|') for row in ${rows}]"`;
+}
+
+function holds(version: Version, seconds: number, state: string, line = ''): Project {
+  return projectOf('held', version, `state: ${state}\ntimeout: 20s\n${line}`, { RESERVATION_SECONDS: String(seconds) });
 }
 
 // The scenarios spend most of their time waiting.
@@ -60,4 +69,26 @@ describe.concurrent('the service', () => {
       assertFails(buggy, bug.problem);
     });
   }
+
+  test('held is not blamed for rows that expire during an outage, and passes if they last longer', async () => {
+    const judge = (seconds: number) =>
+      holds('fixed', seconds, sql('SELECT id FROM holds')).report(chaosWith('broker-down:mid-batch:1'));
+    const [short, long] = await Promise.all([judge(25), judge(3600)]);
+    assert.equal(short.code, 2, short.details);
+    assert.match(short.error?.message ?? '', /Rows of state seem to expire[^\n]*$/);
+    assertPasses(long);
+  });
+
+  test('held gets a line for its countdown, which does not hide a row that never expires', async () => {
+    const countdown = sql(`SELECT id, coalesce(round(due - ' + str(time.time()) + '), -1) FROM holds`);
+    const judge = (version: Version, line?: string) =>
+      holds(version, 3600, countdown, line).report(chaosWith('hold-output:before-produce:1'));
+    const { error, details } = await judge('fixed');
+    const [line] = /^ignore: \[state\.2 = 1000\.\.10000] .*/m.exec(error?.message ?? '') ?? assert.fail(details);
+
+    const [fixed, buggy] = await Promise.all([judge('fixed', line), judge('buggy', line)]);
+    assertPasses(fixed);
+    assert.equal(buggy.code, 2, buggy.details);
+    assert.match(buggy.error?.message ?? '', /Is -1 a correct value of state\.2/);
+  });
 });

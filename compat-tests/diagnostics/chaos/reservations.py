@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 design = sys.argv[1]
 is_buggy = sys.argv[2] == "buggy"
 address = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
-RESERVATION_SECONDS = 15
+RESERVATION_SECONDS = int(os.environ.get("RESERVATION_SECONDS", 15))
 
 
 def next_order():
@@ -23,28 +23,47 @@ def is_valid(record):
     return record.key() is not None and (record.value() or b"").isalpha()
 
 
+def publish(producer, key, status):
+    errors = []
+    producer.produce("reservations", status, key, on_delivery=lambda error, _: errors.append(error))
+    producer.flush()
+    if errors[0] is not None:
+        raise KafkaException(errors[0])
+
+
 def expiring():
     """Reserves each order, and lets it expire later. The buggy version keeps its deadlines in memory."""
     producer = Producer(address)
     database = sqlite3.connect(":memory:" if is_buggy else "deadlines.db", timeout=60, isolation_level=None)
     database.execute("CREATE TABLE IF NOT EXISTS deadlines (id PRIMARY KEY, due)")
 
-    def publish(key, status):
-        errors = []
-        producer.produce("reservations", status, key, on_delivery=lambda error, _: errors.append(error))
-        producer.flush()
-        if errors[0] is not None:
-            raise KafkaException(errors[0])
-
     while True:
         if (record := next_order()) is not None:
             if is_valid(record):
                 database.execute("REPLACE INTO deadlines VALUES (?, ?)", [record.key(), time.time() + RESERVATION_SECONDS])
-                publish(record.key(), "reserved")
+                publish(producer, record.key(), "reserved")
             consumer.commit(record, asynchronous=False)
         for (key,) in database.execute("SELECT id FROM deadlines WHERE due < ?", [time.time()]).fetchall():
-            publish(key, "expired")
+            publish(producer, key, "expired")
             database.execute("DELETE FROM deadlines WHERE id = ?", [key])
+
+
+def held():
+    """Keeps a row for each order until it expires. The buggy version sets the deadline later, and only for a new row."""
+    producer = Producer(address)
+    database = sqlite3.connect("deadlines.db", timeout=60, isolation_level=None)
+
+    while True:
+        database.execute("DELETE FROM holds WHERE due < ?", [time.time()])
+        if (record := next_order()) is None:
+            continue
+        if is_valid(record):
+            order, due = record.key().decode(), time.time() + RESERVATION_SECONDS
+            is_new = database.execute("INSERT OR IGNORE INTO holds VALUES (?, ?)", [order, None if is_buggy else due]).rowcount
+            publish(producer, order, "reserved")
+            if is_new:
+                database.execute("UPDATE holds SET due = ? WHERE id = ?", [due, order])
+        consumer.commit(record, asynchronous=False)
 
 
 def signed():

@@ -26,10 +26,13 @@ const rowsIn = (table: string): string =>
 const RESET = `rm -f shop.db*; ${python("db.executescript('CREATE TABLE invoices (id, order_id UNIQUE); CREATE TABLE failed (payload); CREATE TABLE totals AS SELECT 0 AS cents')")}`;
 /** Like Elasticsearch, this prints a number that differs each time. */
 const SEARCH = python(
-  "print(json.dumps({'took': time.time_ns() % 10**9, 'hits': list(db.execute('SELECT * FROM invoices'))}))",
+  "print(json.dumps({'took': 2000 + time.time_ns() // 1000 % 3000, 'hits': list(db.execute('SELECT * FROM invoices'))}))",
 );
 const HISTORY = python(
   "print(json.dumps({'customer-1': [id for id, in db.execute('SELECT order_id FROM invoices ORDER BY rowid')]}))",
+);
+const HISTORY_ROWS = python(
+  "print(json.dumps({'history': [{'order': id} for id, in db.execute('SELECT order_id FROM invoices ORDER BY rowid')]}))",
 );
 
 interface Service {
@@ -101,7 +104,7 @@ const SERVICES: Record<string, Service> = {
     config: { api: undefined, state: SEARCH },
     fault: 'kill:after-commit:1',
     problem: 'lost',
-    advice: { option: 'ignore', entry: 'state.took' },
+    advice: { option: 'ignore', entry: 'state.took = 1000..10000' },
   },
 };
 
@@ -195,6 +198,15 @@ describe.concurrent('the service', () => {
       const project = new Project({ command, topics: [{ name: 'orders', records: ORDERS }] });
       const result = await project.report(chaosWith(targeted ? 'hold-output:before-produce:1' : undefined));
       if (version === 'buggy') assertFails(result, 'lost', /^The share consumer acknowledges records before/);
+      else assertPasses(result);
+    });
+  }
+
+  for (const version of ['buggy', 'fixed'] as const) {
+    test(`late-history is judged by the order of one key's rows in a JSON list, if it is ${version}`, async () => {
+      const topics = [{ name: 'orders', records: ORDERS.map((order) => ({ ...order, key: 'customer-1' })) }];
+      const result = await judge('late-history', version, FAILED_CALL, { state: HISTORY_ROWS, topics });
+      if (version === 'buggy') assertFails(result, 'stale');
       else assertPasses(result);
     });
   }

@@ -16,7 +16,7 @@ export interface Difference {
 export interface Reordering {
   readonly expected: readonly Item[];
   readonly actual: readonly Item[];
-  /** Whether an earlier value has overwritten a later one in a table, or at a path. */
+  /** Whether an earlier value has overwritten a later one in a table or at a path, or follows it in a list. */
   readonly isStale: boolean;
 }
 
@@ -80,7 +80,7 @@ export function reorderings(expected: ExpectedOutput, actual: readonly Item[]): 
     // Match by content, because the key itself may be generated.
     for (const candidate of written.with(written.rarestFirst(ids)[0]!)) {
       const found = candidate.map(identify).filter((id) => ids.has(id));
-      const isInOrder = found.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
+      const isInOrder = includesInOrder(found, wanted);
       // An out-of-order update counts as stale even if later input overwrites it, because in production there may be
       // no later input.
       const isStale = (expected.isTable || isCall(expected)) && !(isInOrder && found.at(-1) === wanted.at(-1));
@@ -99,6 +99,32 @@ export function reorderings(expected: ExpectedOutput, actual: readonly Item[]): 
     const found = getOrInsert(known, wanted.join(), () => reorderingOf(items, wanted));
     return found.map((reordering) => ({ expected: items, ...reordering }));
   });
+}
+
+/**
+ * Returns a function that finds some rows of the reference among `rows`. Its result is undefined unless all of them are
+ * there, in another order. Additional copies do not count.
+ */
+export function orderIn(
+  rows: readonly Item[],
+  expected: ExpectedOutput,
+): (wanted: readonly Item[]) => Item[] | undefined {
+  const identify = identifier(expected);
+  const positions = groupBy([...rows.keys()], (position) => identify(rows[position]!));
+
+  return (wanted) => {
+    const ids = wanted.map(identify);
+    const found = [...new Set(ids)]
+      .flatMap((id) => positions.get(id) ?? [])
+      .sort((a, b) => a - b)
+      .map((position) => rows[position]!);
+    if (includesInOrder(found.map(identify), ids)) return undefined;
+    return differenceOf(wanted, found, identify).missing.length === 0 ? found : undefined;
+  };
+}
+
+function includesInOrder(found: readonly string[], wanted: readonly string[]): boolean {
+  return found.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
 }
 
 /** All values of each field, as JSON. */

@@ -11,6 +11,8 @@ export interface Row {
   /** The names that lead to the table or map that has the row. */
   readonly path: readonly string[];
   readonly content: unknown;
+  /** Its position, if it is an element of a list. */
+  readonly index?: number;
 }
 
 type Entry = [name: string, value: unknown];
@@ -25,9 +27,9 @@ export function splitLine(line: object, known: RecordValues): Row[] {
   return Object.values(line).every(isNested) ? splitDocument(line, known) : [{ path: [], content: line }];
 }
 
-/** The elements of a table are rows, so their order is free. Any other list stays in one row, where its order counts. */
+/** The elements of a list that may be a table are rows. Any other list stays in one row, where all of its order counts. */
 function splitTables(value: object, path: readonly string[], known: RecordValues): Row[] {
-  if (Array.isArray(value)) return value.map((content) => ({ path, content }));
+  if (Array.isArray(value)) return value.map((content, index) => ({ path, content, index }));
 
   const entries = Object.entries(value);
   if (entries.some((entry) => identifiesObject(entry, known))) return [{ path, content: value }];

@@ -1,6 +1,6 @@
 /** What a run must write to one output, and which differences from that are excused. */
 import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
-import { splitScope } from '../options.ts';
+import { splitIgnore } from '../options.ts';
 import {
   hasTimestamp,
   hasUuid,
@@ -39,6 +39,8 @@ export interface ExpectedOutput {
   readonly isTable: boolean;
   /** Whether the runs without faults agree on the order of each key's records. */
   readonly isOrdered: boolean;
+  /** The items of the other runs without faults, which show where the order varies. */
+  readonly otherRuns: readonly (readonly Item[])[];
 }
 
 /** Expects these items, and excuses nothing. */
@@ -57,6 +59,7 @@ export function exactly(topic: string, items: readonly Item[]): ExpectedOutput {
     dependent: [],
     isTable: false,
     isOrdered: true,
+    otherRuns: [],
   };
 }
 
@@ -117,7 +120,7 @@ export function comparedFields(item: Item, expected: ExpectedOutput): Field[] {
       return [];
     }
     // Ignoring the paths of two endpoints must not make their calls equal.
-    const endpoint = entries.map(splitScope).find(({ output }) => output && isInOutput(item, output))?.output;
+    const endpoint = entries.map(splitIgnore).find(({ output }) => output && isInOutput(item, output))?.output;
     return endpoint === undefined ? [] : [[path, JSON.stringify(endpoint)]];
   });
 }
@@ -211,6 +214,11 @@ export function overlap(first: ReadonlySet<string>, second: ReadonlySet<string>)
 
 export function valueAt(item: Item, path: string): string {
   return fieldsOf(item).find(([each]) => each === path)?.[1] ?? 'null';
+}
+
+/** The text of each field at a path that has a value. An array has several. */
+export function valuesAt(fields: readonly Field[], path: string): string[] {
+  return fields.filter(([each, json]) => each === path && typeOf(json) !== 'empty').map(([, json]) => textOf(json));
 }
 
 /** The value of a number, or the last one in a text such as INV-2027-0002. NaN if there is none. */

@@ -19,6 +19,8 @@ export interface Item {
   /** The position is never compared, because it may differ between correct runs. */
   readonly partition?: number;
   readonly offset?: number;
+  /** The position of a row in its JSON list. */
+  readonly index?: number;
   /** The idempotency header of a call. It is never compared, because it may be random. */
   readonly idempotencyKey?: string;
   /** In the reference, the driven request that caused it. */
@@ -78,12 +80,23 @@ export function rowsOf(text: string, topic = '(state)', records: readonly Item[]
 
   const document = parse(text);
   const rows = document === undefined ? text.split('\n').flatMap(rowsIn) : splitDocument(document, known);
-  return rows.map(({ path, content }) => ({
+  return rows.map(({ path, content, index }) => ({
     topic,
     key: path.length === 0 ? null : path.join('.'),
     value: typeof content === 'string' ? content : stringify(content),
     headers: {},
+    ...(index !== undefined && { index }),
   }));
+}
+
+/** The rows of each JSON list among the rows of a state. */
+export function listsIn(rows: readonly Item[]): Item[][] {
+  const lists: Item[][] = [];
+  for (const row of rows) {
+    if (row.index === 0) lists.push([]);
+    if (row.index !== undefined) lists.at(-1)?.push(row);
+  }
+  return lists;
 }
 
 function valuesIn(records: readonly Item[]): RecordValues {

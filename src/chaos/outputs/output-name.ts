@@ -1,8 +1,9 @@
 /** Names the output of an item, for the lines that the user is advised to add. */
 import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
-import { type ExpectedOutput, valueAt } from './expected.ts';
+import { describeValues } from './allowed-values.ts';
+import { type ExpectedOutput, valueAt, valuesAt } from './expected.ts';
 import { tokensIn } from './generated.ts';
-import { type Item, isCall, isRow, nameOf } from './item.ts';
+import { fieldsOf, type Item, isCall, isRow, nameOf } from './item.ts';
 import { segmentsOf } from './scope.ts';
 
 /**
@@ -26,6 +27,25 @@ export function ignoreEntry(path: string, item: Item, reference: readonly Expect
 /** The `ignore` entries for those items that have the field. */
 export function ignoreEntries(path: string, items: readonly Item[], reference: readonly ExpectedOutput[]): string[] {
   return items.filter((item) => valueAt(item, path) !== 'null').map((item) => ignoreEntry(path, item, reference));
+}
+
+/** Like `ignoreEntries`, but each entry allows only values like those that its items have. */
+export function limitedIgnoreEntries(
+  path: string,
+  items: readonly Item[],
+  reference: readonly ExpectedOutput[],
+): string[] {
+  const byEntry = groupBy(items, (item) => ignoreEntries(path, [item], reference)[0]);
+  return [...byEntry].flatMap(([entry, alike]) => {
+    if (entry === undefined) return [];
+    // The entry for the path of a call already names its route.
+    return path === 'api.path' ? entry : limitedTo(valuesAt(alike.flatMap(fieldsOf), path), entry);
+  });
+}
+
+export function limitedTo(values: readonly string[], entry: string): string {
+  const allowed = describeValues(values);
+  return allowed === undefined ? entry : `${entry} = ${allowed}`;
 }
 
 function isParameter(segments: readonly string[], index: number, expected: ExpectedOutput): boolean {

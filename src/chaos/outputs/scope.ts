@@ -1,5 +1,5 @@
 /** Matches items against the output that an `accept`, `ignore` or `dead-letters` entry names (ADR 0141). */
-import { splitScope } from '../options.ts';
+import { splitIgnore } from '../options.ts';
 import { type Item, isCall, nameOf } from './item.ts';
 
 /** @param output a topic, a table such as `state.orders`, or a method and a path in which `*` is any one segment */
@@ -20,7 +20,7 @@ export function segmentsOf({ key }: Item): string[] {
 /** The paths of those `ignore` entries that apply to an item. */
 export function ignoredPaths(item: Item, entries: readonly string[]): string[] {
   return entries
-    .map(splitScope)
+    .map(splitIgnore)
     .filter(({ output }) => output === undefined || isInOutput(item, output))
     .map(({ subject }) => subject);
 }

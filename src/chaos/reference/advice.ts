@@ -2,6 +2,7 @@
 import { roughly } from '../../common/config/units.ts';
 import { adviceLine } from '../../common/text/advice.ts';
 import { type Config, linesToAdd, listLine, section, UntestableError } from '../options.ts';
+import { limitedIgnoreEntries } from '../outputs/output-name.ts';
 import { endOf } from '../processes/application.ts';
 import { portsOf } from '../processes/descendants.ts';
 import { failureOf, type Run } from '../run/run.ts';
@@ -132,7 +133,8 @@ function whyBusy({ stateChanges, history, timing, setup }: Run): string {
   const timeout = roughly(timing.timeoutMs, 'ms');
   const fields = stateChanges.varyingFields;
   if (fields.length > 0) {
-    const line = `${listLine('ignore', [...ignore, ...fields])}   # unless it is still working; then raise timeout`;
+    const entries = fields.flatMap((path) => limitedIgnoreEntries(path, stateChanges.rowsChangedIn(path), []));
+    const line = `${listLine('ignore', [...ignore, ...entries])}   # unless it is still working; then raise timeout`;
     return `--state still printed new values for ${fields.join(', ')} after ${timeout}. ${linesToAdd(line)}`;
   }
 

@@ -13,7 +13,7 @@ import {
   withGeneratedIds,
 } from '../outputs/expected.ts';
 import { describeItem, type Item, identityOf, isRecord, isWithin, keyOf } from '../outputs/item.ts';
-import { ignoreEntries } from '../outputs/output-name.ts';
+import { limitedIgnoreEntries } from '../outputs/output-name.ts';
 import { pairUp } from '../outputs/pairs.ts';
 import type { Trait } from '../run/history.ts';
 import { excuseGeneratedFields } from './generated-fields.ts';
@@ -58,14 +58,15 @@ function writersOf(stages: readonly Stage[]): Map<string, Stage['request'][]> {
  * Excuses the IDs and timestamps that differ in another run without faults. Throws an `UntestableError` if that run
  * differs in other ways.
  * @param excuse decides which of the varying fields are excused
- * @param explain builds that error
+ * @param explain builds that error, or returns undefined if the difference does not matter
  */
 export function agree(
   known: ExpectedOutput,
   other: readonly Item[],
   traits: ReadonlySet<Trait>,
   excuse = excuseGeneratedFields,
-  explain = (expected: ExpectedOutput, difference: Difference) => disagreement(expected, difference, traits),
+  explain = (expected: ExpectedOutput, difference: Difference): UntestableError | undefined =>
+    disagreement(expected, difference, traits),
 ): ExpectedOutput {
   const constants = new Set([...maskableIn(other)].filter((token) => known.constants.has(token)));
   const expected = toleratingFlaws({ ...known, constants }, other);
@@ -80,9 +81,11 @@ export function agree(
 
   const difference = compare(agreed, other);
   if (!isEquivalent(difference) || difference.duplicates.length > 0) {
-    throw explain(agreed, difference);
+    const error = explain(agreed, difference);
+    if (error !== undefined) throw error;
   }
-  return { ...agreed, isOrdered: agreed.isOrdered && reorderings(agreed, other).length === 0 };
+  const isOrdered = agreed.isOrdered && reorderings(agreed, other).length === 0;
+  return { ...agreed, isOrdered, otherRuns: [...agreed.otherRuns, other] };
 }
 
 function varyingIn({ missing, unexpected, duplicates }: Difference, expected: ExpectedOutput): string[] {
@@ -108,11 +111,11 @@ export function agreeWithout(
   const otherTotals = new Set(pairUp(totals, unexpected, expected).values());
   const rest = other.filter((item) => !otherTotals.has(item));
 
-  const { ignored, isOrdered } = agree({ ...expected, items }, rest, traits, excuseAllFields);
+  const { ignored, isOrdered, otherRuns } = agree({ ...expected, items }, rest, traits, excuseAllFields);
   const shifted = ignored.filter((path) => !expected.ignored.includes(path));
   const ids = shifted.filter((path) => mayHoldId(path, expected));
   const dependent = shifted.filter((path) => !ids.includes(path));
-  return { ...withGeneratedIds(expected, ids), dependent, isOrdered };
+  return { ...withGeneratedIds(expected, ids), dependent, isOrdered, otherRuns };
 }
 
 const excuseAllFields: typeof excuseGeneratedFields = (expected, other, findVarying) => {
@@ -129,7 +132,7 @@ function hasContent(expected: ExpectedOutput): boolean {
 /** The `ignore` entries for the fields in which two runs differ. */
 export function varyingEntries(expected: ExpectedOutput, difference: Difference): string[] {
   const items = [...difference.missing, ...difference.unexpected];
-  return varyingIn(difference, expected).flatMap((path) => ignoreEntries(path, items, [{ ...expected, items }]));
+  return varyingIn(difference, expected).flatMap((path) => limitedIgnoreEntries(path, items, [{ ...expected, items }]));
 }
 
 /** Shows a few of the items that only one of two runs has, with the names of those runs. */

@@ -5,6 +5,7 @@
 import { linesToAdd, listLine, type Setup, UntestableError } from '../options.ts';
 import type { Difference } from '../outputs/compare.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
+import { isRow, nameOf } from '../outputs/item.ts';
 import type { Conditions } from '../run/run.ts';
 import { DEFAULT_SETTLE_MS, IDLE_SETTLE_PERIODS, seconds } from '../run/timing.ts';
 import { agree, examplesOf, varyingEntries } from './agreement.ts';
@@ -12,12 +13,18 @@ import { excuseGeneratedFields } from './generated-fields.ts';
 import type { Reference } from './reference.ts';
 import { type Sample, takeSample } from './sample.ts';
 
+/**
+ * The outputs that keep a run from passing, each with the kinds of differences for which it is blamed. One that is only
+ * out of order has none.
+ */
+export type Suspects = ReadonlyMap<string, readonly (keyof Difference)[]>;
+
 /** What a control has written, and what it is compared with. */
 export interface Comparison {
   readonly reference: Pick<Reference, 'outputs' | 'traits' | 'longestSilenceMs'>;
   readonly control: Pick<Sample, 'outputs' | 'workMs' | 'longestSilenceMs'>;
-  /** The outputs in which the failed run differs from the reference. The others are not compared. */
-  readonly suspects: ReadonlySet<string>;
+  /** Other outputs, and other kinds of differences, do not explain the failure. So they are not compared. */
+  readonly suspects: Suspects;
   readonly flags: Setup['flags'];
 }
 
@@ -29,7 +36,7 @@ export async function runControl(
   setup: Setup,
   reference: Reference,
   { instance, schedule }: Conditions,
-  suspects: ReadonlySet<string>,
+  suspects: Suspects,
 ): Promise<Reference> {
   const { sample, waves, isPaced } = reference;
   const { flags, onProgress } = setup;
@@ -45,18 +52,30 @@ export async function runControl(
   onProgress(`Running without faults again, for as long as that run (${seconds(schedule.endMs)})`);
   // With a large input, the way in which it arrives is the fault.
   const releasesMs = isPaced ? [] : schedule.releasesMs;
-  const control = await takeSample({ ...setup, instance }, { ...sampling, schedule: { ...schedule, releasesMs } });
+  const control = await takeSample(
+    { ...setup, instance },
+    { ...sampling, schedule: { ...schedule, releasesMs } },
+  ).catch(explainLongRun);
   return { ...reference, outputs: agreeOverTime({ reference, control, suspects, flags }) };
 }
 
-function explainSecondInstance(failure: unknown): never {
-  if (!(failure instanceof UntestableError)) throw failure;
-  const lines = [
-    'the output changed after a second instance took over, and a run of that instance without faults is needed to judge it.',
-    'Let all commands use $CHAOS_INSTANCE to find its ports and directories, or skip the fault pause. That run ended as follows:',
-    failure.message,
-  ];
-  throw new UntestableError(lines.join('\n'), failure.log);
+const explainSecondInstance = explainedBy(
+  'the run failed after a second instance took over, and a run of that instance without faults is needed to judge it.',
+  'Let all commands use $CHAOS_INSTANCE to find its ports and directories, or skip the fault pause.',
+);
+
+const explainLongRun = explainedBy(
+  'a run without faults that lasts as long as the failed one fails too, so the fault cannot be blamed.',
+  'If data, a session or a token expires in that time, make it last longer than any run.',
+);
+
+/** Returns a function that rethrows the failure of a control, after the reason for that run. */
+function explainedBy(reason: string, advice: string): (failure: unknown) => never {
+  return (failure) => {
+    if (!(failure instanceof UntestableError)) throw failure;
+    const lines = [reason, `${advice} That run ended as follows:`, failure.message];
+    throw new UntestableError(lines.join('\n'), failure.log);
+  };
 }
 
 /** Throws if instance 2 writes other output than instance 1. An instance's ID is not excused like a generated one. */
@@ -71,17 +90,25 @@ export function checkInstance(comparison: Comparison): void {
 
 /** Throws if the output depends on how long a run lasts, or on when its input arrives. */
 export function agreeOverTime(comparison: Comparison): ExpectedOutput[] {
-  return agreeOnSuspects(comparison, excuseGeneratedFields, (expected, difference) => {
-    const settle = settleLines(comparison);
-    const ignore = ignoreLine(comparison, expected, difference, 'only if it may vary');
-    const advice =
-      settle.length > 0
-        ? `The application resumes work after a silence, which the reference must wait for. ${linesToAdd(...settle)}`
-        : 'The output depends on when the input arrives. Make the timers of the application longer than any run.';
-    const alternative =
-      settle.length === 0 && ignore.length > 0 ? ` Or ignore the field. ${linesToAdd(...ignore)}` : '';
-    return notTheFault('that lasts as long as the failed one', difference, advice + alternative);
-  });
+  return agreeOnSuspects(comparison, excuseGeneratedFields, (expected, difference) =>
+    notTheFault('that lasts as long as the failed one', difference, adviceOnTime(comparison, expected, difference)),
+  );
+}
+
+function adviceOnTime(comparison: Comparison, expected: ExpectedOutput, difference: Difference): string {
+  const hasFewerItems = difference.missing.length > difference.unexpected.length;
+  // A longer `settle` would let the rows expire in the reference too, and then their loss would pass.
+  if (hasFewerItems && isRow(expected)) {
+    return `Rows of ${nameOf(expected)} seem to expire. Make them last longer than any run, such as an hour.`;
+  }
+
+  const settle = hasFewerItems ? [] : settleLines(comparison);
+  if (settle.length > 0) {
+    return `The application resumes work after a silence, which the reference must wait for. ${linesToAdd(...settle)}`;
+  }
+  const ignore = ignoreLine(comparison, expected, difference, 'only if it may vary');
+  const alternative = ignore.length > 0 ? ` Or ignore the field. ${linesToAdd(...ignore)}` : '';
+  return `The output depends on when the input arrives. Make the timers of the application longer than any run.${alternative}`;
 }
 
 function agreeOnSuspects(
@@ -89,11 +116,14 @@ function agreeOnSuspects(
   excuse: typeof excuseGeneratedFields,
   explain: (expected: ExpectedOutput, difference: Difference) => UntestableError,
 ): ExpectedOutput[] {
-  return reference.outputs.map((each) =>
-    suspects.has(each.topic)
-      ? agree(each, control.outputs.get(each.topic) ?? [], reference.traits, excuse, explain)
-      : each,
-  );
+  return reference.outputs.map((each) => {
+    const kinds = suspects.get(each.topic);
+    if (kinds === undefined) return each;
+
+    return agree(each, control.outputs.get(each.topic) ?? [], reference.traits, excuse, (expected, difference) =>
+      kinds.some((kind) => difference[kind].length > 0) ? explain(expected, difference) : undefined,
+    );
+  });
 }
 
 /** The lines that make the reference wait for all that the control has done. Empty if it has waited long enough. */

@@ -154,8 +154,8 @@ export async function establishBacklogReference(setup: Setup, ordinary: Referenc
   const waves = evenWaves(backlog, Math.min(Math.ceil(backlog.length / FEW_RECORDS), MAX_PACED_WAVES));
   const sample = await takeSample(setup, { expectation: earlier.expectation, earlier, waves, isPaced: true });
   const outputs = Array.from(sample.outputs.keys(), (topic) => {
-    const { items, superseded, inputValues, ...strict } = expectedOf(setup, sample, topic, undefined);
-    return { ...strict, ...known.find((each) => each.topic === topic), items, superseded, inputValues };
+    const { items, superseded, inputValues, otherRuns, ...strict } = expectedOf(setup, sample, topic, undefined);
+    return { ...strict, ...known.find((each) => each.topic === topic), items, superseded, inputValues, otherRuns };
   });
   return { ...ordinary, profile: { ...profile, requests: false }, waves, isPaced: true, outputs, sample };
 }

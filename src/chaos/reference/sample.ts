@@ -2,9 +2,10 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import type { InitTopic } from '../../services/init/init-state.ts';
 import type { Wave } from '../input/input.ts';
-import { type Setup, UntestableError } from '../options.ts';
+import { hasDatabase, type Setup, UntestableError } from '../options.ts';
 import { isRecord, type Outputs } from '../outputs/item.ts';
 import { repeatIfFrozen } from '../run/freezes.ts';
 import type { History, StepCount } from '../run/history.ts';
@@ -19,6 +20,7 @@ import type { CallLog } from './calls.ts';
 const STREAMS_TOPIC = /-(changelog|repartition)$|-subscription-(registration|response)(-\d+)?-topic$/;
 /** The same for Quix Streams. */
 const QUIX_TOPIC = /^(changelog|repartition)__/;
+const AS_LONG = 'as long as the run with the fault did';
 
 export interface Sample {
   /** What the next run can expect. */
@@ -75,7 +77,7 @@ export async function takeSample(setup: Setup, sampling: SampleOptions): Promise
 
 /** Resolves to a corrected expectation if the run must be made again with it. */
 function runWithoutFaults(setup: Setup, sampling: SampleOptions): Promise<Sample | Expectation> {
-  const { expectation, waves, earlier } = sampling;
+  const { expectation, waves, earlier, schedule } = sampling;
   const isRepeated = earlier !== undefined;
   return Run.of(setup, expectation, waves, async (run): Promise<Sample | Expectation> => {
     const { history, input } = run;
@@ -108,6 +110,11 @@ function runWithoutFaults(setup: Setup, sampling: SampleOptions): Promise<Sample
 
     const workMs = setup.clock.monotonic() - run.timing.stalledMs - startedMs;
     const dependencies = readDependencies();
+    // A database can expire rows after the application has exited.
+    if (exits && schedule !== undefined && hasDatabase(setup.flags)) {
+      run.timing.status = AS_LONG;
+      await sleep(setup.clock, Math.max(0, schedule.endMs - run.conditions.schedule.endMs), setup.signal);
+    }
     return { ...(await conclude(run, expectation, isRepeated)), dependencies, history, exits, workMs, snapshots };
   });
 }
@@ -191,7 +198,7 @@ function followSchedule(run: Run): (timeMs: number | undefined) => Promise<void>
 
   return async (timeMs) => {
     if (timeMs === undefined) return;
-    await run.timing.hold(startMs + timeMs - clock.monotonic(), observe, 'as long as the run with the fault did');
+    await run.timing.hold(startMs + timeMs - clock.monotonic(), observe, AS_LONG);
     startMs = clock.monotonic() - timeMs;
   };
 }

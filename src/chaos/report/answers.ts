@@ -2,8 +2,8 @@
 import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
-import { type Item, isCall } from '../outputs/item.ts';
-import { ignoreEntry, outputNameOf } from '../outputs/output-name.ts';
+import { type Item, isCall, isRow } from '../outputs/item.ts';
+import { ignoreEntry, limitedTo, outputNameOf } from '../outputs/output-name.ts';
 import { type Answer, accepting, type OutputDiff, type Question } from '../verdict/classification.ts';
 import type { Judgement } from '../verdict/judge.ts';
 
@@ -46,6 +46,9 @@ export function adviceOn(
 
   if (problem === 'changed') {
     return advise('this field may differ between correct runs', diffs.flatMap(ignoringIds));
+  }
+  if (problem === 'stale' && items.every(isRow)) {
+    return 'Only if the order of that list means nothing, let state sort it.';
   }
   const intended = problem === null ? undefined : INTENDED[problem];
   if (problem === null || intended === undefined) {
@@ -92,7 +95,7 @@ function entryOf(answer: Answer, reference: readonly ExpectedOutput[]): string {
     case 'accept':
       return `${answer.problem} in ${outputNameOf(answer.item, reference)}`;
     case 'ignore':
-      return ignoreEntry(answer.path, answer.item, reference);
+      return limitedTo(answer.values ?? [], ignoreEntry(answer.path, answer.item, reference));
     case 'dead-letters':
       return outputNameOf(answer.item, reference);
   }

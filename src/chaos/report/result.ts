@@ -1,9 +1,11 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
+import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { ChaosFlags, Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
 import { countItems, type Item } from '../outputs/item.ts';
 import { shellLine } from '../processes/process-tree.ts';
+import type { Suspects } from '../reference/control.ts';
 import { seconds } from '../run/timing.ts';
 import type { Outcome } from '../trial.ts';
 import { causeOf, suspectsOf } from '../verdict/cause.ts';
@@ -136,20 +138,30 @@ function timeoutCaveat(
   return mayBeLate ? ` If a job or a retry corrects this after more than ${waited} of silence, raise --timeout.` : '';
 }
 
-/**
- * The outputs whose changed or unexpected items keep a run from passing. A control must show that the fault has caused
- * them.
- */
-export function suspectOutputs(result: Pick<RunResult, 'status' | 'unexpected' | 'properties'>): Set<string> {
-  const { status, unexpected, properties } = result;
-  if (!preventsPass({ status })) return new Set();
+/** The outputs that keep a run from passing. A control must show that the fault has caused their differences. */
+export function suspectOutputs(
+  result: Pick<RunResult, 'status' | 'unexpected' | 'duplicates' | 'properties'>,
+): Suspects {
+  const { status, unexpected, duplicates, properties } = result;
+  if (!preventsPass({ status })) return new Map();
 
   const accepted = new Set(properties.flatMap((each) => (each.status === 'accepted' ? (each.items ?? []) : [])));
-  const unaccepted = unexpected.filter((item) => !accepted.has(item));
-  const inQuestion = properties
-    .flatMap(({ questions = [] }) => questions)
-    .filter(({ problem }) => problem === 'changed' || problem === 'unexpected');
-  return new Set([...unaccepted, ...inQuestion.map(({ item }) => item)].map(({ topic }) => topic));
+  const changed = unexpected
+    .filter((item) => !accepted.has(item))
+    .map((item) => ({ problem: 'changed' as const, item }));
+  const failed = properties.flatMap(({ status, problem, items = [] }) =>
+    status === 'failed' ? items.map((item) => ({ problem, item })) : [],
+  );
+  const inQuestion = properties.flatMap(({ questions = [] }) => questions);
+
+  const copies = new Set(duplicates);
+  const kindsOf = ({ problem, item }: { problem: Problem | null; item: Item }): (keyof Difference)[] => {
+    if (problem === 'changed' || problem === 'unexpected') return ['missing', 'unexpected', 'duplicates'];
+    if (problem === 'lost' || problem === 'partial') return ['missing'];
+    return copies.has(item) ? ['duplicates'] : [];
+  };
+  const byOutput = groupBy([...changed, ...failed, ...inQuestion], ({ item }) => item.topic);
+  return new Map(Array.from(byOutput, ([topic, all]) => [topic, [...new Set(all.flatMap(kindsOf))]]));
 }
 
 export function preventsPass({ status }: Pick<RunResult, 'status'>): boolean {

@@ -5,8 +5,9 @@ import { count, someOf } from '../../common/text/wording.ts';
 import { STILL_WAITING } from '../faults/steps.ts';
 import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';
+import { orderIn } from '../outputs/compare.ts';
 import { type ExpectedOutput, identifier } from '../outputs/expected.ts';
-import { isRow, nameOf } from '../outputs/item.ts';
+import { isRow, listsIn, nameOf } from '../outputs/item.ts';
 import type { Reference } from '../reference/reference.ts';
 import type { CHECKERS } from '../verdict/checkers.ts';
 import { WITH_NEW_KEY } from '../verdict/idempotency-keys.ts';
@@ -167,6 +168,7 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
       waves.at(-1)?.records.length === 0 &&
       'input after a fault (declare at least 3 records)',
     alike !== undefined && `whether a duplicate hides a loss in ${nameOf(alike)} (make each input different)`,
+    ...outputs.filter(variesInOrder).map((each) => `the order in ${nameOf(each)}, where it varies even without faults`),
     updated !== undefined &&
       isOverwritten &&
       `lost or stale updates in ${nameOf(updated)}, which later input may overwrite (give the last quarter of the records other keys)`,
@@ -177,6 +179,12 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
       outageMs <= LONGEST_RETRY_MS &&
       `a broker outage of more than ${roughly(outageMs, 'ms')} (its client retries for minutes; try --outage 6m)`,
   ].filter((gap) => gap !== false);
+}
+
+export function variesInOrder(expected: ExpectedOutput): boolean {
+  if (!isRow(expected)) return !expected.isOrdered;
+  const lists = listsIn(expected.items);
+  return expected.otherRuns.some((rows) => lists.some(orderIn(rows, expected)));
 }
 
 /** A run at one call does not make up for a skipped run at another, because different code makes them. */

@@ -9,8 +9,8 @@ const RECENT_READINGS = 10;
 export class StateChanges {
   readonly #comparison: ExpectedOutput;
   #rows: readonly Item[] | undefined;
-  /** The fields that each recent reading has changed. */
-  #recent: string[][] = [];
+  /** The fields that each recent reading has changed, and both versions of their rows. */
+  #recent: { paths: string[]; rows: Item[] }[] = [];
 
   constructor(ignore: readonly string[] = []) {
     this.#comparison = ignoring(exactly('(state)', []), ignore);
@@ -18,8 +18,13 @@ export class StateChanges {
 
   /** The fields that have recently changed more than once, while no row was added or removed. */
   get varyingFields(): string[] {
-    const paths = this.#recent.flat();
+    const paths = this.#recent.flatMap((each) => each.paths);
     return [...new Set(paths.filter((path, index) => paths.indexOf(path) < index))];
+  }
+
+  /** The recent versions of the rows in which a field has changed. */
+  rowsChangedIn(path: string): Item[] {
+    return this.#recent.flatMap(({ paths, rows }) => (paths.includes(path) ? rows : []));
   }
 
   /** Returns whether the rows differ from those of the previous reading. */
@@ -29,7 +34,8 @@ export class StateChanges {
 
     const { missing, unexpected, duplicates } = differenceOf(previous, rows, identifier(this.#comparison));
     const added = [...unexpected, ...duplicates];
-    this.#recent = [...this.#recent, varyingParts(missing, added, this.#comparison)].slice(-RECENT_READINGS);
+    const change = { paths: varyingParts(missing, added, this.#comparison), rows: [...missing, ...added] };
+    this.#recent = [...this.#recent, change].slice(-RECENT_READINGS);
     return missing.length + added.length > 0;
   }
 }

@@ -197,19 +197,23 @@ function noCopies(isOfKind: typeof isRow, problem: Problem): Checker {
 }
 
 const orderPerKey: Checker = (diffs, evidence) => {
+  const found = diffs.flatMap((diff) => diff.reorderings);
   const outputs = diffs.map(({ expected }) => expected).filter((each) => isRecord(each) || each.items.some(isKeyed));
-  if (outputs.length === 0) {
-    return undefined;
-  }
   const withSequences = outputs.filter(({ items }) => {
     const keyed = items.filter(isKeyed);
     return latestByKey(keyed).length < keyed.length;
   });
-  if (withSequences.length === 0) {
-    return [notTested('no key has two records')];
-  }
-  if (!withSequences.some(({ isOrdered }) => isOrdered)) {
-    return [notTested('it varies even without faults')];
+  // A list in the state can be out of order even if there is no other order to test.
+  if (found.length + questionsAbout('stale', diffs).length === 0) {
+    if (outputs.length === 0) {
+      return undefined;
+    }
+    if (withSequences.length === 0) {
+      return [notTested('no key has two records')];
+    }
+    if (!withSequences.some(({ isOrdered }) => isOrdered)) {
+      return [notTested('it varies even without faults')];
+    }
   }
   if (evidence.isUnfinished) {
     return [UNFINISHED];
@@ -219,13 +223,17 @@ const orderPerKey: Checker = (diffs, evidence) => {
   // Do not report the stale values of a paused instance. Only transactions can fence it, and many applications do not
   // use them.
   const isStale = (each: Reordering): boolean => each.isStale && !mayBeOverwritten(lastUpdateOf(each), evidence);
-  const found = diffs.flatMap((diff) => diff.reorderings);
   const stale = found.filter(isStale).map(lastUpdateOf);
   const reordered = found.filter((each) => !isStale(each)).map(lastUpdateOf);
   return [
-    violatedBy(stale, 'stale', ({ length }) => `${count(length, 'key')} overwritten with an old value`),
+    violatedBy(
+      stale.filter((item) => !isRow(item)),
+      'stale',
+      ({ length }) => `${count(length, 'key')} overwritten with an old value`,
+    ),
+    violatedBy(stale.filter(isRow), 'stale', ({ length }) => `the rows of ${count(length, 'key')} out of order`),
     violatedBy(reordered, 'reordered', ({ length }) => `${count(length, 'key')} out of order`),
-    asked('stale', diffs),
+    asked('stale', diffs, 'output is out of order'),
   ];
 };
 

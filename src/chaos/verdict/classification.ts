@@ -7,7 +7,7 @@ import type { Item } from '../outputs/item.ts';
 /** An entry that the user can add to an option. It names the output of `item`. */
 export type Answer =
   | { readonly option: 'accept'; readonly problem: Problem; readonly item: Item }
-  | { readonly option: 'ignore'; readonly path: string; readonly item: Item }
+  | { readonly option: 'ignore'; readonly path: string; readonly item: Item; readonly values?: readonly string[] }
   | { readonly option: 'dead-letters'; readonly item: Item };
 
 /** A difference that only the user can judge. */

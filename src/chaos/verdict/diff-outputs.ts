@@ -11,7 +11,9 @@ import type { OutputDiff } from './classification.ts';
 import { excuseDeadLetters, mayBeDeadLettered } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { checkGeneratedIds, noteDuplicateIds } from './generated-ids.ts';
-import { askAboutSkippedUpdates, excuseOrderAcrossPartitions } from './order.ts';
+import { askAboutIgnoredValues } from './ignored-values.ts';
+import { checkListOrder } from './list-order.ts';
+import { askAboutSkippedUpdates, excuseOrderAcrossPartitions, excuseVaryingOrder } from './order.ts';
 import { originsOf, wordsOfInput } from './origins.ts';
 import { compareAcknowledged } from './requests.ts';
 
@@ -48,10 +50,17 @@ export function* diffOutputsInSteps(reference: readonly ExpectedOutput[], eviden
   diffs = diffs.map(askAboutSkippedUpdates);
 
   // Kafka guarantees order only within a partition.
-  diffs = diffs.map((diff) => excuseOrderAcrossPartitions(diff, evidence));
+  diffs = diffs.map((diff) => excuseOrderAcrossPartitions(diff, evidence)).map(excuseVaryingOrder);
   yield;
 
-  // The comparison has left out generated IDs, so check how they relate to each other.
+  // The comparison has left out the order of rows.
+  for (const [index, diff] of diffs.entries()) {
+    diffs[index] = yield* checkListOrder(diff, evidence);
+  }
+
+  // It has also left out ignored fields, so check their values, and how generated IDs relate to each other.
+  diffs = diffs.map(askAboutIgnoredValues);
+  yield;
   diffs = checkGeneratedIds(diffs);
   yield;
   return diffs.map(noteDuplicateIds);

@@ -1,6 +1,6 @@
 /** Classifies differences in the order of a key's updates. */
 import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
-import { latestByKey, type Reordering } from '../outputs/compare.ts';
+import { reorderings as findReorderings, latestByKey, type Reordering } from '../outputs/compare.ts';
 import { identifier } from '../outputs/expected.ts';
 import { describeItem, type Item, isPutOrDelete, keyOf, nameOf } from '../outputs/item.ts';
 import { accepting, type OutputDiff, type Question } from './classification.ts';
@@ -29,6 +29,26 @@ export function askAboutSkippedUpdates(diff: OutputDiff): OutputDiff {
   const inQuestion = new Set(skipped);
   const missing = diff.missing.filter((item) => !inQuestion.has(item));
   return { ...diff, missing, questions: [...diff.questions, ...questions] };
+}
+
+/**
+ * Excuses the keys whose order also varies without faults. That does not excuse an old value of another key, although its
+ * order may have agreed by chance.
+ */
+export function excuseVaryingOrder(diff: OutputDiff): OutputDiff {
+  const { expected } = diff;
+  const isAsked = ({ problem }: Question): boolean => problem === 'stale';
+  if (expected.isOrdered || (diff.reorderings.length === 0 && !diff.questions.some(isAsked))) return diff;
+
+  const withoutFaults = expected.otherRuns.flatMap((other) => findReorderings(expected, other));
+  const varying = new Set(withoutFaults.map((each) => keyOf(each.expected[0]!)));
+  const stale = diff.reorderings.filter(({ isStale }) => isStale).map((each) => each.expected.at(-1)!);
+  const questions = stale.map((item): Question => {
+    const text = `${describeItem(item)} is out of order, as other keys are without faults. May its order vary too?`;
+    return { problem: 'stale', item, text, answer: accepting('interleaved', item) };
+  });
+  const open = [...diff.questions, ...questions].filter((each) => !(isAsked(each) && varying.has(keyOf(each.item))));
+  return { ...diff, reorderings: [], questions: open };
 }
 
 export function excuseOrderAcrossPartitions(diff: OutputDiff, evidence: Evidence): OutputDiff {

@@ -57,7 +57,7 @@ export function compareAcknowledged(reference: ExpectedOutput, evidence: Evidenc
     unacknowledged: absent.filter(isOptional),
     uncertain,
     deadLettered: [],
-    reorderings: expected.isOrdered ? reorderings(certain, actual) : [],
+    reorderings: reorderings(certain, actual),
     idMismatches: [],
     questions: resetFields.map((path) => askAboutReset(path, certain)),
     excuses,

@@ -1,6 +1,14 @@
 /** Declares the options of `samsa chaos`. The keys of its file are parsed as the same options. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { CONFIG_FILE, LOGS_DIRECTORY, PROBLEMS, QUESTIONS, splitScope, stateCommands } from '../../chaos/options.ts';
+import {
+  CONFIG_FILE,
+  LOGS_DIRECTORY,
+  PROBLEMS,
+  QUESTIONS,
+  splitIgnore,
+  splitScope,
+  stateCommands,
+} from '../../chaos/options.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import { collect, PORT } from '../node-options.ts';
 
@@ -68,6 +76,7 @@ const TOPIC_OR_TABLE = /^[\w.-]+$/;
 const field = scopedListOf(
   new RegExp(`^(key|value|headers)(\\..+)?$|^(state|api)\\..+$|${CALL.source}`),
   'key, value or headers, a part such as value.createdAt, state.3 or api.body.at, or a call such as POST /metrics',
+  splitIgnore,
 );
 const forwarding = listOf(/^\d{1,5}:.+:\d{1,5}$/, 'a free port and an address, such as 15432:localhost:5432');
 const api = listOf(/^\d{1,5}(:.+:\d{1,5})?$/, 'a free port, such as 18080, or 18080:localhost:9000 for your own mock');
@@ -84,9 +93,9 @@ function listOf(pattern: RegExp, expected: string): (text: string, earlier: stri
 }
 
 /** Like `listOf`, but an entry may end with `in OUTPUT`. */
-function scopedListOf(pattern: RegExp, expected: string): ReturnType<typeof listOf> {
+function scopedListOf(pattern: RegExp, expected: string, split = splitScope): ReturnType<typeof listOf> {
   return (text, earlier) => {
-    const { subject, output } = splitScope(text);
+    const { subject, output } = split(text);
     if (!pattern.test(subject)) {
       throw new InvalidArgumentError(`Expected ${expected}.`);
     }

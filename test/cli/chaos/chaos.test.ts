@@ -151,7 +151,7 @@ test('IDs and headers that vary between runs are ignored and named, but a whole 
   });
   const { code, stderr } = await run(application('varies-wholly'));
   expect(code).toBe(2);
-  expect(stderr).toMatch(/two runs without faults wrote different records.*ignore: \[value in invoices]/s);
+  expect(stderr).toMatch(/two runs without faults wrote different records.*ignore: \[value in invoices = tea \*]/s);
 });
 
 const countsRuns = (): ChaosFlags => {
@@ -214,8 +214,16 @@ test('the command finds a database write that is not idempotent, with --before a
   const options = { env, encoding: 'utf8', timeout: POLL_TIMEOUT_MS } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, args, options);
   expect(status, stderr).toBe(1);
-  expect(JSON.parse(stdout).runs).toMatchObject([{ problem: 'check-failed' }]);
-  expect(readFileSync(env.DATABASE, 'utf8')).toBe('first first last ');
+  const { runs } = JSON.parse(stdout);
+  expect(runs).toMatchObject([{ problem: 'check-failed' }]);
+  expect(runs[0].checkLog.join('\n')).toContain('first first last ');
+});
+
+test('a check that also fails in the control is not blamed on a fault', LONG, async () => {
+  const check = shellLine(script('assert.ok(fs.readFileSync(process.env.DATABASE).length <= 2)'));
+  const { code, stderr } = await run(application('correct'), { ...countsRuns(), check });
+  expect(code).toBe(2);
+  expect(stderr).toMatch(/lasts as long as the failed one fails too.*--check exited with code 1/s);
 });
 
 const setupOf = (command: string[], clock = new SystemClock(), signal = new AbortController().signal): Setup => ({

@@ -44,7 +44,7 @@ test('state takes named commands', async () => {
 
 test('accept, ignore and dead-letters can name one output', async () => {
   const accept = ['repeated in POST /v1/*/jobs:search', 'lost:kill in state.orders', 'unmatched-letter in orders.dlq'];
-  const ignore = ['value.at in invoices', 'POST /metrics'];
+  const ignore = ['value.at in invoices', 'POST /metrics', 'state.3 = -1|0..60', 'value in invoices = paid in *'];
   const deadLetters = ['state.failed', 'POST /failed'];
   const { flags } = await load(`command: x\naccept: [${accept}]\nignore: [${ignore}]\ndead-letters: [${deadLetters}]`);
   expect(flags).toMatchObject({ accept, ignore, deadLetters });
