@@ -547,7 +547,7 @@ const features: Suites = {
     does: "Confluent's clients for Java, Python and Node use the schema registry, and so does Flink; Avro compatibility results match Confluent's",
     tier: 'gate',
     files: ['features/schemas/schemas.test.ts'],
-    short: '--short',
+    short: '--short --values 500',
   },
   flink: {
     does: "Flink's exactly-once sink, while its job and the broker are killed",

@@ -82,7 +82,7 @@ test("Avro compatibility results and stored schemas match Confluent's", async ()
 
 fullTest("Confluent's Python serializers work", () => python('serializers.py', broker.address, url, broker.url));
 
-fullTest('random values are decoded and encoded exactly as in the Python libraries', async () => {
+test("random values are decoded and encoded exactly as by Confluent's serializers", async () => {
   console.log(await python('values.py', broker.url, options.values, options.seed));
 });
 

@@ -1,12 +1,11 @@
 """
-HTTP_URL COUNT SEED: the reference libraries (fastavro, Google's protobuf, json with jsonschema) encode COUNT random values per format.
+HTTP_URL COUNT SEED: Confluent's serializers encode COUNT random values per format, with a new random schema for each batch.
 Samsa must show each as the JSON that is computed here, and encode what it has shown to the same bytes. It must also encode the
 reference's own JSON to these bytes.
 """
 import base64
 import datetime
 import decimal
-import io
 import json
 import math
 import random
@@ -15,15 +14,19 @@ import sys
 import urllib.error
 import urllib.request
 
-import fastavro
-import jsonschema
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroSerializer
+from confluent_kafka.schema_registry.json_schema import JSONSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
+from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import any_pb2, descriptor_pb2, descriptor_pool, json_format, message_factory
 from google.protobuf import duration_pb2, field_mask_pb2, struct_pb2, timestamp_pb2, wrappers_pb2
 
 url, count, seed = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 rng = random.Random(seed)
 decimal.getcontext().prec = 100
-BATCH = 100
+registry = SchemaRegistryClient({"url": url})
+BATCH = 50
 EPOCH = datetime.datetime(1970, 1, 1)
 FIRST_SECOND, LAST_SECOND = -62135596800, 253402300799
 
@@ -69,13 +72,13 @@ def some(make):
 
 
 class Avro:
-    """A random schema. `value` returns a datum for fastavro, and its JSON with each union as {branch name: value}."""
+    """A random schema. `value` returns a datum for the serializer, and its JSON with each union as {branch name: value}."""
 
     def __init__(self):
         self.names = 0
         self.schema = self.record(3)
-        self.parsed = fastavro.parse_schema(self.schema)
-        self.request, self.prefix = {"schema": json.dumps(self.schema)}, b""
+        self.request = {"schema": json.dumps(self.schema)}
+        self.serializer = AvroSerializer(registry, self.request["schema"])
 
     def name(self):
         self.names += 1
@@ -149,11 +152,9 @@ class Avro:
         same = {"null": lambda: None, "boolean": lambda: rng.random() < 0.5, "string": text, "enum": lambda: rng.choice(schema["symbols"])}[kind]()
         return same, same
 
-    def sample(self):
+    def sample(self, context):
         datum, expected = self.value(self.schema)
-        out = io.BytesIO()
-        fastavro.schemaless_writer(out, self.parsed, datum)
-        return out.getvalue(), json.dumps(expected), lambda shown: self.matches(json.loads(shown), expected)
+        return self.serializer(datum, context), json.dumps(expected), lambda shown: self.matches(json.loads(shown), expected)
 
     def matches(self, shown, expected):
         if isinstance(expected, Branch):
@@ -241,7 +242,8 @@ class Protobuf:
         imports = "".join(f'import "{each}";' for each in IMPORTS)
         body = f"message M {{ oneof choice {{ {' '.join(members)} }} {' '.join(lines)} }} enum E {{ ZERO = 0; ONE = 1; MINUS = -1; }}"
         self.request = {"schemaType": "PROTOBUF", "schema": f'syntax = "{syntax}"; package {package}; {imports} {body}'}
-        self.prefix, self.is_open = b"\0", syntax == "proto3"
+        self.is_open = syntax == "proto3"
+        self.serializer = ProtobufSerializer(self.type, registry, {"auto.register.schemas": False, "use.latest.version": True})
 
     def scalar(self, field):
         name = Field.Type.Name(field.type)[len("TYPE_"):].lower()
@@ -293,11 +295,11 @@ class Protobuf:
         else:
             setattr(message, field.name, self.scalar(field))
 
-    def sample(self):
+    def sample(self, context):
         message = self.type()
         self.fill(message, 2)
-        data = message.SerializeToString(deterministic=True)
-        return data, json_format.MessageToJson(message, indent=None), lambda shown: self.canonical(json_format.Parse(shown, self.type())) == data
+        matches = lambda shown: self.canonical(json_format.Parse(shown, self.type())) == self.canonical(message)
+        return self.serializer(message, context), json_format.MessageToJson(message, indent=None), matches
 
     @staticmethod
     def canonical(message):
@@ -305,25 +307,29 @@ class Protobuf:
 
     def same(self, written, data):
         """Google's library prints the entries of a map in another order than it serializes them."""
-        return len(written) == len(data) and self.canonical(self.type.FromString(written)) == data
+        ours, theirs = [(len(each), each[:6], self.canonical(self.type.FromString(each[6:]))) for each in (written, data)]
+        return ours == theirs
 
 
 class Json:
     def __init__(self):
         self.schema = {"type": "object", "properties": {"id": {"type": "integer"}, "amount": {"type": "number"}}, "required": ["id"]}
-        self.request, self.prefix = {"schemaType": "JSON", "schema": json.dumps(self.schema)}, b""
-        self.validator = jsonschema.Draft7Validator(self.schema)
+        self.request = {"schemaType": "JSON", "schema": json.dumps(self.schema)}
+        self.serializer = JSONSerializer(self.request["schema"], registry, json_encode=self.dumps)
+
+    @staticmethod
+    def dumps(value):
+        return json.dumps(value, indent=rng.choice([None, 1]), ensure_ascii=rng.random() < 0.5).encode(errors="backslashreplace").decode()
 
     def value(self, depth):
         makers = [lambda: integer(128), lambda: floating("double", True), text, lambda: None, lambda: True, lambda: "\ud800"]
         containers = [lambda: some(lambda: self.value(depth - 1)), lambda: dict(some(lambda: (text(), self.value(depth - 1))))]
         return rng.choice(makers + containers * depth)()
 
-    def sample(self):
+    def sample(self, context):
         value = {"id": integer(64), "amount": floating("double", True), "9": self.value(3), "1": self.value(3)}
-        self.validator.validate(value)
-        data = json.dumps(value, indent=rng.choice([None, 1]), ensure_ascii=rng.random() < 0.5).encode(errors="backslashreplace")
-        return data, data.decode(), lambda shown: repr(json.loads(shown)) == repr(value)
+        data = self.serializer(value, context)
+        return data, data[5:].decode(), lambda shown: repr(json.loads(shown)) == repr(value)
 
 
 def consume(topic, offset, query):
@@ -337,10 +343,10 @@ def check(make):
     samsa("/topics", {"name": topic, "partitions": 1})
     for batch in range(count // BATCH):
         schema = make()
-        schema_id = samsa(f"/subjects/{topic}-{batch}/versions", schema.request)["id"]
-        head = b"\0" + struct.pack(">i", schema_id) + schema.prefix
-        samples = [schema.sample() for _ in range(BATCH)]
-        samsa("/produce", {"topic": topic, "records": [{"value": {"base64": b64(head + data)}} for data, _, _ in samples]})
+        schema_id = samsa(f"/subjects/{topic}-{batch}-value/versions", schema.request)["id"]
+        context = SerializationContext(f"{topic}-{batch}", MessageField.VALUE)
+        samples = [schema.sample(context) for _ in range(BATCH)]
+        samsa("/produce", {"topic": topic, "records": [{"value": {"base64": b64(data)}} for data, _, _ in samples]})
         decoded = consume(topic, offset, "decode=true")
         samsa("/produce", {"topic": topic, "records": [{"value": each["value"]} for each in decoded], "valueSchema": {"id": schema_id}})
         # As {"json": …}, which is stored without white space.
@@ -350,9 +356,9 @@ def check(make):
         for (data, own, matches), message, again, of_own in zip(samples, decoded, *copies):
             about = f"\n{schema.request}\n{data.hex()}\nreference: {own}\nshown: {message['value']}"
             assert "valueSchema" in message and matches(message["value"]), f"shown as another value{about}"
-            assert again == head + data, f"what was shown is encoded as {again[len(head):].hex()}{about}"
-            is_same = of_own == head + data or (make is Protobuf and schema.same(of_own[len(head):], data))
-            assert is_same, f"the reference's JSON is encoded as {of_own[len(head):].hex()}{about}"
+            assert again == data, f"what was shown is encoded as {again.hex()}{about}"
+            is_same = of_own == data or (make is Protobuf and schema.same(of_own, data))
+            assert is_same, f"the reference's JSON is encoded as {of_own.hex()}{about}"
         offset += 3 * BATCH
     print(f"# {make.__name__}: {offset // 3} values, seed {seed}")
 
