@@ -49,6 +49,8 @@ type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
 
 interface Export {
   readonly print: Print;
+  /** A search shares this with `print`, so that they need only one registry and one sandbox thread. */
+  readonly schemas: Schemas;
   /** Reports how far the command got before a signal stopped it, unless nothing else would have ended it. */
   readonly reportInterruption: () => void;
 }
@@ -66,9 +68,11 @@ export async function consume(given: Session, topics: readonly string[], flags: 
 }
 
 function startExport(session: Session, flags: ConsumeFlags): Export {
-  const print = printer(session, flags);
+  const schemas = new Schemas(session.cluster, flags.schemasTopic);
+  const print = printer(session, schemas, flags);
   let printed = 0;
   return {
+    schemas,
     async print(messages) {
       const isRead = await print(messages);
       if (isRead) printed += messages.length;
@@ -156,7 +160,9 @@ async function consumePartitions(
 ): Promise<number> {
   const { cluster } = session;
   const search =
-    flags.search === undefined ? undefined : (await import('./search.ts')).startSearch(session, flags.search, flags);
+    flags.search === undefined
+      ? undefined
+      : (await import('./search.ts')).startSearch(session, target.schemas, flags.search, flags);
   const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
   const isolation = isolationOf(session, flags);
   const offsets = await resolveOffsets(cluster, partitions, start, isolation);
@@ -329,10 +335,9 @@ async function printBatch(
   return isRead ? left - printed : 0;
 }
 
-function printer(session: Session, flags: ConsumeFlags): Print {
+function printer(session: Session, schemas: Schemas, flags: ConsumeFlags): Print {
   const print = plainPrinter(session, flags);
   if (!(flags.decode ?? !session.output.isJson)) return print;
-  const schemas = new Schemas(session.cluster, flags.schemasTopic);
   return async (messages) => {
     for await (const decoded of schemas.decode(messages)) if (!(await print(decoded))) return false;
     return true;

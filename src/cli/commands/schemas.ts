@@ -21,10 +21,10 @@ export interface SchemaFlags {
 /** A message that does not fit its schema is passed to `onMisfit` by its index, and must not be sent. */
 type Encode = (messages: Message[], onMisfit: (index: number, error: KafkaError) => void) => Promise<Message[]>;
 
-/** The maximum size of a chunk of decoded text. The same limit applies to a single value. */
-const PIECE_BYTES = 8 * 1024 * 1024;
+/** The maximum size of a key or value. */
+const MAX_VALUE_BYTES = 8 * 1024 * 1024;
 /** Limits the encoded size of the messages in one produce call. */
-const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
+const MAX_ENCODED_BYTES = 16 * MAX_VALUE_BYTES;
 /**
  * The timeout for encoding and decoding tasks is long because values may be large, and because in the CLI a slow task
  * does not delay other clients.
@@ -55,13 +55,13 @@ export class Schemas {
     if (!messages.some(mayHaveSchema)) return yield messages;
     const { decodeMessages } = await import('../../services/schema-registry/load.ts');
     const registry = await this.registry();
-    for (let rest = messages; rest.length > 0; ) {
-      const decoded = await decodeMessages(registry, this.#cluster, rest, TASK_OPTIONS, {
-        maxBytes: PIECE_BYTES,
-        isSearch,
-      });
-      yield decoded;
-      rest = rest.slice(decoded.length);
+    const options = { maxBytes: Number.POSITIVE_INFINITY, isSearch };
+    // A call stops early after a schema has exceeded a sandbox limit.
+    for (let done = 0; done < messages.length; ) {
+      for await (const batch of decodeMessages(registry, this.#cluster, messages.slice(done), TASK_OPTIONS, options)) {
+        yield batch;
+        done += batch.length;
+      }
     }
   }
 
@@ -94,7 +94,7 @@ export class Schemas {
       this.#topic,
       this.#timeBudget,
       new DefaultSandbox(silentLogger),
-      PIECE_BYTES,
+      MAX_VALUE_BYTES,
     );
     return this.#registry;
   }

@@ -5,12 +5,11 @@ import { filterOf, messageFilterOf } from '../../services/http/search/filter.ts'
 import { fieldsIn, operatorHints, ResultHints } from '../../services/http/search/hints.ts';
 import { contentOf } from '../../services/http/search/searched-message.ts';
 import { isUndecoded } from '../../services/schema-registry/wire.ts';
-import { Schemas } from './schemas.ts';
+import type { Schemas } from './schemas.ts';
 import type { Session } from './session.ts';
 
 interface SearchFlags {
   readonly decode?: boolean;
-  readonly schemasTopic?: string;
 }
 
 interface Search {
@@ -21,9 +20,8 @@ interface Search {
 }
 
 /** @throws INVALID_REQUEST if the search is too large or has an invalid regular expression */
-export function startSearch({ cluster, stderr }: Session, text: string, flags: SearchFlags): Search {
-  const { decode = true, schemasTopic } = flags;
-  const schemas = new Schemas(cluster, schemasTopic);
+export function startSearch({ stderr }: Session, schemas: Schemas, text: string, flags: SearchFlags): Search {
+  const { decode = true } = flags;
   const hints = new ResultHints(text);
   let searched = 0;
   let found = 0;

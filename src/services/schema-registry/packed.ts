@@ -4,7 +4,7 @@
  */
 export interface Packed {
   /** It must have an `ArrayBuffer` of its own, because posting a view to another thread clones its whole buffer. */
-  readonly bytes: Uint8Array;
+  readonly bytes: Uint8Array<ArrayBuffer>;
   /** String `n` starts at `bounds[n]` and ends at `bounds[n + 1]`. */
   readonly bounds: Uint32Array;
 }

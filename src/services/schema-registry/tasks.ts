@@ -4,14 +4,14 @@
  */
 
 import { createHash } from 'node:crypto';
-import { bufferOf, keptCopy } from '../../common/collections/kept-copy.ts';
+import { bufferOf } from '../../common/collections/kept-copy.ts';
 import type { Task } from '../../common/platform/workers/sandbox.ts';
 import type { TaskCache } from '../../common/platform/workers/task-cache.ts';
 import { abridged } from '../../common/text/wording.ts';
 import { invalidSchema, messageOf, RegistryError } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
 import { Output, ValueTooLargeError } from './formats/bytes/output.ts';
-import { withTypedCells } from './formats/cells.ts';
+import { cellConverter } from './formats/cells.ts';
 import type { Incompatibility, ParsedSchema, Source } from './formats/format.ts';
 import { parseJsonSchema } from './formats/json/json.ts';
 import { parseProtobuf } from './formats/protobuf/protobuf.ts';
@@ -165,7 +165,9 @@ export interface DecodedValues {
 }
 
 /** Decodes values to JSON text: at least one, and then as many as fit the budget. */
-export const decodeValues = task('decode', (input: DecodeInput, cache): DecodedValues => {
+export const decodeValues = task('decode', decodeBatch, ({ texts }) => [texts.bytes.buffer]);
+
+function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
   const { source, values, prefixBytes, maxTextBytes } = input;
   const schema = parsed(source, cache);
   const factor = source.type === 'PROTOBUF' ? PROTOBUF_FACTOR : 1;
@@ -200,7 +202,7 @@ export const decodeValues = task('decode', (input: DecodeInput, cache): DecodedV
     declared.endValue(isDecoded);
   }
   return { texts: texts.packed(), declared: decodeDeclared && declared.packed(), messages };
-});
+}
 
 interface EncodeInput {
   readonly source: SchemaSource;
@@ -225,7 +227,9 @@ export interface EncodedValues {
 }
 
 /** Encodes JSON values with a schema. The results end with the first failure, unless `continues` is set. */
-export const encodeValues = task('encode', (input: EncodeInput, cache): EncodedValues => {
+export const encodeValues = task('encode', encodeBatch, ({ values }) => [values.bytes.buffer]);
+
+function encodeBatch(input: EncodeInput, cache: TaskCache): EncodedValues {
   const { values, message } = input;
   const schema = parsed(input.source, cache);
   const json = bufferOf(values.bytes);
@@ -233,8 +237,9 @@ export const encodeValues = task('encode', (input: EncodeInput, cache): EncodedV
   const results = new Results(json.length + countOf(values) * prefix.length);
   const { output } = results;
   const encode = schema.encoder(output, message);
+  const withTypedCells = cellConverter(schema, message);
   const encodeCells: typeof encode = (row, start, end) => {
-    const typed = Buffer.from(withTypedCells(schema, exactText(row.subarray(start, end)), message));
+    const typed = Buffer.from(withTypedCells(exactText(row.subarray(start, end))));
     encode(typed, 0, typed.length);
   };
 
@@ -256,7 +261,7 @@ export const encodeValues = task('encode', (input: EncodeInput, cache): EncodedV
     }
   }
   return { values: results.packed(), failures };
-});
+}
 
 /** Collects the converted values of one task. Its memory is new, so no other client's data can show through. */
 class Results {
@@ -275,14 +280,19 @@ class Results {
 
   packed(): Packed {
     const { bytes, length } = this.output;
-    return { bytes: keptCopy(bytes.subarray(0, length)), bounds: new Uint32Array(this.#bounds) };
+    return { bytes: new Uint8Array(bytes.subarray(0, length)), bounds: new Uint32Array(this.#bounds) };
   }
 }
 
-function task<Input, Output>(name: string, run: Task<Input, Output>['run']): Task<Input, Output> {
+function task<Input, Output>(
+  name: string,
+  run: Task<Input, Output>['run'],
+  transfer?: Task<Input, Output>['transfer'],
+): Task<Input, Output> {
   return {
     name: `schemas/${name}`,
     errors: [RegistryError],
+    transfer,
     run(input, cache) {
       try {
         return run(input, cache);

@@ -18,6 +18,7 @@ import { type RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
 import { type DecodedValues, decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
 import {
+  changed,
   type DecodedMessage,
   ID_BYTES,
   type MessagePart,
@@ -73,6 +74,8 @@ const BATCH_MESSAGES = 2000;
 const BATCH_GROUPS = 8;
 /** The JSON text that the groups of a batch may produce in total, apart from the last value of each. */
 const BATCH_TEXT_BYTES = 2 * 1024 * 1024;
+/** Values that do not match their schema use up the budget too. With a tiny one, each would need its own task. */
+const MIN_TEXT_BYTES = 64 * 1024;
 
 /** Encodes and decodes record keys and values, using the registry state that was read when the instance was created. */
 export class SchemaValues {
@@ -120,10 +123,11 @@ export class SchemaValues {
    * Decodes one batch of messages, starting at index `from`. A key or value is left unchanged if its schema is unknown
    * or it does not match the schema, because arbitrary data can also start with the magic byte 0. The result has
    * `hasFailed` set if the sandbox could not finish decoding the values of some schema.
+   * @param wantedBytes how much text the caller can use, so that little is decoded in vain
    */
-  async decodeBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean) {
+  async decodeBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean, wantedBytes = BATCH_TEXT_BYTES) {
     const { messages, groups } = this.#nextBatch(all, from, isSearch);
-    const budgetBytes = BATCH_TEXT_BYTES / groups.length;
+    const budgetBytes = Math.min(Math.max(wantedBytes, MIN_TEXT_BYTES), BATCH_TEXT_BYTES / groups.length);
     let hasFailed = false;
     for (const group of groups) {
       try {
@@ -149,7 +153,7 @@ export class SchemaValues {
         const mark = schemaMark(message, part);
         const schema = mark && this.#schemaOf(mark, message.topic, part);
         if (mark === undefined || schema === undefined) continue;
-        if (isSearch && part === 'key') message = { ...message, hasKeySchema: true };
+        if (isSearch && part === 'key') message = changed(message, { hasKeySchema: true });
         if (mark.bytes.length - mark.prefixBytes > this.#maxValueBytes) continue;
 
         const group = groupOf(groups, schema, part);
@@ -311,12 +315,10 @@ function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }:
 
     const at = positions[index]!;
     const asDeclared = declared?.[index]?.toString();
-    // Adding properties to a copy made with spread syntax is many times slower.
-    const message = Object.assign({}, messages[at]);
     messages[at] =
       part === 'key'
-        ? Object.assign(message, { key: text, keySchema: used, keyAsDeclared: asDeclared })
-        : Object.assign(message, { value: text, valueSchema: used, valueAsDeclared: asDeclared });
+        ? changed(messages[at]!, { key: text, keySchema: used, keyAsDeclared: asDeclared })
+        : changed(messages[at]!, { value: text, valueSchema: used, valueAsDeclared: asDeclared });
   });
 }
 
@@ -372,36 +374,41 @@ function schemaFinder(state: RegistryState) {
 }
 
 /**
- * Replaces schema-encoded keys and values with their JSON text. Messages are returned unchanged if the user may not
- * read schemas or the schemas are unavailable. Decoding stops after a schema exceeds a sandbox limit, so that one call
- * cannot accumulate many timeouts.
+ * Replaces schema-encoded keys and values with their JSON text, and yields the messages a batch at a time. Messages are
+ * unchanged if the user may not read schemas or the schemas are unavailable. Decoding stops after a schema exceeds a
+ * sandbox limit, so that one call cannot accumulate many timeouts.
  */
-export async function decodeMessages(
+export async function* decodeMessages(
   registry: SchemaRegistry,
   cluster: Cluster,
   messages: readonly ConsumedMessage[],
   options: TaskOptions,
   { maxBytes, isSearch }: DecodeOptions,
-): Promise<DecodedMessage[]> {
+): AsyncGenerator<readonly DecodedMessage[]> {
   const values = await SchemaValues.read(registry, cluster, options, messages).catch((failure: unknown) => {
     if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure)) {
       return undefined;
     }
     throw failure;
   });
-  if (values === undefined) return [...messages];
-  const all: DecodedMessage[] = [];
+  if (values === undefined) return yield messages;
+
   let bytes = 0;
-  while (all.length < messages.length) {
-    const batch = await values.decodeBatch(messages, all.length, isSearch);
-    for (const message of batch.messages) {
-      all.push(message);
-      if (message.keySchema) bytes += message.key?.length ?? 0;
-      if (message.valueSchema) bytes += message.value?.length ?? 0;
-      bytes += (message.keyAsDeclared?.length ?? 0) + (message.valueAsDeclared?.length ?? 0);
-      if (bytes >= maxBytes) return all;
-    }
-    if (batch.hasFailed) break;
+  for (let from = 0; from < messages.length; ) {
+    const batch = await values.decodeBatch(messages, from, isSearch, maxBytes - bytes);
+    let count = 0;
+    do {
+      bytes += textBytes(batch.messages[count++]!);
+    } while (count < batch.messages.length && bytes < maxBytes);
+
+    yield batch.messages.slice(0, count);
+    if (batch.hasFailed || bytes >= maxBytes) return;
+    from += count;
   }
-  return all;
+}
+
+function textBytes({ key, keySchema, keyAsDeclared, value, valueSchema, valueAsDeclared }: DecodedMessage): number {
+  const keyBytes = keySchema ? (key?.length ?? 0) : 0;
+  const valueBytes = valueSchema ? (value?.length ?? 0) : 0;
+  return keyBytes + valueBytes + (keyAsDeclared?.length ?? 0) + (valueAsDeclared?.length ?? 0);
 }

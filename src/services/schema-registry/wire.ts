@@ -32,6 +32,11 @@ export interface DecodedMessage extends ConsumedMessage {
   readonly stored?: ConsumedMessage;
 }
 
+/** Returns a changed copy. Adding properties with spread syntax would take many times as long. */
+export function changed(message: DecodedMessage, changes: Partial<DecodedMessage>): DecodedMessage {
+  return Object.assign({}, message, changes);
+}
+
 type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
 
 /**

@@ -1,5 +1,8 @@
 /** Tests malicious requests, schemas and values, as well as values that are easily corrupted during conversion. */
 import { expect, test } from 'vitest';
+import { TaskCache } from '../../../src/common/platform/workers/task-cache.ts';
+import { pack } from '../../../src/services/schema-registry/packed.ts';
+import { encodeValues } from '../../../src/services/schema-registry/tasks.ts';
 import { expandingBatch } from '../../fuzz/corpus/sources.ts';
 import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
@@ -56,12 +59,42 @@ test('error messages truncate long input instead of quoting all of it', async ()
 });
 
 test('values that are converted in several batches keep their order and their schemas', async () => {
-  const count = 1000;
+  const count = 5000;
   await register('a', avro([{ name: 'n', type: 'int' }]));
   const records = times(count, (n) => (n % 7 === 0 ? { value: null } : { value: `{"n":${n}}` }));
   await ask('POST /produce', { topic: 't', records, valueSchema: { id: 1 } });
   const { messages } = (await ask(`GET /consume?topic=t&decode=true&max=${count}`)).body;
   expect(messages).toMatchObject(records);
+});
+
+test('keys and values that expand beyond the budget of a batch are all decoded, in order', async () => {
+  const long = 'n'.repeat(10_000);
+  await register('a', avro([{ name: long, type: 'int' }]));
+  await register('b', avro([{ name: 'n', type: 'int' }]));
+  const stored = (id: number, n: number) => Buffer.of(0, 0, 0, 0, id, 2 * (n % 64));
+  const idOf = (n: number) => (n % 3 === 0 ? 2 : 1);
+  await broker.produce(
+    't',
+    times(600, (n) => ({ key: stored(idOf(n + 1), n), value: stored(idOf(n), n) })),
+  );
+
+  const messages = await broker.records('t', { decode: true });
+  const shown = (id: number, n: number) => ({ [id === 1 ? long : 'n']: n % 64 });
+  expect(messages.map(({ key, value }) => [key, value])).toEqual(
+    times(600, (n) => [shown(idOf(n + 1), n), shown(idOf(n), n)]),
+  );
+});
+
+test("a value's memory holds nothing of a value that failed, or of an earlier task", () => {
+  const cache = new TaskCache();
+  const source = { type: 'AVRO', text: avro(['a', 'b']).schema, references: [] };
+  const encode = (...texts: string[]) => {
+    const values = pack(texts.map((text) => Buffer.from(text)));
+    const input = { source, message: undefined, values, prefix: [], maxBytes: 1000, continues: true };
+    return Buffer.from(encodeValues.run(input, cache).values.bytes.buffer).toString();
+  };
+  expect(encode('{"a":"secret","b":"secret"}')).toContain('secret');
+  expect(encode('{"a":"secret","b":1}', '{"a":"x","b":', '"y"}', '{"a":"x","b":"y"}')).toBe('\x02x\x02y');
 });
 
 test('the broker terminates a validation that would never finish, and keeps serving requests', async () => {

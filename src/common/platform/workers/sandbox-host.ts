@@ -53,17 +53,17 @@ export function serveTasks(modules: Readonly<Record<string, () => Promise<object
     tasks.set(name, task);
   }
 
-  function respond(outcome: OutcomeMessage): void {
+  function respond(outcome: OutcomeMessage, transfer: ArrayBuffer[] = []): void {
     const { used_heap_size: heap, external_memory: external } = getHeapStatistics();
     if (usedMb !== undefined) Atomics.store(usedMb, 0, (heap + external) / 2 ** 20);
-    port.postMessage(outcome);
+    port.postMessage(outcome, transfer);
   }
 
   async function serve({ job, input }: JobMessage): Promise<void> {
     const task = tasks.get(job);
     try {
       const output = task === undefined ? await load(input as LoadInput) : task.run(input, cache);
-      respond({ output });
+      respond({ output }, task?.transfer?.(output));
     } catch (thrown) {
       respond({ error: failureOf(thrown, task) });
     }

@@ -22,6 +22,8 @@ export interface Task<Input, Output> {
    * the caller. List a subclass before its base class.
    */
   readonly errors?: readonly ErrorClass[];
+  /** Lists the buffers of an output that can be moved to the caller instead of cloned. The task must not keep them. */
+  readonly transfer?: ((output: Output) => ArrayBuffer[]) | undefined;
 }
 
 export interface TaskOptions {

@@ -7,6 +7,7 @@ import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../../../client/messages.ts';
 import {
+  changed,
   type DecodedMessage,
   mayHaveSchema,
   SCHEMA_ID_HEADERS,
@@ -68,11 +69,16 @@ export function decoding(
       const decoded = await holdingShare(request, context, async () => {
         const { decodeMessages } = await import('../../schema-registry/load.ts');
         const options = { maxBytes: limits.maxBytes, isSearch };
-        return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, options);
+        const registry = await context.schemaRegistry();
+        const all: DecodedMessage[] = [];
+        for await (const batch of decodeMessages(registry, client.cluster, messages, { owner }, options)) {
+          for (const message of batch) all.push(message);
+        }
+        return all;
       }).finally(() => memory.shrink(bytes));
 
       reader.unread(messages.slice(decoded.length));
-      return keepsStored ? decoded.map((each, at) => ({ ...each, stored: messages[at]! })) : decoded;
+      return keepsStored ? decoded.map((each, at) => changed(each, { stored: messages[at]! })) : decoded;
     },
   };
 }

@@ -1,19 +1,26 @@
 /** Gives the cells of a CSV row, which are all text, the types that a schema declares. */
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ParsedSchema } from './format.ts';
 import { JsonNumber, type JsonTree, parseValue, printJson } from './json-tree.ts';
 
 const NUMBER = /^(?:\+|(-))?(?=\.?\d)(\d*)((?:\.\d+)?(?:e[-+]?\d+)?)$/i;
 
 /**
- * Converts the JSON text of a row, or of one cell that serves as a key. A cell that does not fit its type stays text, so
- * that the encoder reports it.
+ * Returns a function that converts the JSON text of a row, or of one cell that serves as a key. A cell that does not fit
+ * its type stays text, so that the encoder reports it.
  */
-export function withTypedCells(schema: ParsedSchema, text: string, message: string | undefined): string {
+export function cellConverter(schema: ParsedSchema, message: string | undefined): (text: string) => string {
+  const known = new Map<string | undefined, readonly string[]>();
+  const typesOf = (field?: string) => getOrInsert(known, field, () => schema.cellTypes(field, message));
+  return (text) => withTypedCells(text, typesOf);
+}
+
+function withTypedCells(text: string, typesOf: (field?: string) => readonly string[]): string {
   const row = parseValue(text);
-  if (!(row instanceof Map)) return printJson(typed(row, schema.cellTypes(undefined, message)) ?? null);
+  if (!(row instanceof Map)) return printJson(typed(row, typesOf()) ?? null);
 
   for (const [name, cell] of row) {
-    const value = typed(cell, schema.cellTypes(name, message));
+    const value = typed(cell, typesOf(name));
     if (value === undefined) row.delete(name);
     else row.set(name, value);
   }
