@@ -2,8 +2,7 @@ import { EARLIEST_LOCAL_TIMESTAMP, IsolationLevel } from '../../../protocol/cons
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { CorruptBatchError, verifiedBatches } from '../../../protocol/records/verified-batches.ts';
-import { FETCH, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
-import type { Decoded } from '../../../protocol/schema/table.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
@@ -11,6 +10,7 @@ import { Unpacker } from '../../common/records/unpacker.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { requestError, throwIfFailed } from '../errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from '../messages.ts';
+import { firstFetchBytes, neededFetchBytes, type PartitionSample } from './fetch-size.ts';
 import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 
 /**
@@ -33,8 +33,14 @@ const MIN_BUDGET_BYTES = 1024 * 1024;
 const SHARED_WAIT_MS = 500;
 /** A fetch's request timeout is its maximum wait time plus this margin. */
 const GRACE_MS = 5000;
+const NO_RECORDS = Buffer.alloc(0);
 
-type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
+/** A partition's part of a Fetch response. */
+interface PartitionResult extends PartitionSample {
+  readonly name: string;
+  readonly position: Position;
+  readonly highWatermark: number;
+}
 
 export interface Position extends TopicPartition {
   readonly offset: number;
@@ -47,6 +53,8 @@ export interface FetchOptions {
   /** The maximum number of bytes to fetch per partition. Default: `maxBytes`. */
   readonly maxPartitionBytes?: number;
   readonly maxMessages?: number;
+  /** If set, less than `maxBytes` is fetched as long as a leader's partitions together have this many messages. */
+  readonly pageMessages?: number | undefined;
   /** About how many records and headers to decode per leader. Default: as many as fit the memory budget. */
   readonly maxObjects?: number;
   /**
@@ -170,28 +178,9 @@ async function fetchFrom(
   options: FetchOptions,
   passedOver: Map<number, string>,
 ): Promise<FetchedPartition[]> {
-  const { partitions: led, maxBytes = DEFAULT_MAX_BYTES, maxWaitMs = 0, minBytes = 1, signal } = options;
-  const body = {
-    maxWaitMs,
-    minBytes,
-    maxBytes,
-    isolationLevel:
-      options.isolation === 'read_committed' ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED,
-    topics: led.map(({ topic, partition, offset }) => ({
-      topic,
-      partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: options.maxPartitionBytes ?? maxBytes }],
-    })),
-  };
-  const sending = { maxVersion: FETCH_VERSION, timeoutMs: maxWaitMs + GRACE_MS, signal };
-
+  const { partitions: led, maxBytes = DEFAULT_MAX_BYTES, signal } = options;
   try {
-    const response = await cluster.toLeader(leader, led, FETCH, body, sending);
-    throwIfFailed(response, 'Fetch');
-
-    const positions = new Map(led.map((position) => [partitionName(position), position]));
-    const responses = response.responses.flatMap(({ topic, partitions }) =>
-      partitions.map((each) => ({ name: partitionName({ topic, partition: each.partitionIndex }), each })),
-    );
+    const responses = await fetchEnough(cluster, leader, options);
     const budgetBytes = Math.max(MIN_BUDGET_BYTES, BUDGET_FACTOR * maxBytes);
     const unpacker = new Unpacker(cluster.ports, budgetBytes, options.maxObjects);
 
@@ -205,8 +194,8 @@ async function fetchFrom(
     const fetched = new Array<FetchedPartition>(responses.length);
     for (let step = 0; step < responses.length; step++) {
       const at = (first + step) % responses.length;
-      const { name, each } = responses[at]!;
-      const position = positions.get(name)!;
+      const each = responses[at]!;
+      const { name, position } = each;
       if (unpacker.isSpent && !passedOver.has(leader)) passedOver.set(leader, name);
 
       try {
@@ -214,8 +203,8 @@ async function fetchFrom(
           throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
         }
         throwIfFailed(each, `Fetch for ${name}`);
-        const records = intactPrefix(each.records ?? Buffer.alloc(0), position, maxBytes);
-        fetched[at] = await withMessages(position, { ...each, records }, options, unpacker);
+        const records = intactPrefix(each.records, position, maxBytes);
+        fetched[at] = await withMessages(each, records, options, unpacker);
       } catch (failure) {
         const error = requestError(failure);
         if (error.error !== 'OFFSET_OUT_OF_RANGE') cluster.forgetLeader(position.topic, position.partition);
@@ -230,19 +219,69 @@ async function fetchFrom(
   }
 }
 
+/** Starts with a small fetch if the caller wants only a page, and repeats it with a larger size if it falls short. */
+async function fetchEnough(cluster: Cluster, leader: number, options: FetchOptions): Promise<PartitionResult[]> {
+  const { pageMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES } = options;
+  let bytes = firstFetchBytes(pageMessages, maxBytes);
+  let fetched = await sendFetch(cluster, leader, options, bytes);
+
+  while (bytes < maxBytes && !fetched.isThrottled) {
+    const neededBytes = neededFetchBytes(fetched.results, pageMessages, maxBytes);
+    if (neededBytes === 0) break;
+
+    bytes = Math.min(maxBytes, Math.max(2 * bytes, neededBytes));
+    const larger = await sendFetch(cluster, leader, options, bytes);
+    // A quota or a read from remote storage can leave the larger fetch empty. The reader must still advance.
+    if (!larger.results.some(({ records }) => records.length > 0)) break;
+    fetched = larger;
+  }
+  return fetched.results;
+}
+
+async function sendFetch(cluster: Cluster, leader: number, options: FetchOptions, maxBytes: number) {
+  const { partitions: led, maxWaitMs = 0, minBytes = 1, signal } = options;
+  const isCommitted = options.isolation === 'read_committed';
+  const body = {
+    maxWaitMs,
+    minBytes,
+    maxBytes,
+    isolationLevel: isCommitted ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED,
+    topics: led.map(({ topic, partition, offset }) => ({
+      topic,
+      partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: options.maxPartitionBytes ?? maxBytes }],
+    })),
+  };
+  const sending = { maxVersion: FETCH_VERSION, timeoutMs: maxWaitMs + GRACE_MS, signal };
+  const response = await cluster.toLeader(leader, led, FETCH, body, sending);
+  throwIfFailed(response, 'Fetch');
+
+  const positions = new Map(led.map((position) => [partitionName(position), position]));
+  const results = response.responses.flatMap(({ topic, partitions }) =>
+    partitions.map((each): PartitionResult => {
+      const name = partitionName({ topic, partition: each.partitionIndex });
+      return {
+        name,
+        position: positions.get(name)!,
+        errorCode: each.errorCode,
+        records: each.records ?? NO_RECORDS,
+        abortedTransactions: isCommitted ? (each.abortedTransactions ?? []) : null,
+        endOffset: isCommitted ? each.lastStableOffset : each.highWatermark,
+        highWatermark: each.highWatermark,
+      };
+    }),
+  );
+  return { results, isThrottled: response.throttleTimeMs > 0 };
+}
+
 async function withMessages(
-  position: Position,
-  response: PartitionResponse & { readonly records: Buffer },
-  { maxMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES, isolation, wants }: FetchOptions,
+  { position, abortedTransactions, endOffset, highWatermark }: PartitionResult,
+  stored: Buffer,
+  { maxMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES, wants }: FetchOptions,
   unpacker: Unpacker,
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
-  const isCommitted = isolation === 'read_committed';
-  const { highWatermark } = response;
-  const endOffset = isCommitted ? response.lastStableOffset : highWatermark;
 
   // Batches that need no decompression are filtered as a whole, so that a large one is not fetched again for each excerpt.
-  const stored = response.records;
   const skippedFrom = wants !== undefined && stored.length <= 2 * maxBytes ? uncompressedFrom(stored) : undefined;
   if (skippedFrom !== undefined && !(await wants?.(stored))) {
     const { nextOffset, leftOut } = passOver(stored, position.offset);
@@ -258,9 +297,8 @@ async function withMessages(
   }
 
   const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
-  const abortedTransactions = isCommitted ? (response.abortedTransactions ?? []) : null;
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
-  const bytes = await unpacker.uncompressed(response.records, wanted, isAborted);
+  const bytes = await unpacker.uncompressed(stored, wanted, isAborted);
 
   const isWanted = wants === undefined || (await wants(bytes));
   const { records, nextOffset, leftOut } = isWanted

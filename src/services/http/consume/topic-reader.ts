@@ -121,6 +121,8 @@ export class TopicReader implements MessageReader {
         maxBytes: limits.maxBytes,
         // Fetch one message more than needed, to find out whether any messages remain.
         maxMessages: limits.maxMessages + 1,
+        // A filter may reject all the messages that a small fetch has.
+        pageMessages: limits.wants === undefined ? limits.maxMessages + 1 : undefined,
         maxWaitMs: Math.max(0, Math.ceil(deadlineMs - clock.monotonic())),
         ...(isolation === undefined ? {} : { isolation }),
         signal: limits.signal,
