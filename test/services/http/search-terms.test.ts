@@ -133,6 +133,11 @@ test.each<[search: string, stored: string, isMatch: boolean]>([
   ['/first..second/', String.raw`{"n":"first \"second\""}`, true],
   [String.raw`/first\ssecond/`, String.raw`{"n":"first\nsecond"}`, true],
   ['/name/', String.raw`{"n":"first\name"}`, false],
+  [String.raw`/[A-Z]{2}-[\d_]+/`, String.raw`{"n":"\"AB-12\""}`, true],
+  ['/[m-o]ame/', String.raw`{"n":"first\name"}`, false],
+  ['/a[ -z]b/', String.raw`{"n":"a\"b"}`, true],
+  ['/a[A-z]b/', String.raw`{"n":"a\\b"}`, true],
+  ['/a[^x]b/', String.raw`{"n":"a\"b"}`, true],
   ['/a@b/', String.raw`{"n":"a\u0040b"}`, true],
 ])('the search %s for the stored value %s returns %s', (search, stored, isMatch) => {
   expect(filterOf(search)([null, stored]) && batchFilterOf(search)(Buffer.from(stored))).toBe(isMatch);

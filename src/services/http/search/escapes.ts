@@ -14,10 +14,16 @@ export function hasShortEscape(text: string): boolean {
 
 /**
  * Whether a regular expression that matches a text also matches it with short escapes. That holds for one that has only
- * words, `\d`, `\w`, `\.`, `.*`, `.+`, groups and repetitions.
+ * words, classes of letters and digits such as `[A-F0-9]`, `\d`, `\w`, `\.`, `.*`, `.+`, groups and repetitions.
  */
 export function ignoresShortEscapes(pattern: string): boolean {
-  return /^(?:[\w @:,|(){}?*+-]|\\[dw.]|\.[*+])*$/.test(pattern);
+  const withoutClasses = pattern.replace(/\[[^[\]]+\]/g, (text) => (isClassOfWords(text) ? 'a' : text));
+  return /^(?:[\w @:,|(){}?*+-]|\\[dw.]|\.[*+])*$/.test(withoutClasses);
+}
+
+/** A range such as `A-z` would include the backslash. */
+function isClassOfWords(text: string): boolean {
+  return /^\[[\w.@]*-?\]$/.test(text.replace(/[a-z]-[a-z]|[A-Z]-[A-Z]|\d-\d|\\[dw]/g, 'a'));
 }
 
 /** Whether the text starts like a JSON object, or an array of strings or objects. `[INFO] C:\temp` does not. */
