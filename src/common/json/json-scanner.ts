@@ -22,6 +22,8 @@ const BACKSLASH = 0x5c;
 const IS_IN_WORD = Uint8Array.from({ length: 128 }, (_, char) => Number(/[\w+.-]/.test(String.fromCharCode(char))));
 const WORD = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
+/** Skips the many escaped quotes of a string that holds JSON in one step. The count bounds the backtracking stack. */
+const UNTIL_LAST_ESCAPE = /(?:[^"\\]*\\.){0,256}/sy;
 
 /** Splits any text into tokens, in linear time. It validates nothing unless `isScalar` is called. */
 export class JsonScanner {
@@ -91,7 +93,9 @@ export class JsonScanner {
 
   #afterString(from: number): number {
     let quote = this.json.indexOf('"', from);
-    while (quote !== -1 && this.isEscaped(quote)) quote = this.json.indexOf('"', quote + 1);
+    while (quote !== -1 && this.isEscaped(quote)) {
+      quote = this.json.indexOf('"', afterMatch(UNTIL_LAST_ESCAPE, this.json, quote + 1));
+    }
     return (quote === -1 ? this.json.length : quote) + 1;
   }
 }

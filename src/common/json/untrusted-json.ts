@@ -46,6 +46,7 @@ export function countValues(text: string): number {
 export function checkPropertyNames(text: string): boolean {
   let hasLongValue = false;
   const scanner = new JsonScanner(text);
+  if (!mayHaveLongString(scanner)) return false;
   while (text.length - scanner.end > MAX_KEY_LENGTH && scanner.nextString()) {
     const { start, end } = scanner;
     const length = end - start - 2;
@@ -57,4 +58,16 @@ export function checkPropertyNames(text: string): boolean {
     hasLongValue = true;
   }
   return hasLongValue;
+}
+
+/** A string has no unescaped quote inside, so a few probes show that a text of short strings has no long one. */
+function mayHaveLongString(scanner: JsonScanner): boolean {
+  const { json } = scanner;
+  for (let at = 0; json.length - at > MAX_KEY_LENGTH; ) {
+    let quote = json.lastIndexOf('"', at + MAX_KEY_LENGTH);
+    while (quote > at && scanner.isEscaped(quote)) quote = json.lastIndexOf('"', quote - 1);
+    if (quote <= at) return true;
+    at = quote;
+  }
+  return false;
 }

@@ -45,6 +45,14 @@ test.for([`{"${LONG}":1}`, `{"a\\"":"\\\\","${LONG}"\n:1}`])('rejects a long JSO
   expect(() => checkPropertyNames(text)).toThrow('a property name has 16400 characters');
 });
 
+test('a long JSON property name is found among short strings, even if it is made of escaped quotes', () => {
+  for (const count of [0, 1000, 3999, 4000, 9000]) {
+    const text = (name: string) => `[${'"a",'.repeat(count)}{"${name}":1},${'"a",'.repeat(count)}1]`;
+    expect(checkPropertyNames(text('\\"'.repeat(8000)))).toBe(false);
+    expect(() => checkPropertyNames(text(`${'\\"'.repeat(8000)}x`))).toThrow('has 16001 characters');
+  }
+});
+
 test('the schema registry skips a stored record whose subject name is too long', () => {
   const state = new RegistryState();
   for (const subject of ['orders', LONG]) {
