@@ -63,7 +63,7 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
   if (typeof message !== 'object' || message === null) {
     throw new TypeError(`a message must be an object, { value: … }, not ${kindOf(message)}`);
   }
-  const { key, value, headers, partition = null, timestamp } = message;
+  const { key, value, partition = null, timestamp } = message;
   if (partition !== null && !Number.isInteger(partition)) {
     throw new TypeError(
       `a message's partition must be an integer, not ${typeof partition === 'number' ? partition : kindOf(partition)}`,
@@ -77,11 +77,21 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
     timestamp: timestampMs,
     key: toBytes('key', key),
     value: toBytes('value', value),
-    headers: [...headerEntries(headers ?? []), ...scheduleHeaders(message)].map(([name, each]) => ({
-      key: headerName(name),
-      value: toBytes(`header ${name}`, each),
-    })),
+    headers: headersOf(message),
   };
+}
+
+function headersOf(message: Message): RecordHeader[] {
+  const headers: RecordHeader[] = [];
+  const add = (name: string, value: MessageBytes | null | undefined): void => {
+    headers.push({ key: headerName(name), value: toBytes(`header ${name}`, value) });
+  };
+  const given = message.headers ?? [];
+  const schedule = scheduleHeaders(message);
+  if (isList(given)) for (const { key, value } of given) add(key, value);
+  else for (const [key, value] of headerEntries(given)) add(key, value);
+  for (const [key, value] of schedule) add(key, value);
+  return headers;
 }
 
 function scheduleHeaders({ delayMs, at }: Message): (readonly [key: string, value: string])[] {
@@ -158,6 +168,7 @@ export function headersByKey<V>(
   headers: readonly RecordHeader[],
   shown: (value: Buffer | null) => V,
 ): { [key: string]: V | V[] } {
+  if (headers.length === 0) return {};
   const byKey = new Map<string, V[]>();
   for (const { key, value } of headers) getOrInsert(byKey, key, () => []).push(shown(value));
   // Use `Object.fromEntries` rather than assignment, so that even a header named `__proto__` becomes an ordinary

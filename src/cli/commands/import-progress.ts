@@ -39,7 +39,8 @@ export class ImportProgress {
     let checksum = 0;
 
     for await (const { lines, numbers } of batches) {
-      for (const [at, line] of lines.entries()) {
+      for (let at = 0; at < lines.length; at++) {
+        const line = lines[at]!;
         number = numbers[at]!;
         if (number > lastLine || unwritten.has(number)) {
           batch.lines.push(line);

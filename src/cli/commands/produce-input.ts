@@ -64,9 +64,8 @@ export class ProduceInput {
     for await (const { lines, numbers } of await this.#lines(signal)) {
       let start = 0;
       let bytes = 0;
-      for (const [at, line] of lines.entries()) {
-        bytes += line.length;
-        const end = at + 1;
+      for (let end = 1; end <= lines.length; end++) {
+        bytes += lines[end - 1]!.length;
         if (end < lines.length && end - start < batchMessages && bytes < BATCH_BYTES) continue;
 
         yield { lines: lines.slice(start, end), numbers: numbers.slice(start, end) };

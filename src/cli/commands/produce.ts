@@ -15,7 +15,7 @@ import { count } from '../../common/text/wording.ts';
 import { parseJsonLine } from '../../services/http/messages/json-lines.ts';
 import { toMessage } from '../../services/http/messages/messages.ts';
 import { keyFromField } from '../../services/record-files/key-field.ts';
-import { type NumberedLines, TOO_LONG } from '../../services/record-files/lines.ts';
+import { type NumberedLines, needleOf, TOO_LONG } from '../../services/record-files/lines.ts';
 import { ExitCode } from '../exit-code.ts';
 import { parseAssignment, UsageError } from './arguments.ts';
 import { type ClientFlags, clientProperties } from './client-properties.ts';
@@ -69,7 +69,9 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
     failsAlone: skipRejected,
     compression: flags.compression ?? 'none',
     metadataMaxAgeMs: METADATA_MAX_AGE_MS,
-    onWritten: (at, outcome) => inFlight?.written.set(inFlight.indexes[at]!, outcome),
+    onWritten: (at, outcome) => {
+      if (inFlight !== undefined) inFlight.written[inFlight.indexes[at]!] = outcome;
+    },
   });
 
   // Look up the topic first, so that an unavailable topic is reported before the user types any input.
@@ -82,8 +84,8 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
   /** Converts a batch to messages. A line that cannot be sent stops the import, or is left out with its outcome. */
   const prepare = async ({ lines, numbers }: NumberedLines) => {
     const rejected = new Map<number, RejectedLine>();
-    for (const [at, line] of lines.entries()) {
-      if (line === TOO_LONG) rejected.set(at, tooLong(await input.maxLineBytes(), topic));
+    for (let at = lines.indexOf(TOO_LONG); at >= 0; at = lines.indexOf(TOO_LONG, at + 1)) {
+      rejected.set(at, tooLong(await input.maxLineBytes(), topic));
     }
     const parsed = lines.map((line, at) => (rejected.has(at) ? {} : parse(line, numbers[at]!)));
     const encoded = await encode(parsed, (at, { error, message }) =>
@@ -96,9 +98,9 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
       throw new RejectedLine(error, `line ${numbers[at]}: ${message}`);
     }
 
-    const indexes = [...lines.keys()].filter((at) => !rejected.has(at));
-    const known = new Map<number, ProduceOutcome>();
-    for (const [at, error] of rejected) known.set(at, { partition: -1, offset: -1, timestamp: -1, error });
+    const indexes = lines.map((_, at) => at).filter((at) => !rejected.has(at));
+    const known = new Array<ProduceOutcome | undefined>(lines.length);
+    for (const [at, error] of rejected) known[at] = { partition: -1, offset: -1, timestamp: -1, error };
     return { messages: indexes.map((at) => Object.assign(encoded[at]!, schedule)), indexes, known };
   };
 
@@ -127,9 +129,11 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
       const sent = await producer.send(topic, messages).finally(() => {
         inFlight = undefined;
       });
-      for (const [at, outcome] of sent.entries()) known.set(indexes[at]!, outcome);
+      sent.forEach((outcome, at) => {
+        known[indexes[at]!] = outcome;
+      });
 
-      const outcomes = numbers.map((_, at) => known.get(at)!);
+      const outcomes = numbers.map((_, at) => known[at]!);
       progress.record(batch, (at) => isDone(outcomes[at]!));
       outcomes.forEach((outcome, at) => {
         if (isDone(outcome)) {
@@ -157,7 +161,7 @@ interface InFlight {
   /** For each message, the index of its line in the batch. */
   readonly indexes: readonly number[];
   /** The outcomes of the acknowledged and skipped lines, by their index in the batch. */
-  readonly written: Map<number, ProduceOutcome>;
+  readonly written: (ProduceOutcome | undefined)[];
 }
 
 /** A line that this command rejects itself, because it is too long or does not fit the schema. */
@@ -199,9 +203,9 @@ function reportLine({ output, stderr }: Session, totals: Totals, { id, error }: 
 
 /** Accounts for a batch without waiting for its remaining outcomes. */
 function abandon(session: Session, { batch, written }: InFlight, totals: Totals, progress: ImportProgress): void {
-  progress.record(batch, (at) => written.has(at));
+  progress.record(batch, (at) => written[at] !== undefined);
   batch.numbers.forEach((number, at) => {
-    const outcome = written.get(at);
+    const outcome = written[at];
     if (outcome === undefined) {
       totals.unconfirmed += 1;
     } else {
@@ -331,8 +335,9 @@ function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
     flags.keyDelimiter === undefined ? undefined : delimiterBytes(flags.keyDelimiter, '--key-delimiter');
   const headers = (flags.header ?? []).map(parseAssignment).map(([name, value]) => ({ key: name, value }));
   const orNull = (bytes: Buffer): Buffer | null => (emptyAsNull && bytes.length === 0 ? null : bytes);
+  const needle = keyDelimiter && needleOf(keyDelimiter);
   return (line) => {
-    const at = keyDelimiter === undefined ? -1 : line.indexOf(keyDelimiter);
+    const at = needle === undefined ? -1 : line.indexOf(needle);
     if (at < 0) return { key: key ?? null, value: orNull(line), headers, partition };
     return {
       key: orNull(line.subarray(0, at)),

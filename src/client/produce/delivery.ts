@@ -272,16 +272,13 @@ export class Delivery {
 
   #settle({ places }: Batch, response: BatchResponse | KafkaError, error: KafkaError | null): void {
     const { baseOffset, logAppendTimeMs } = response instanceof KafkaError ? UNWRITTEN : response;
+    const isScheduled = error === null && kindOf(this.#placed[places[0]!]!.record) === 'scheduled';
     places.forEach((place, i) => {
       const { partition, record } = this.#placed[place]!;
-      const isScheduled = error === null && kindOf(record) === 'scheduled';
-      this.#outcomes[place] = {
-        partition,
-        offset: error === null && !isScheduled ? baseOffset + i : -1,
-        ...(isScheduled && { id: scheduleId(this.topic, partition, baseOffset + i) }),
-        timestamp: logAppendTimeMs < 0 ? record.timestamp : logAppendTimeMs,
-        error,
-      };
+      const timestamp = logAppendTimeMs < 0 ? record.timestamp : logAppendTimeMs;
+      this.#outcomes[place] = isScheduled
+        ? { partition, offset: -1, id: scheduleId(this.topic, partition, baseOffset + i), timestamp, error }
+        : { partition, offset: error === null ? baseOffset + i : -1, timestamp, error };
     });
   }
 }
@@ -289,6 +286,7 @@ export class Delivery {
 type RecordKind = 'ordinary' | 'scheduled' | 'cancellation';
 
 function kindOf({ headers = [], key, value }: NewRecord): RecordKind {
+  if (headers.length === 0) return 'ordinary';
   if (headers.some(isScheduleHeader)) return 'scheduled';
   const hasOnlyCancelHeader = headers.length === 1 && headers[0]!.key === CANCEL_HEADER;
   return key === null && value === null && hasOnlyCancelHeader ? 'cancellation' : 'ordinary';

@@ -31,6 +31,7 @@ const BLANKS = [0x20, 0x09, CARRIAGE_RETURN];
  */
 export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOptions): AsyncGenerator<NumberedLines> {
   const { delimiter = LINE_FEED, skipsBlank, maxBytes } = options;
+  const needle = needleOf(delimiter);
   let found: NumberedLines = { lines: [], numbers: [] };
   let number = 1;
   let pieces: Buffer[] = [];
@@ -58,7 +59,7 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
   for await (const chunk of chunks) {
     const data = tail.length === 0 ? chunk : Buffer.concat([tail, chunk]);
     for (let start = 0; ; ) {
-      const at = data.indexOf(delimiter, start);
+      const at = data.indexOf(needle, start);
       const end = at >= 0 ? at : Math.max(start, data.length - delimiter.length + 1);
       if (!isTooLong && end > start) {
         pieces.push(data.subarray(start, end));
@@ -91,6 +92,11 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
 
   endLine(false);
   if (found.lines.length > 0) yield found;
+}
+
+/** `Buffer.indexOf` finds a number several times faster than a buffer of one byte. */
+export function needleOf(delimiter: Buffer): Buffer | number {
+  return delimiter.length === 1 ? delimiter[0]! : delimiter;
 }
 
 /** In a binary value, such as an Avro or Protobuf message, the byte of a carriage return is data. */
