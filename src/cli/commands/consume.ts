@@ -13,7 +13,7 @@ import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { count } from '../../common/text/wording.ts';
 import type { ValueFormat } from '../../services/http/json/json-values.ts';
-import { toExportedMessage } from '../../services/http/messages/messages.ts';
+import { toExportedLines } from '../../services/http/messages/messages.ts';
 import { ExitCode } from '../exit-code.ts';
 import { parseOffset, UsageError } from './arguments.ts';
 import { type ClientFlags, clientProperties } from './client-properties.ts';
@@ -347,7 +347,7 @@ function printer(session: Session, schemas: Schemas, flags: ConsumeFlags): Print
 function plainPrinter({ output }: Session, flags: ConsumeFlags): Print {
   if (output.isJson) {
     const values = flags.values ?? 'text';
-    return (messages) => output.raw(messages.map((message) => `${toExportedMessage(message, values)}\n`).join(''));
+    return (messages) => output.raw(toExportedLines(messages, values));
   }
   const format = messageFormat(flags.format ?? DEFAULT_FORMAT);
   return (messages) => output.raw(Buffer.concat(messages.map(format)));

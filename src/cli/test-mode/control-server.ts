@@ -5,7 +5,7 @@ import { urlOf } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
-import { stringify } from '../../services/http/json/json-text.ts';
+import { stringify } from '../../services/http/json/json-bytes.ts';
 import { isJsonValue } from '../../services/http/json/json-values.ts';
 import { bodyText, parseRequestJson } from '../../services/http/json/request-json.ts';
 import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';

@@ -13,7 +13,7 @@ import { ShareSession } from '../../../src/client/share/share-session.ts';
 import { FairPool } from '../../../src/common/collections/fair-pool.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { inlineRecords } from '../../../src/common/records/inline.ts';
-import { MessageMemory, messagePool } from '../../../src/services/http/messages/message-memory.ts';
+import { MessageMemory, messagePool, reserveTogether } from '../../../src/services/http/messages/message-memory.ts';
 import { holdLocked } from '../../../src/services/http/queues/shared-consumers.ts';
 import { ConsumerInstances } from '../../../src/services/http/rest-proxy/v2/consumer-instances.ts';
 import * as api from '../../support/apis.ts';
@@ -367,4 +367,17 @@ test('an unexpected exception in one of several acknowledgements fails the reque
   vi.spyOn(Lock.prototype, 'settle').mockRejectedValueOnce(new TypeError('a bug'));
   const receipts = received.map(({ receipt }) => receipt);
   expect((await http.call('POST', '/queues/t/acknowledge', { receipts })).status).toBe(500);
+});
+
+test('the messages of a page are copied only if they would keep much more memory than their own', () => {
+  const fetched = Buffer.alloc(100_000);
+  const isCopied = (count: number): boolean => {
+    const messages = Array.from({ length: count }, (_, offset) => {
+      const value = fetched.subarray(1000 * offset, 1000 * (offset + 1));
+      return { topic: 't', partition: 0, offset, timestamp: 0, key: null, value, headers: [] };
+    });
+    reserveTogether(messages, new MessageMemory(messagePool(0), 'client', new SystemClock()));
+    return messages.every(({ value }) => value.buffer !== fetched.buffer);
+  };
+  expect([isCopied(100), isCopied(10)]).toEqual([false, true]);
 });

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
-import { JsonText, jsonBytes, stringify } from '../../../src/services/http/json/json-text.ts';
+import { stringify } from '../../../src/services/http/json/json-bytes.ts';
+import { JsonText } from '../../../src/services/http/json/json-text.ts';
 import { fromBytes } from '../../../src/services/http/json/json-values.ts';
 import { EventReader } from './event-reader.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
@@ -80,12 +81,6 @@ describe('a value in JSON format', () => {
     parse.mockRestore();
     expect(shown).toEqual([...valid.map((text) => ({ json: new JsonText(text) })), ...invalid]);
     expect(calls).toBe(0);
-  });
-
-  test('has the same bytes when it is written in pieces', () => {
-    const text = 'a😀\u0001"€'.repeat(20_000);
-    const value = { a: [text, `a${'😀'.repeat(9000)}`, null, {}, []], b: undefined, 'c"': new JsonText('[1e999]') };
-    expect(jsonBytes(value).equals(Buffer.from(stringify(value)))).toBe(true);
   });
 
   test.each([

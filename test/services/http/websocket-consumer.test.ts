@@ -1,4 +1,5 @@
 import { EventEmitter, getEventListeners, setMaxListeners } from 'node:events';
+import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
@@ -67,6 +68,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketCo
     },
   };
   const consumer = new WebSocketConsumer({
+    connection: new Writable(),
     socket: socket as unknown as WebSocket,
     format: 'text',
     acknowledges: true,

@@ -5,9 +5,6 @@
  */
 import { depthChange, JsonScanner, Token } from '../../../common/json/json-scanner.ts';
 
-/** A string of this length is still short-lived garbage for V8 once it is escaped. */
-const PIECE_CHARS = 8192;
-
 /** Valid single-line JSON, without whitespace between tokens. */
 export class JsonText {
   readonly text: string;
@@ -18,7 +15,7 @@ export class JsonText {
   }
 
   /**
-   * Used only to compute request fingerprints. Responses are serialized with `stringify`, which emits the raw text
+   * Used only to compute request fingerprints. Responses are serialized with `jsonBytes`, which emits the raw text
    * instead.
    */
   toJSON(): { readonly text: string } {
@@ -30,52 +27,10 @@ export class JsonText {
 export type JsonPath = readonly (string | number)[];
 
 /** Whether the value at a path is record data, which is kept as raw text. */
-export type IsKept = (path: JsonPath) => boolean;
-
-/** Like `JSON.stringify` for plain data, but emits `JsonText` verbatim. */
-export function stringify(value: unknown): string {
-  if (value instanceof JsonText) return value.text;
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  if (Array.isArray(value)) return `[${value.map(stringify).join()}]`;
-  const entries = Object.entries(value).filter(([, each]) => each !== undefined);
-  return `{${entries.map(([key, each]) => `${JSON.stringify(key)}:${stringify(each)}`).join()}}`;
-}
-
-/**
- * Like `stringify`, but returns UTF-8 in memory of its own, and never builds the whole text. That string could take 12
- * bytes for each control character.
- */
-export function jsonBytes(value: unknown): Buffer {
-  let size = 0;
-  for (const piece of piecesOf(value)) size += Buffer.byteLength(piece);
-  const bytes = Buffer.allocUnsafeSlow(size);
-  let end = 0;
-  for (const piece of piecesOf(value)) end += bytes.write(piece, end);
-  return bytes;
-}
-
-function* piecesOf(value: unknown): Generator<string> {
-  if (typeof value === 'string' && value.length > PIECE_CHARS) {
-    yield '"';
-    for (let start = 0, end = 0; start < value.length; start = end) {
-      end = start + PIECE_CHARS;
-      // Do not split a surrogate pair.
-      if ((value.codePointAt(end - 1) ?? 0) > 0xffff) end++;
-      yield JSON.stringify(value.slice(start, end)).slice(1, -1);
-    }
-    yield '"';
-  } else if (typeof value !== 'object' || value === null || value instanceof JsonText) {
-    yield stringify(value);
-  } else {
-    const isList = Array.isArray(value);
-    const entries = Object.entries(value).filter(([, each]) => each !== undefined);
-    yield isList ? '[' : '{';
-    for (const [at, [key, each]] of entries.entries()) {
-      yield `${at === 0 ? '' : ','}${isList ? '' : `${JSON.stringify(key)}:`}`;
-      yield* piecesOf(each);
-    }
-    yield isList ? ']' : '}';
-  }
+export interface IsKept {
+  (path: JsonPath): boolean;
+  /** If set, a document that does not match has no such path. */
+  readonly mark?: RegExp;
 }
 
 /** Whether valid JSON is nested more than `limit` levels deep. */

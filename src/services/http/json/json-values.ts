@@ -25,6 +25,8 @@ export type ValueFormat = FromSchema<typeof valueFormat>;
 
 export type JsonHeaders = HeadersOf<JsonValue>;
 
+export type ShownValue = JsonValue | Buffer;
+
 /**
  * The maximum JSON nesting depth. Many parsers, including Jackson in Confluent's REST Proxy, reject anything deeper.
  * Node parses any depth, but its serialization limit varies by version.
@@ -40,6 +42,8 @@ export function isJsonValue(path: JsonPath): boolean {
   if (path.at(-1) !== 'json') return false;
   return path.at(-2) === 'key' || path.at(-2) === 'value' || path.slice(0, -2).includes('headers');
 }
+// The letters of the name may be escaped.
+isJsonValue.mark = /"json"|\\u00[67]/;
 
 /**
  * Converts a key or value from its JSON representation to bytes. Throws INVALID_REQUEST for text that UTF-8 cannot
@@ -70,20 +74,27 @@ export function jsonText(value: unknown, what: string): string {
 }
 
 function textBytes(text: string, what: string): Buffer {
-  if (!text.isWellFormed()) {
-    throw new KafkaError('INVALID_REQUEST', `${what} contains an unpaired surrogate`);
-  }
+  if (!text.isWellFormed()) throw unpairedSurrogate(what);
   return Buffer.from(text);
+}
+
+function unpairedSurrogate(what: string): KafkaError {
+  return new KafkaError('INVALID_REQUEST', `${what} contains an unpaired surrogate`);
 }
 
 /** Converts bytes to a JSON value, which must be serialized with `stringify`. */
 export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue {
+  const shown = shownBytes(bytes, format);
+  return Buffer.isBuffer(shown) ? shown.toString() : shown;
+}
+
+/** Like `fromBytes`, but leaves text as a `Buffer`, which `jsonBytes` serializes as a string. */
+export function shownBytes(bytes: Buffer | null, format: ValueFormat): ShownValue {
   if (bytes === null) return null;
   if (format === 'base64' || !isUtf8(bytes)) return { base64: bytes.toString('base64') };
-  const text = bytes.toString();
-  if (format === 'text') return text;
-  const json = shownJson(text);
-  return json instanceof JsonText ? { json } : text;
+  if (format === 'text') return bytes;
+  const json = shownJson(bytes.toString());
+  return json instanceof JsonText ? { json } : bytes;
 }
 
 /**
@@ -101,8 +112,9 @@ export function shownJson(text: string): JsonText | string | undefined {
 }
 
 export function toHeaders(headers: JsonHeaders | undefined, what: string): RecordHeader[] {
-  return headerEntries(headers ?? []).map(([key, value]) => {
-    textBytes(key, `${what} ${JSON.stringify(key)}`);
+  if (headers === undefined) return [];
+  return headerEntries(headers).map(([key, value]) => {
+    if (!key.isWellFormed()) throw unpairedSurrogate(`${what} ${JSON.stringify(key)}`);
     return { key, value: toBytes(value, `${what}.${key}`) };
   });
 }
@@ -110,13 +122,13 @@ export function toHeaders(headers: JsonHeaders | undefined, what: string): Recor
 export function fromHeaders(
   headers: readonly RecordHeader[],
   format: ValueFormat,
-): Record<string, JsonValue | JsonValue[]> {
-  return headersByKey(headers, (value) => fromBytes(value, format));
+): Record<string, ShownValue | ShownValue[]> {
+  return headersByKey(headers, (value) => shownBytes(value, format));
 }
 
 /** Like `fromHeaders`, but returns a list if an object would reorder the headers, as with the keys `a`, `b`, `a`. */
-export function fromHeadersInOrder(headers: readonly RecordHeader[], format: ValueFormat): JsonHeaders {
+export function fromHeadersInOrder(headers: readonly RecordHeader[], format: ValueFormat): HeadersOf<ShownValue> {
   const byKey = fromHeaders(headers, format);
   const isInOrder = headers.length < 2 || headerEntries(byKey).every(([key], at) => key === headers[at]!.key);
-  return isInOrder ? byKey : headers.map(({ key, value }) => ({ key, value: fromBytes(value, format) }));
+  return isInOrder ? byKey : headers.map(({ key, value }) => ({ key, value: shownBytes(value, format) }));
 }

@@ -1,5 +1,9 @@
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
+import { Token } from '../../../common/json/json-scanner.ts';
 import { freeMemory } from '../../../common/platform/free-memory.ts';
+
+/** Reading the clock takes longer than copying a small text, so it is read once for this many bytes. */
+const UNCHECKED_BYTES = 64 * 1024;
 
 /** Maps the items one at a time, yielding to the event loop between time slices. */
 export async function mapInSlices<T, R>(
@@ -27,21 +31,31 @@ export async function listAsJson<T>(
   timeBudget: TimeBudget,
   { before = '', after = '' } = {},
 ): Promise<Buffer> {
-  const texts = await mapInSlices<T, string | Buffer>(items, toText, timeBudget);
-  const parts = [`${before}[`, ...texts.flatMap((text, at) => (at === 0 ? [text] : [',', text])), `]${after}`];
-  const sizes = await mapInSlices(parts, (part) => Buffer.byteLength(part), timeBudget);
-  const list = Buffer.allocUnsafe(sizes.reduce((sum, size) => sum + size, 0));
-  let end = 0;
-  await mapInSlices(
-    parts,
-    (part) => {
-      if (typeof part === 'string') end += list.write(part, end);
-      else {
-        end += part.copy(list, end);
-        if (part.length === part.buffer.byteLength) freeMemory(part);
-      }
-    },
-    timeBudget,
+  const start = `${before}[`;
+  const end = `]${after}`;
+  const texts = await mapInSlices(items, (item) => encoded(toText(item)), timeBudget);
+  const commas = Math.max(0, texts.length - 1);
+  const list = Buffer.allocUnsafe(
+    texts.reduce((sum, text) => sum + text.length, Buffer.byteLength(start + end) + commas),
   );
+
+  const slices = timeBudget.slices().begin();
+  let at = list.write(start);
+  let checkedAt = at;
+  for (const [index, text] of texts.entries()) {
+    if (index > 0) list[at++] = Token.COMMA;
+    list.set(text, at);
+    at += text.length;
+    if (at - checkedAt < UNCHECKED_BYTES) continue;
+
+    checkedAt = at;
+    if (text.length === text.buffer.byteLength) freeMemory(text);
+    if (slices.isOver) await slices.pause();
+  }
+  list.write(end, at);
   return list;
+}
+
+function encoded(text: string | Buffer | Promise<Buffer>): Buffer | Promise<Buffer> {
+  return typeof text === 'string' ? Buffer.from(text) : text;
 }

@@ -20,8 +20,6 @@ type JsonLine = JsonRecord & { readonly topic?: unknown } & {
 const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
 /** The properties that `samsa consume --json` prints. */
 const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
-/** Only a line with a `{"json": …}` value needs the slower parser that keeps its text. The name may be escaped. */
-const MAY_HAVE_JSON_VALUE = /"json"|\\u00[67]/;
 const ajv = new Ajv({ strict: false });
 const isMessage = ajv.compile<JsonLine>({
   type: 'object',
@@ -47,7 +45,7 @@ export function parseJsonLine(line: Buffer, where: string): JsonLine {
 
   let value: unknown;
   try {
-    value = MAY_HAVE_JSON_VALUE.test(text) ? runToEnd(parseKeepingText(text, isJsonValue)) : parseRecordJson(text);
+    value = isJsonValue.mark.test(text) ? runToEnd(parseKeepingText(text, isJsonValue)) : parseRecordJson(text);
   } catch (cause) {
     throw new SyntaxError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }

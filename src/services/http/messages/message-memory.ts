@@ -65,14 +65,40 @@ export function detach(message: ConsumedMessage): void {
 
 /** Reserves memory for as many messages from the start of the list as fit, and returns the bytes reserved for each. */
 export function reserve(messages: readonly ConsumedMessage[], memory: Memory, bytesOf = sentBytes): number[] {
+  const reserved = charge(messages, memory, bytesOf);
+  messages.slice(0, reserved.length).forEach(detach);
+  return reserved;
+}
+
+/**
+ * Like `reserve`, for messages that are released together. They need no copies if the buffers that they share hold
+ * little else.
+ */
+export function reserveTogether(messages: readonly ConsumedMessage[], memory: Memory): number[] {
+  const reserved = charge(messages, memory, sentBytes);
+  const fitting = messages.slice(0, reserved.length);
+  if (sharedBytes(fitting) > fitting.reduce((sum, each) => sum + keptBytes(each), 0)) fitting.forEach(detach);
+  return reserved;
+}
+
+function charge(messages: readonly ConsumedMessage[], memory: Memory, bytesOf: typeof sentBytes): number[] {
   const reserved: number[] = [];
   for (const message of messages) {
     const bytes = bytesOf(message);
     if (!memory.grow(bytes)) break;
-    detach(message);
     reserved.push(bytes);
   }
   return reserved;
+}
+
+/** The size of the buffers that the messages keep in memory. */
+function sharedBytes(messages: readonly ConsumedMessage[]): number {
+  const buffers = new Set<ArrayBufferLike | undefined>();
+  for (const { key, value, headers } of messages) {
+    buffers.add(key?.buffer).add(value?.buffer);
+    for (const header of headers) buffers.add(header.value?.buffer);
+  }
+  return [...buffers].reduce((sum, buffer) => sum + (buffer?.byteLength ?? 0), 0);
 }
 
 /** The pool for messages that outlive requests. It is separate, so that stalled streams do not block requests. */
@@ -130,15 +156,22 @@ export class MessageMemory implements Memory {
     return this.hasRoom;
   }
 
-  /** Reads the next messages of a stream that fit, and reserves `bytes` for each. The others are read again later. */
-  async read(reader: MessageReader, limits: ReadLimits): Promise<{ messages: ConsumedMessage[]; bytes: number[] }> {
+  /**
+   * Reads the next messages of a stream that fit, and reserves `bytes` for each. The others are read again later.
+   * @param keepsEach whether a message may be kept for longer than the others, such as until it is acknowledged
+   */
+  async read(
+    reader: MessageReader,
+    limits: ReadLimits,
+    keepsEach = false,
+  ): Promise<{ messages: ConsumedMessage[]; bytes: number[] }> {
     const mayRead = this.hasRoom || (await this.untilRoom(limits.maxWaitMs, limits.signal));
     const messages = await (mayRead ? reader.read(limits) : Promise.resolve([])).catch(async (failure: unknown) => {
       if (!(failure instanceof NoMemory)) throw failure;
       await sleep(this.#clock, POLL_MS, limits.signal);
       return [];
     });
-    const bytes = reserve(messages, this);
+    const bytes = keepsEach ? reserve(messages, this) : reserveTogether(messages, this);
     if (bytes.length < messages.length) reader.unread(messages.splice(bytes.length));
     return { messages, bytes };
   }

@@ -6,9 +6,9 @@ import type { ConsumedMessage } from '../../../client/messages.ts';
 import { bufferOf } from '../../../common/collections/kept-copy.ts';
 import type { ClientExecutor, Job } from '../../../common/platform/workers/executor.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
-import { jsonBytes } from '../json/json-text.ts';
+import { jsonBytes } from '../json/json-bytes.ts';
 import { fromHeadersInOrder, type ValueFormat } from '../json/json-values.ts';
-import { messageBytes, shownMessage, stringifyAs } from './messages.ts';
+import { expectedJsonBytes, messageBytes, shownMessage } from './messages.ts';
 
 /**
  * Messages up to this size are converted on the event loop, which typically takes 0.1 ms and at most a few
@@ -41,7 +41,7 @@ export function conversion<Input extends WithMessage, Refusal extends string = n
   return {
     run(input) {
       const shown = show(input);
-      return typeof shown === 'string' ? shown : Buffer.from(stringifyAs(input.format, shown));
+      return typeof shown === 'string' ? shown : jsonBytes(shown, expectedJsonBytes(input.message));
     },
     job: {
       name,
@@ -67,21 +67,50 @@ export function converted<Input extends WithMessage, Refusal extends string>(
     .then((output) => (typeof output === 'string' ? output : bufferOf(output)));
 }
 
+interface NativeMessage {
+  readonly before?: object;
+  readonly message: DecodedMessage;
+  readonly format: ValueFormat;
+  readonly raw?: boolean;
+}
+
 /** Renders a message for Samsa's native API. The properties of `before` come first in the output. */
-export const messageText = conversion(
-  'message-text',
-  ({
-    before,
-    message,
-    format,
-    raw,
-  }: {
-    readonly before?: object;
-    readonly message: DecodedMessage;
-    readonly format: ValueFormat;
-    readonly raw?: boolean;
-  }) => shownMessage(message, format, before, raw ? fromHeadersInOrder(message.headers, format) : undefined),
-);
+export const messageText = conversion('message-text', showNative);
+
+function showNative({ before, message, format, raw }: NativeMessage): object {
+  return shownMessage(message, format, before, raw ? fromHeadersInOrder(message.headers, format) : undefined);
+}
+
+/**
+ * Splits the messages of a page into groups for `groupText`. A buffer for each small message would cost more than its
+ * conversion. A large message is alone in its group.
+ */
+export function groupsOf(messages: readonly DecodedMessage[]): DecodedMessage[][] {
+  const groups: DecodedMessage[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const message of messages) {
+    const size = expectedJsonBytes(message);
+    if (bytes + size > LOOP_BYTES) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)!.push(message);
+    bytes += size;
+  }
+  return groups;
+}
+
+/** Renders a group of messages with `messageText`, separated by commas. */
+export function groupText(
+  group: readonly DecodedMessage[],
+  { format, raw }: Required<Pick<NativeMessage, 'format' | 'raw'>>,
+  executor: ClientExecutor,
+): Buffer | Promise<Buffer> {
+  if (group.length === 1) return converted(messageText, { message: group[0]!, format, raw }, executor);
+  const shown = group.map((message) => showNative({ message, format, raw }));
+  const expectedBytes = group.reduce((sum, message) => sum + expectedJsonBytes(message), 0);
+  return jsonBytes(shown, expectedBytes).subarray(1, -1);
+}
 
 function withBytes<Input extends WithMessage>(input: Input, change: (bytes: Buffer) => Buffer): Input {
   const { message } = input;

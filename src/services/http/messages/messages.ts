@@ -1,14 +1,14 @@
 /** Converts between JSON and messages. The other HTTP APIs map their field names to the native ones used here. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ConsumedMessage, Message } from '../../../client/messages.ts';
+import type { ConsumedMessage, HeadersOf, Message } from '../../../client/messages.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
-import { stringify } from '../json/json-text.ts';
+import { jsonLines, stringify } from '../json/json-bytes.ts';
 import {
-  fromBytes,
   fromHeaders,
   fromHeadersInOrder,
-  type JsonHeaders,
+  type ShownValue,
+  shownBytes,
   toBytes,
   toHeaders,
   type ValueFormat,
@@ -18,6 +18,8 @@ import type { FromSchema } from '../open-api/from-schema.ts';
 import type { record } from '../open-api/schemas.ts';
 
 const HEADER_BYTES = 32;
+/** The usual size of a message's JSON without its topic, key, value and headers. */
+const PROPERTIES_BYTES = 200;
 /**
  * A request with more than this many records is authorized before its records are converted, and the conversion runs in
  * time slices.
@@ -34,15 +36,15 @@ export function toMessage({ key, value, headers, partition, timestamp, delayMs, 
   if (delayMs !== undefined && at !== undefined) {
     throw new KafkaError('INVALID_REQUEST', `set either ${where}delayMs or ${where}at, not both`);
   }
-  return {
+  const message = {
     key: toBytes(key, `${where}key`),
     value: toBytes(value, `${where}value`),
     headers: toHeaders(headers, `${where}headers`),
     partition,
     timestamp,
-    ...(delayMs !== undefined && { delayMs }),
-    ...(at !== undefined && { at }),
   } satisfies Message;
+  if (delayMs !== undefined) return { ...message, delayMs };
+  return at === undefined ? message : { ...message, at };
 }
 
 /** Converts the `records` array of a request. */
@@ -57,17 +59,21 @@ export async function toMessages(records: readonly JsonRecord[], timeBudget: Tim
  * @param before additional properties to put at the start of the JSON object
  */
 export function toJsonMessage(message: DecodedMessage, format: ValueFormat, before?: object): string {
-  return stringifyAs(format, shownMessage(message, format, before));
+  return stringify(shownMessage(message, format, before));
 }
 
-/** Serializes a message for an export, from which it can be produced again with its headers in the same order. */
-export function toExportedMessage(message: DecodedMessage, format: ValueFormat): string {
-  return stringifyAs(format, shownMessage(message, format, undefined, fromHeadersInOrder(message.headers, format)));
+/** Serializes messages for an export, from which they can be produced again with their headers in the same order. */
+export function toExportedLines(messages: readonly DecodedMessage[], format: ValueFormat): Buffer {
+  const shown = messages.map((each) => shownMessage(each, format, undefined, fromHeadersInOrder(each.headers, format)));
+  return jsonLines(
+    shown,
+    messages.reduce((sum, each) => sum + expectedJsonBytes(each), 0),
+  );
 }
 
-/** Only the JSON format can contain `JsonText`; the others use the faster `JSON.stringify`. */
-export function stringifyAs(format: string, json: object): string {
-  return format === 'json' ? stringify(json) : JSON.stringify(json);
+/** Enough for the JSON of most messages, whether their data is escaped or in base64. */
+export function expectedJsonBytes(message: ConsumedMessage): number {
+  return PROPERTIES_BYTES + message.topic.length + Math.ceil(1.5 * messageBytes(message));
 }
 
 /** The value that `toJsonMessage` serializes. */
@@ -75,21 +81,22 @@ export function shownMessage(
   message: DecodedMessage,
   format: ValueFormat,
   before?: object,
-  headers: JsonHeaders = fromHeaders(message.headers, format),
+  headers: HeadersOf<ShownValue> = fromHeaders(message.headers, format),
 ): object {
   const { topic, partition, offset, timestamp, key, value, keySchema, valueSchema } = message;
-  return {
-    ...before,
+  const shown = {
     topic,
     partition,
     offset,
     timestamp,
-    key: fromBytes(key, format),
-    value: fromBytes(value, format),
+    key: shownBytes(key, format),
+    value: shownBytes(value, format),
     headers,
     keySchema,
     valueSchema,
   };
+  // Spread syntax is several times slower.
+  return before === undefined ? shown : Object.assign({}, before, shown);
 }
 
 /** The size of a message's key, value and headers, including the object overhead of each header. */

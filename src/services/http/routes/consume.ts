@@ -3,8 +3,8 @@ import { formatOffsets } from '../consume/offset-vector.ts';
 import { type ConsumeQuery, openReader, timeRangeOf } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { listAsJson } from '../json/sliced-json.ts';
-import { NoMemory, reserve } from '../messages/message-memory.ts';
-import { converted, messageText } from '../messages/message-texts.ts';
+import { NoMemory, reserveTogether } from '../messages/message-memory.ts';
+import { groupsOf, groupText } from '../messages/message-texts.ts';
 import { decoding } from '../messages/schema-messages.ts';
 import { consumeQuery, page } from '../open-api/consume.ts';
 import { documented } from '../open-api/schemas.ts';
@@ -52,7 +52,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
         : { messages: await reader.read(limits) };
 
       // Return only the messages that fit in memory, and rewind the reader so that the next page has the rest.
-      const fitting = reserve(messages, memory).length;
+      const fitting = reserveTogether(messages, memory).length;
       if (fitting === 0 && messages.length > 0) throw new NoMemory();
       reader.unread(messages.splice(fitting));
 
@@ -65,8 +65,8 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
 
       const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, ...counts }).slice(1)}` };
       const body = await listAsJson(
-        messages,
-        (message) => converted(messageText, { message, format, raw }, executor),
+        groupsOf(messages),
+        (group) => groupText(group, { format, raw }, executor),
         timeBudget,
         around,
       );

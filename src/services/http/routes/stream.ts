@@ -49,7 +49,8 @@ const EVENT_STREAM = 'text/event-stream';
 const MAX_PARTITIONS = 512;
 const MAX_MESSAGES_PER_READ = 1000;
 /** Event IDs can be much larger than the messages, so output is written in chunks of this size. */
-const PIECE_CHARS = 65_536;
+const PIECE_BYTES = 65_536;
+const EVENT_END = Buffer.from('\n\n');
 /**
  * The base reconnect delay for a browser whose stream was rejected because of a limit. Delays are staggered so that
  * browsers do not all reconnect at once.
@@ -198,28 +199,29 @@ class Events {
     texts: readonly (Buffer | null)[],
     offsets: ReadonlyMap<number, number>,
   ): Generator<string | Buffer> {
-    let text = '';
+    let parts: Buffer[] = [];
+    let bytes = 0;
     let isEmpty = true;
     for (const [at, message] of messages.entries()) {
       this.#position.set(message.partition, message.offset + 1);
       const data = texts[at];
       if (!data) continue;
-      text += `id: ${formatOffsets(this.#position)}\ndata: `;
-      if (data.length < PIECE_CHARS) text += `${data}\n\n`;
-      else {
-        yield* [text, data];
-        text = '\n\n';
-      }
+      const head = Buffer.from(`id: ${formatOffsets(this.#position)}\ndata: `);
+      parts.push(head, data, EVENT_END);
+      bytes += head.length + data.length;
       isEmpty = false;
-      if (text.length < PIECE_CHARS) continue;
-      yield text;
-      text = '';
+      if (bytes < PIECE_BYTES) continue;
+
+      // A large message is not copied.
+      yield* data.length < PIECE_BYTES ? [Buffer.concat(parts)] : [Buffer.concat(parts.slice(0, -2)), data, EVENT_END];
+      parts = [];
+      bytes = 0;
     }
     for (const [partition, offset] of offsets) this.#position.set(partition, offset);
     // Firefox forgets the ID of an event that has no data field, so the field is present but empty. The event's name
     // keeps it from `onmessage`.
     if (isEmpty) yield `event: position\nid: ${formatOffsets(this.#position)}\ndata:\n\n`;
-    else if (text !== '') yield text;
+    else if (parts.length > 0) yield Buffer.concat(parts);
   }
 }
 

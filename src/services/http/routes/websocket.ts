@@ -45,6 +45,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
       serveProducer({
         socket,
+        connection: request.socket,
         share,
         timeBudget: context.timeBudget,
         client: context.clientOf(request),
@@ -70,6 +71,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       const memory = context.newMemoryOf(request);
       const options = {
         socket,
+        connection: request.socket,
         format: query.format ?? 'text',
         executor: context.executorOf(request),
         context,

@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
@@ -23,6 +24,8 @@ const MAX_MESSAGES_PER_READ = 500;
 
 export interface ConsumerOptions {
   readonly socket: WebSocket;
+  /** The connection beneath the socket. It is corked so that many frames take one system call. */
+  readonly connection: Writable;
   /** How keys and values are rendered. */
   readonly format: ValueFormat;
   /** Whether the client acknowledges messages. */
@@ -157,17 +160,19 @@ export class WebSocketConsumer {
 
   /** Reads the next messages. Returns null if the read was interrupted. */
   async #read(reader: TopicReader, maxMessages: number, maxWaitMs: number) {
-    const { config, nextRotation } = this.#options.context;
+    const { context, memory, acknowledges } = this.#options;
+    const { config, nextRotation } = context;
     const interrupted = new AbortController();
     this.#interrupt = () => interrupted.abort();
     try {
-      return await this.#options.memory.read(reader, {
+      const limits = {
         maxMessages,
         maxBytes: config.httpStreamBufferBytes,
         maxWaitMs: Math.min(config.httpStreamHeartbeatMs, maxWaitMs),
         rotation: nextRotation(),
         signal: interrupted.signal,
-      });
+      };
+      return await memory.read(reader, limits, acknowledges);
     } catch (failure) {
       if (!interrupted.signal.aborted) throw failure;
       return null;
@@ -197,14 +202,16 @@ export class WebSocketConsumer {
     frames: readonly Buffer[],
     reserved: readonly number[] = [],
   ): Promise<void> {
-    const { acknowledges } = this.#options;
+    const { acknowledges, connection } = this.#options;
     let sent = Promise.resolve();
+    connection.cork();
     for (const [at, { message, redelivery }] of deliveries.entries()) {
       sent = this.send(frames[at]!);
       this.#permits--;
       if (acknowledges) this.#unacknowledged.deliver(message, reserved[at] ?? 0);
       if (redelivery === 0) this.#delivered.set(message.partition, message.offset + 1);
     }
+    connection.uncork();
     // Frames are sent in order, so it is enough to wait for the last one. Waiting applies backpressure if the client
     // stops reading.
     return sent;

@@ -37,7 +37,7 @@ export async function serveMember(
   topic: string,
   query: ConsumerQuery,
   client: LocalClient,
-  options: Pick<ConsumerOptions, 'executor' | 'socket' | 'format' | 'context' | 'memory' | 'signal'>,
+  options: Pick<ConsumerOptions, 'executor' | 'socket' | 'connection' | 'format' | 'context' | 'memory' | 'signal'>,
 ): Promise<void> {
   rejectInvalidGroupOptions(query);
   await client.topicMetadata(topic, { allowAutoTopicCreation: false });

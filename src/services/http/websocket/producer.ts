@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
@@ -15,6 +16,8 @@ const UNSENT_FRAME_BYTES = 512;
 
 export interface ProducerOptions {
   readonly socket: WebSocket;
+  /** The connection beneath the socket. It is corked so that many responses take one system call. */
+  readonly connection: Writable;
   readonly client: LocalClient;
   readonly topic: string;
   readonly timeBudget: TimeBudget;
@@ -31,7 +34,8 @@ export interface ProducerOptions {
  * Produces one record per frame and responds in order. Records that arrive during a write are batched into the next
  * write.
  */
-export function serveProducer({ socket, client, topic, maxBytes, share, timeBudget }: ProducerOptions): void {
+export function serveProducer(options: ProducerOptions): void {
+  const { socket, connection, client, topic, maxBytes, share, timeBudget } = options;
   /** Frames are queued here and parsed later in time slices, because a single socket read can contain 10,000 frames. */
   let waiting: (() => ProducerFrame)[] = [];
   let waitingBytes = 0;
@@ -62,7 +66,9 @@ export function serveProducer({ socket, client, topic, maxBytes, share, timeBudg
       const respond = (result: ProduceOutcome | Error, at: number): void => {
         sent.push(send(socket, resultFrame(taken[at]!.id, result)));
       };
-      await mapInSlices(await produceEach(client, topic, records), respond, timeBudget);
+      const results = await produceEach(client, topic, records);
+      connection.cork();
+      await mapInSlices(results, respond, timeBudget).finally(() => connection.uncork());
       const unsentBytes = socket.bufferedAmount === 0 ? 0 : socket.bufferedAmount + sent.length * UNSENT_FRAME_BYTES;
       if (!share.sending(unsentBytes)) socket.terminate();
       // Backpressure: resume reading only after the responses have been sent.
