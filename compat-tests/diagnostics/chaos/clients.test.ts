@@ -13,7 +13,7 @@ import type { Command } from '../../harness/commands.ts';
 import { folder } from '../../harness/install.ts';
 import { fullTest, isShort, step, suiteOptions } from '../../harness/suite.ts';
 import { applications, ORDERS, streams, type Version } from './applications.ts';
-import { assertFails, assertPasses, HERE, Project } from './support.ts';
+import { assertFails, assertPasses, HERE, LOSS_TIMEOUT, Project } from './support.ts';
 
 const { replays, runs, protocol, brokers } = suiteOptions({
   replays: { type: 'string', default: '10' },
@@ -49,7 +49,7 @@ for (const { client, design, bug, problem, judge = 'records', command } of selec
       let replay: string;
 
       step(`an application that ${bug} is found`, async () => {
-        project = projectOf(command(), JUDGES[judge]);
+        project = projectOf(command(), { ...JUDGES[judge], ...LOSS_TIMEOUT });
         const result = await project.report();
         assertFails(result, problem);
         replay = result.runs.at(-1)!.replay;

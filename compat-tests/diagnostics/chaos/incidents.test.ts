@@ -12,7 +12,7 @@ import { describe, test } from 'vitest';
 import { folder } from '../../harness/install.ts';
 import { freePort } from '../../harness/ports.ts';
 import { fullTest, isShort, suiteOptions } from '../../harness/suite.ts';
-import { assertPasses, chaosWith, HERE, Project, type Result } from './support.ts';
+import { assertPasses, chaosWith, HERE, LOSS_TIMEOUT, Project, type Result } from './support.ts';
 
 const { targeted } = suiteOptions({ targeted: { type: 'boolean', default: isShort } });
 
@@ -38,6 +38,7 @@ async function judge(bug: string, line: string): Promise<Result> {
   const DATABASE_PORT = String(await freePort());
   const config = {
     command: ['python', folder(HERE, 'orders.py'), bug],
+    ...(bug === 'ignores-status' && LOSS_TIMEOUT),
     api: API_PORT,
     proxy: `${DATABASE_PORT}:127.0.0.1:${Object(database.address()).port}`,
     before: ': > rows',

@@ -6,6 +6,7 @@ import type { Report } from '../../../src/chaos/report/format.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { type ExecResult, exec, samsaScript } from '../../harness/commands.ts';
 import { folder, pythonWith } from '../../harness/install.ts';
+import { isShort } from '../../harness/suite.ts';
 
 export interface Result extends Report {
   readonly code: number | null;
@@ -14,6 +15,8 @@ export interface Result extends Report {
 }
 
 export const HERE = 'diagnostics/chaos';
+/** A loss is reported after `timeout`, and its control takes as long again. The short suites wait half of the default. */
+export const LOSS_TIMEOUT = isShort ? { timeout: '30s' } : {};
 
 export class Project {
   readonly directory = temporaryDirectory('chaos');
