@@ -49,6 +49,8 @@ const { values: options, positionals } = parseArgs({
 const isInMemory = options['in-memory'] || options.check;
 const wantsAll = isInMemory || options.list || options.from !== undefined;
 const scenarios = await loadScenarios(positionals.length > 0 || wantsAll ? positionals : DEFAULT_SCENARIOS);
+// Users meet the interfaces with their defaults, so a run of all scenarios in memory leaves them out.
+if (isInMemory && positionals.length === 0) scenarios.delete('interfaces');
 if (options.list) {
   for (const [name, { title }] of scenarios) console.log(`${name.padEnd(20)} ${title}`);
 } else if (options.report) {

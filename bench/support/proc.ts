@@ -1,6 +1,6 @@
 /** Process statistics from /proc. */
 import { execFileSync } from 'node:child_process';
-import { cpuMsOf, memoryBytes } from '../../compat-tests/harness/proc.ts';
+import { cpuMsOf, memoryBytes, treeCpuMsOf } from '../../compat-tests/harness/proc.ts';
 
 /**
  * The user and system CPU seconds used so far by all threads.
@@ -8,6 +8,11 @@ import { cpuMsOf, memoryBytes } from '../../compat-tests/harness/proc.ts';
  */
 export function cpuSeconds(pids: number | number[]): number {
   return sum(pids, cpuMsOf) / 1000;
+}
+
+/** Like `cpuSeconds`, but with all descendants of the process. */
+export function treeCpuSeconds(pid: number): number {
+  return treeCpuMsOf(pid) / 1000;
 }
 
 /** The part of `cpuSeconds` that a JVM's compiler threads have used. Zero for other processes. */

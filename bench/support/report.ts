@@ -1,5 +1,6 @@
 /** Generates the benchmark tables and the chart in docs/concepts/performance.md and the README. */
 
+import { pathRowsOf } from '../interfaces/figures.ts';
 import { chartOf, type Winner } from './chart.ts';
 import type { Results, ScenarioResult } from './results.ts';
 import { median, spread } from './stats.ts';
@@ -53,9 +54,6 @@ const LABELS = {
   floodPerSecond: 'requests/s of the flood, without quotas',
   withQuotaPercent: '% of its usual rate, if the other has a quota',
   withoutQuotaPercent: '% of its usual rate, without quotas',
-  searchRatio: 'CPU time of a search, relative to `kcat` and `grep`',
-  importRatio: 'CPU time of an import, relative to `kcat`',
-  exportGrowthMb: 'added memory during an export, MB',
 } satisfies Partial<Record<Figure, string>>;
 
 type Metric = keyof typeof LABELS;
@@ -225,13 +223,6 @@ const WORKLOADS: Record<string, [label: string, workload: string, ...metrics: Me
     'withQuotaPercent',
     'withoutQuotaPercent',
   ],
-  'record-tools': [
-    'Record tools',
-    "Samsa's tools search, import and export JSON records",
-    'searchRatio',
-    'importRatio',
-    'exportGrowthMb',
-  ],
 };
 
 /** The README's table, which compares both brokers with their defaults, on disk. */
@@ -255,9 +246,9 @@ const MIN_ROUNDS = 3;
 /** A faster flood is neither a win nor a loss, so it appears only in the full table. */
 const NEUTRAL: Metric = 'floodPerSecond';
 
-const SECTIONS = { summary, defaults: allResults, losses, results: allResults, peak };
+const SECTIONS = { summary, defaults: allResults, losses, results: allResults, peak, interfaces };
 /** These sections show the run with default settings, and the others the one in memory. */
-const OF_DEFAULTS = ['summary', 'defaults'];
+const OF_DEFAULTS = ['summary', 'defaults', 'interfaces'];
 
 /** @throws if the results are not one complete run of one commit */
 export function checkPublishable({ commit, startedAt, scenarios }: Results, names = Object.keys(WORKLOADS)): void {
@@ -374,6 +365,17 @@ function peak({ scenarios }: Results): string {
   return table(['Million messages per second'], rows);
 }
 
+/** The medians of each path, with the worst gap first. */
+function interfaces({ scenarios }: Results): string {
+  const rows = pathRowsOf(scenarios.interfaces!.brokers.samsa!).map(({ path, ms, cpuSeconds, times, baseline }) => [
+    path,
+    number(ms),
+    number(cpuSeconds),
+    `${twoDigits(times!)} × ${baseline}`,
+  ]);
+  return markdown(['Path', 'ms for 10 records', 'CPU seconds per million', 'CPU relative to the baseline'], rows);
+}
+
 /** Returns each workload with its results. `compared` are the metrics that can be won or lost against Apache Kafka. */
 function workloadsOf(scenarios: Results['scenarios']) {
   const measured = Object.entries(WORKLOADS).filter(([name]) => name in scenarios);
@@ -396,7 +398,10 @@ function valuesOf({ brokers }: ScenarioResult, metric: Figure): number[][] {
 }
 
 function table(firstColumns: string[], rows: string[][], lastColumns: string[] = []): string {
-  const header = [...firstColumns, 'Samsa', 'Apache Kafka', ...lastColumns];
+  return markdown([...firstColumns, 'Samsa', 'Apache Kafka', ...lastColumns], rows);
+}
+
+function markdown(header: string[], rows: string[][]): string {
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 

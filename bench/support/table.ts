@@ -2,6 +2,7 @@
  * Formats a scenario's result: one line per broker with medians and spread, then the ratios of Samsa to the other
  * brokers.
  */
+import { type PathFigure, pathRowsOf } from '../interfaces/figures.ts';
 import { median, ratiosOf, spread, type Values } from './stats.ts';
 
 /** The table columns, in order. A scenario shows only the metrics that it reports. */
@@ -66,21 +67,19 @@ export const columns = {
   floodPerSecond: 'flood/s',
   withQuotaPercent: 'with a quota %',
   withoutQuotaPercent: 'without a quota %',
-  searchCpuSeconds: 'search CPU s',
-  searchRatio: 'search / kcat',
-  importCpuSeconds: 'import CPU s',
-  importRatio: 'import / kcat',
-  exportGrowthMb: 'export RSS growth MB',
 };
 
 export type Figure = keyof typeof columns;
 /** The result of one run. */
-export type Figures = Partial<Record<Figure, number | null>>;
+export type Figures = Partial<Record<Figure | PathFigure, number | null>>;
 
 export const valuesOf = (runs: Figures[], figure: Figure): Values => runs.map((run) => run[figure]);
 
 export function tableOf(result: { title: string; brokers: Record<string, Figures[]> }): string {
   const { samsa = [], ...others } = result.brokers;
+  if (pathRowsOf(samsa).length > 0) {
+    return [result.title, ...Object.entries(result.brokers).flatMap(pathTableOf)].join('\n');
+  }
   const allRuns = Object.values(result.brokers).flat();
   const shown = (Object.keys(columns) as Figure[]).filter((figure) => median(valuesOf(allRuns, figure)) !== null);
   const header = ['', ...shown.map((figure) => columns[figure])];
@@ -93,6 +92,17 @@ export function tableOf(result: { title: string; brokers: Record<string, Figures
     ...shown.map((figure) => ratio(valuesOf(samsa, figure), valuesOf(runs, figure))),
   ]);
   return `${result.title}\n${aligned([header, ...medians, ...ratios])}`;
+}
+
+function pathTableOf([name, runs]: [string, Figures[]]): string[] {
+  const rows = pathRowsOf(runs).map(({ path, ms, cpuSeconds, brokerCpuSeconds, times, baseline }) => [
+    path,
+    ...[ms, cpuSeconds, brokerCpuSeconds, times].map(number),
+    baseline,
+  ]);
+  return rows.length === 0
+    ? []
+    : [aligned([[`${name} (${runs.length})`, 'ms', 'CPU s', 'broker', 'times', 'baseline'], ...rows])];
 }
 
 /** Half the range across runs, as a percentage of the median. Empty for a single run. */

@@ -3,16 +3,28 @@ import { readdirSync, readFileSync } from 'node:fs';
 
 /** Linux counts CPU time for /proc in hundredths of a second on every architecture (USER_HZ). */
 const MS_PER_TICK = 10;
+/** Where `stat` has the user and system time of a process, and of its children that have exited. */
+const OWN_TIMES = 11;
+const CHILDREN_TIMES = 13;
 
 /** The user and system CPU time so far, of all threads or of the given one. */
 export function cpuMsOf(pid: number, threadId?: number): number {
-  const directory = threadId === undefined ? `/proc/${pid}` : `/proc/${pid}/task/${threadId}`;
+  return msOf(threadId === undefined ? `/proc/${pid}` : `/proc/${pid}/task/${threadId}`, OWN_TIMES);
+}
+
+/** The CPU time so far of a process and all its descendants, even if they have exited. */
+export function treeCpuMsOf(pid: number): number {
+  const own = cpuMsOf(pid) + msOf(`/proc/${pid}`, CHILDREN_TIMES);
+  return childrenOf(pid).reduce((sum, child) => sum + treeCpuMsOf(child), own);
+}
+
+function msOf(directory: string, field: number): number {
   const stat = readFileSync(`${directory}/stat`, 'utf8');
   // Fields are counted after the command name, which may contain spaces.
   const [user, system] = stat
     .slice(stat.lastIndexOf(')') + 2)
     .split(' ')
-    .slice(11, 13);
+    .slice(field);
   return (Number(user) + Number(system)) * MS_PER_TICK;
 }
 
