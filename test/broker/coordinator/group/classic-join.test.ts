@@ -48,6 +48,29 @@ describe('JoinGroup', () => {
     expect(second).toMatchObject({ leader: first.memberId, members: [], generationId: 1 });
   });
 
+  it('includes a member that already has its ID in the first generation', async () => {
+    const fixture = await GroupFixture.elected();
+    const { memberId } = await fixture.join();
+    const first = fixture.joinWithId();
+    await settled();
+    await fixture.clock.advance(50);
+    expect(await outcome(first)).toBe('pending');
+    const second = fixture.join({ memberId });
+    await settled();
+    await fixture.clock.advance(10);
+    expect((await Promise.all([first, second])).map(({ generationId }) => generationId)).toEqual([1, 1]);
+  });
+
+  it('begins the first generation after 100 ms if a member never uses its ID', async () => {
+    const fixture = await GroupFixture.elected();
+    await fixture.join();
+    const joining = fixture.joinWithId();
+    await settled();
+    await fixture.clock.advance(100);
+    const { generationId, members } = await joining;
+    expect([generationId, members.length]).toEqual([1, 1]);
+  });
+
   it('extends the initial rebalance by group.initial.rebalance.delay.ms while members are joining', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
     const first = fixture.joinWithId({ rebalanceTimeoutMs: 7000 });

@@ -14,6 +14,10 @@ import type { ClassicGroup } from './group.ts';
 import { groupRecord } from './group-record.ts';
 import type { ClassicMember } from './member.ts';
 
+/** How long the initial rebalance waits for members that have their ID, and how often it looks for them. */
+const PENDING_WAIT_MS = 100;
+const PENDING_INTERVAL_MS = 10;
+
 // Session timers
 
 export function restartSession(
@@ -122,12 +126,26 @@ function scheduleFirstJoin(
   groups.timers.schedule(joinTimer(groupId), delayMs, () => {
     const group = groups.get(groupId);
     if (group === undefined) return NOTHING;
-    if (!group.newMemberAdded || remainingMs === 0) return completeJoin(groups, group);
+    if (!group.newMemberAdded || remainingMs === 0) return completeFirstJoin(groups, group, PENDING_WAIT_MS);
     group.newMemberAdded = false;
     const nextMs = Math.min(groups.config.initialRebalanceDelayMs, remainingMs);
     scheduleFirstJoin(groups, group, nextMs, Math.max(remainingMs - delayMs, 0));
     return NOTHING;
   });
+}
+
+/**
+ * A member that has just got its ID rejoins within a round trip. If the generation began without it, the other members
+ * would learn of the next rebalance only from a heartbeat, seconds later.
+ */
+function completeFirstJoin(groups: ClassicGroups, group: ClassicGroup, remainingMs: number): GroupDecision {
+  if (group.pendingJoin.size === 0 || remainingMs <= 0) return completeJoin(groups, group);
+  const { groupId } = group;
+  groups.timers.schedule(joinTimer(groupId), PENDING_INTERVAL_MS, () => {
+    const current = groups.get(groupId);
+    return current === undefined ? NOTHING : completeFirstJoin(groups, current, remainingMs - PENDING_INTERVAL_MS);
+  });
+  return NOTHING;
 }
 
 // Completing the join phase
