@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { evenWaves, type Wave, wavesOf } from '../../src/chaos/input/input.ts';
+import { evenWaves, startsWithBatch, type Wave, wavesOf, withFullFirstBatch } from '../../src/chaos/input/input.ts';
 
 const records = [...'aaaabbb'].map((topic, index) => ({
   topic,
@@ -17,4 +17,19 @@ test('every topic has input before, during and after a fault', () => {
 
 test('a large input is split evenly, and in order', () => {
   expect(valuesOf(evenWaves(records, 2))).toEqual(['a0 a1 b4 b5', 'a2 a3 b6']);
+});
+
+test.each([
+  ['one partition', 'a0 a0 a0', ['a0 a0', '', 'a0'], true],
+  ['two topics', 'a0 a0 a0 b0 b0 b0', ['a0 b0 a0 b0', '', 'a0 b0'], true],
+  ['two partitions', 'a0 a1 a0 a1', ['a0 a1 a0', '', 'a1'], true],
+  ['a first wave that is a batch already', 'a0 a0 a0 a0', ['a0 a0', 'a0', 'a0'], true],
+  ['one record per partition', 'a0 a1 a2', ['a0 a1', '', 'a2'], false],
+])('SIGTERM gets the batch that the input allows, with %s', (_, partitions, expected, hasBatch) => {
+  const input = partitions
+    .split(' ')
+    .map((value) => ({ ...records[0]!, topic: value[0]!, partition: Number(value[1]), value }));
+  const waves = wavesOf(input, []);
+  expect(valuesOf(withFullFirstBatch(waves))).toEqual(expected);
+  expect(startsWithBatch(waves)).toBe(hasBatch);
 });

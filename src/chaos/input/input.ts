@@ -40,6 +40,26 @@ export function evenWaves(records: readonly InputRecord[], length: number): Wave
   }));
 }
 
+/**
+ * Adds the records of the second wave to the first if that gives a single record company, so that the application can be
+ * amid a batch. Many clients hand over one batch per partition, so each partition counts on its own.
+ */
+export function withFullFirstBatch(waves: readonly Wave[]): Wave[] {
+  const [first, second, ...rest] = waves;
+  if (first === undefined || second === undefined) return [...waves];
+
+  const batches = groupBy(first.records, partitionName);
+  const joinsSingle = second.records.some((record) => batches.get(partitionName(record))?.length === 1);
+  if (first.records.length !== 1 && !joinsSingle) return [...waves];
+  return [{ ...first, records: [...first.records, ...second.records] }, { ...second, records: [] }, ...rest];
+}
+
+/** Whether SIGTERM can fall between two records of one partition. */
+export function startsWithBatch(waves: readonly Wave[]): boolean {
+  const records = withFullFirstBatch(waves)[0]?.records ?? [];
+  return new Set(records.map(partitionName)).size < records.length;
+}
+
 interface InputHost {
   readonly broker: TestBroker;
   readonly clock: Clock;
@@ -96,11 +116,8 @@ export class Input {
     this.#waves = evenWaves(this.#records, waves);
   }
 
-  /** If the first wave has a single record, adds those of the second, so that the application can be amid a batch. */
   fillFirstBatch(): void {
-    const [first, second, ...rest] = this.#waves;
-    if (first?.records.length !== 1 || second === undefined) return;
-    this.#waves = [{ ...first, records: [...first.records, ...second.records] }, { ...second, records: [] }, ...rest];
+    this.#waves = withFullFirstBatch(this.#waves);
   }
 
   /** @param choose returns a map from an existing record to the extra record to insert before it */

@@ -3,6 +3,7 @@ import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { roughly } from '../../common/config/units.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { STILL_WAITING } from '../faults/steps.ts';
+import { startsWithBatch } from '../input/input.ts';
 import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';
 import { orderIn } from '../outputs/compare.ts';
@@ -167,6 +168,11 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
       !profile.requests &&
       waves.at(-1)?.records.length === 0 &&
       'input after a fault (declare at least 3 records)',
+    profile.records &&
+      profile.signals &&
+      !profile.requests &&
+      !startsWithBatch(waves) &&
+      "SIGTERM amid one partition's batch (declare more records, or fewer partitions)",
     alike !== undefined && `whether a duplicate hides a loss in ${nameOf(alike)} (make each input different)`,
     ...outputs.filter(variesInOrder).map((each) => `the order in ${nameOf(each)}, where it varies even without faults`),
     updated !== undefined &&
