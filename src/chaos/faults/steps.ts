@@ -46,7 +46,8 @@ export async function terminate(run: Run, meanwhile?: () => Promise<void>): Prom
   run.app.signal('SIGTERM');
   await meanwhile?.();
   await run.app.kill(GRACE_MS);
-  await run.act(`the application ${endOf(run.app)}`, 'exited');
+  // A shell around the application dies of the signal even if the application handles it, so that status says nothing.
+  await run.act(`the application ${run.app.exit === 'SIGTERM' ? 'has ended' : endOf(run.app)}`, 'exited');
 }
 
 /** Replaces an instance that has ended. Input keeps arriving while none is running. */
