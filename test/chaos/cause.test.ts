@@ -165,3 +165,8 @@ test.each<[Cause, Step[]]>([
   const copies = inTopic('copies', ...updates);
   expect(nameOf(verdict([expecting(copies)], [...updates, ...copies.toReversed()], history(...steps)))).toBe(cause);
 });
+
+test('an abandoned batch names the default of kafkajs that commits it', () => {
+  const facts = history(BOTH, 'terminated', commit(2), 'exited', 'restarted');
+  expect(verdict(billing, withoutAda, facts).likelyMistake).toContain('eachBatchAutoResolve: false');
+});

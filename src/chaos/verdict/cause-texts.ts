@@ -17,7 +17,7 @@ export const CAUSES = {
   commitOnShutdown:
     'During its shutdown, the application commits input whose write has not succeeded. A cancelled write is a failure: leave its record uncommitted. With auto-commit, closing the consumer also commits unfinished records.',
   abandonedBatch:
-    'After SIGTERM, the application commits records that it has not finished, as when it leaves a batch early and still stores or commits the offsets of all of it. Finish the batch, or commit only the finished records. With auto-commit, closing the consumer commits every record that it has returned.',
+    'After SIGTERM, the application commits records that it has not finished, as when it leaves a batch early and still stores or commits the offsets of all of it. Finish the batch, or commit only the finished records. In kafkajs, set eachBatchAutoResolve: false. With auto-commit, closing the consumer commits every record that it has returned.',
   commitOnClose:
     'A write fails, and the application commits its record as it exits. Closing a consumer commits the stored offsets, which by default include the failed record. Store an offset only after its record has succeeded (enable.auto.offset.store=false in librdkafka), or turn off auto-commit and do not commit in a finally block.',
   commitBeforeExit:
