@@ -116,6 +116,8 @@ const settings = {
   target: 'node20.19',
   packages: 'external',
   plugins: [neededAtOnce],
+  // Keep the package small. Names and line breaks stay.
+  minifySyntax: true,
   legalComments: 'none',
   metafile: true,
   write: false,
@@ -131,8 +133,6 @@ const commonJs = {
   // Turn dynamic imports into `require` calls, because Jest's sandbox supports `import()` only when Node is started
   // with an extra flag.
   supported: { 'dynamic-import': false },
-  // This second copy of the code is a quarter of the package. Names and line breaks stay.
-  minifySyntax: true,
   outExtension: { '.js': '.cjs' },
   define: { 'import.meta.url': 'moduleUrl' },
   banner: { js: `${inLibrary}\nconst moduleUrl = require('node:url').pathToFileURL(__filename).href;` },
