@@ -396,13 +396,14 @@ export class Leader {
   }
 
   /**
-   * The lowest log start offset among the replicas on live brokers. A DeleteRecords request completes once this reaches
-   * the requested offset.
+   * The lowest log start offset among the replicas on live brokers and the eligible leader replicas, which could be
+   * elected and serve the deleted records again. A DeleteRecords request completes once this reaches its offset.
    */
   get lowWatermark(): number {
     let lowest = this.#replica.log.logStartOffset;
     for (const { brokerId, logStartOffset } of this.#followers) {
-      if (this.#ports.brokers().get(brokerId)?.fenced === false) lowest = Math.min(lowest, logStartOffset);
+      const isLive = this.#ports.brokers().get(brokerId)?.fenced === false;
+      if (isLive || this.#registration.elr.includes(brokerId)) lowest = Math.min(lowest, logStartOffset);
     }
     return lowest;
   }

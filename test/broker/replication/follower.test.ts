@@ -41,6 +41,19 @@ describe('a follower', () => {
     expect(replicas.leader.leader.lowWatermark).toBe(1);
   });
 
+  it('holds back a deletion while it is down but could be elected', async () => {
+    const replicas = await Replicas.open(2);
+    await replicas.append('a');
+    await replicas.append('b');
+    for (let round = 0; round < 2; round++) await replicas.follow(2);
+    replicas.broker(2, { fenced: true });
+    replicas.update({ isr: [1], elr: [2] });
+    replicas.leader.deleteRecordsBefore(1);
+    expect(replicas.leader.leader.lowWatermark).toBe(0);
+    replicas.update({ elr: [] });
+    expect(replicas.leader.leader.lowWatermark).toBe(1);
+  });
+
   it('rejects client requests with NOT_LEADER_OR_FOLLOWER', async () => {
     const follower = (await Replicas.open(2)).get(2);
     expect(() => follower.checkLeader(-1)).toThrow('broker 2 does not lead orders-0');
