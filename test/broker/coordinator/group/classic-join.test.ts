@@ -68,7 +68,7 @@ describe('JoinGroup', () => {
     await settled();
     await fixture.clock.advance(100);
     const { generationId, members } = await joining;
-    expect([generationId, members.length]).toEqual([1, 1]);
+    expect([generationId, members?.length]).toEqual([1, 1]);
   });
 
   it('extends the initial rebalance by group.initial.rebalance.delay.ms while members are joining', async () => {
