@@ -2,17 +2,24 @@
 import { JsonScanner, Token } from './json-scanner.ts';
 import { parseRecordJson } from './untrusted-json.ts';
 
+/** 2^53 has this many digits. */
+const MIN_UNSAFE_DIGITS = 16;
+const LONG_NUMBER = new RegExp(`\\d{${MIN_UNSAFE_DIGITS}}`);
+
 /** Like `JSON.stringify`, but writes a bigint as a number with all its digits. */
 export function stringifyExactly(value: unknown): string {
-  let hasBigint = false;
+  try {
+    return JSON.stringify(value);
+  } catch {
+    // A replacer is several times slower. If a bigint was not the cause, this throws the same error.
+    return stringifyBigints(value);
+  }
+}
+
+function stringifyBigints(value: unknown): string {
   const withPrefix = (prefix: string): string =>
-    JSON.stringify(value, (_name, each) => {
-      if (typeof each !== 'bigint') return each;
-      hasBigint = true;
-      return `${prefix}${each}`;
-    });
+    JSON.stringify(value, (_name, each) => (typeof each === 'bigint' ? `${prefix}${each}` : each));
   const json = withPrefix('');
-  if (!hasBigint) return json;
 
   // Node 20 has no `JSON.rawJSON`, so bigints become strings with a prefix that no other string has.
   let prefix = 'bigint#';
@@ -22,11 +29,17 @@ export function stringifyExactly(value: unknown): string {
 
 /** Like `JSON.parse`, but returns an integer that a number cannot hold as a string of its digits. */
 export function parseExactly(json: string): unknown {
+  if (!LONG_NUMBER.test(json)) return parseRecordJson(json);
+
   const scanner = new JsonScanner(json);
-  const tokens: string[] = [];
-  while (scanner.next() !== Token.END) {
+  let quoted = '';
+  let copied = 0;
+  for (let token = scanner.next(); token !== Token.END; token = scanner.next()) {
+    if (token === Token.STRING || scanner.end - scanner.start < MIN_UNSAFE_DIGITS) continue;
     const { text } = scanner;
-    tokens.push(/^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? `"${text}"` : text);
+    if (!/^-?\d+$/.test(text) || Number.isSafeInteger(Number(text))) continue;
+    quoted += `${json.slice(copied, scanner.start)}"${text}"`;
+    copied = scanner.end;
   }
-  return parseRecordJson(tokens.join(' '));
+  return parseRecordJson(quoted + json.slice(copied));
 }
