@@ -350,5 +350,5 @@ function plainPrinter({ output }: Session, flags: ConsumeFlags): Print {
     return (messages) => output.raw(toExportedLines(messages, values));
   }
   const format = messageFormat(flags.format ?? DEFAULT_FORMAT);
-  return (messages) => output.raw(Buffer.concat(messages.map(format)));
+  return (messages) => output.raw(format(messages));
 }

@@ -25,7 +25,7 @@ const TOKENS: Readonly<Record<string, Part>> = {
 };
 
 /** Compiles a format string. Throws `UsageError` for an unknown token. */
-export function messageFormat(format: string): (message: ConsumedMessage) => Buffer {
+export function messageFormat(format: string): (messages: readonly ConsumedMessage[]) => Buffer {
   const parts: Part[] = [];
   for (const piece of format.split(/(%.?)/s)) {
     if (piece === '') continue;
@@ -40,7 +40,11 @@ export function messageFormat(format: string): (message: ConsumedMessage) => Buf
     }
     parts.push(part);
   }
-  return (message) => Buffer.concat(parts.map((part) => part(message)));
+  return (messages) => {
+    const pieces: Buffer[] = [];
+    for (const message of messages) for (const part of parts) pieces.push(part(message));
+    return Buffer.concat(pieces);
+  };
 }
 
 /** Resolves the escapes `\n`, `\r`, `\t`, `\0`, `\xNN` (one byte) and `\\`. */

@@ -12,7 +12,6 @@ import { isRejection } from '../../client/produce/rejections.ts';
 import { cancelScheduled } from '../../client/samsa/scheduling.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import { count } from '../../common/text/wording.ts';
-import { parseJsonLine } from '../../services/http/messages/json-lines.ts';
 import { toMessage } from '../../services/http/messages/messages.ts';
 import { keyFromField } from '../../services/record-files/key-field.ts';
 import { type NumberedLines, needleOf, TOO_LONG } from '../../services/record-files/lines.ts';
@@ -77,7 +76,7 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
   // Look up the topic first, so that an unavailable topic is reported before the user types any input.
   const { partitions } = await cluster.topic(topic, true);
   const target = { topic, partitioner, numPartitions: partitions.length };
-  const parse = flags.parseLine ?? lineParser(session, target, flags);
+  const parse = flags.parseLine ?? (await lineParser(session, target, flags));
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
   const checkRetention = retentionWarning(session, topic);
 
@@ -312,9 +311,12 @@ function parseAcks(text: string): 1 | -1 {
   throw new UsageError(`--acks ${text} is invalid: expected all or 1`);
 }
 
-function lineParser(session: Session, target: Target, flags: ProduceFlags): (line: Buffer, number: number) => Message {
+type LineParser = (line: Buffer, number: number) => Message;
+
+async function lineParser(session: Session, target: Target, flags: ProduceFlags): Promise<LineParser> {
   const { keyField, key, keyDelimiter, keySchema } = flags;
-  const parse = session.output.isJson && flags.csv !== true ? jsonMessage(session, target, flags) : textMessage(flags);
+  const isJson = session.output.isJson && flags.csv !== true;
+  const parse = isJson ? await jsonMessage(session, target, flags) : textMessage(flags);
   if (keyField === undefined) return parse;
   if (key !== undefined || keyDelimiter !== undefined) {
     throw new UsageError('--key-field cannot be used with --key or --key-delimiter');
@@ -359,11 +361,7 @@ interface Target {
  * applies only with `--same-partition`. Unless the user has chosen otherwise, a dead letter returns to its partition,
  * or is partitioned by key if the topic has no such partition.
  */
-function jsonMessage(
-  { stderr }: Session,
-  target: Target,
-  flags: ProduceFlags,
-): (line: Buffer, number: number) => Message {
+async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFlags): Promise<LineParser> {
   const { samePartition = false, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
   if ([givenKey, keyDelimiter, header, emptyAsNull].some((flag) => flag !== undefined)) {
     throw new UsageError(
@@ -371,6 +369,8 @@ function jsonMessage(
     );
   }
 
+  // It imports Ajv, which would slow down the start of every command.
+  const { parseJsonLine } = await import('../../services/http/messages/json-lines.ts');
   let needsNote = target.numPartitions > 1;
   const originalPartition = originalPartitions({ stderr }, target);
   return (line, number) => {

@@ -21,15 +21,15 @@ describe('message format strings', () => {
     ['%t [%p] at %o: key %k: %s\\n', 't [3] at 42: key k: val\n'],
     ['%K,%S,%T,%h', '1,3,1700000000000,a=1,b=NULL'],
     ['100%%\\t\\x41\\\\', '100%\tA\\'],
-  ])('%j expands to %j', (format, expected) => expect(messageFormat(format)(message).toString()).toBe(expected));
+  ])('%j expands to %j', (format, expected) => expect(messageFormat(format)([message]).toString()).toBe(expected));
 
   test('%R prints the length as four bytes', () => {
-    expect(messageFormat('%R%s')(message)).toEqual(Buffer.from('\0\0\0\u0003val', 'latin1'));
-    expect(messageFormat('%R')({ ...message, value: null })).toEqual(Buffer.from('ffffffff', 'hex'));
+    expect(messageFormat('%R%s')([message])).toEqual(Buffer.from('\0\0\0\u0003val', 'latin1'));
+    expect(messageFormat('%R')([{ ...message, value: null }])).toEqual(Buffer.from('ffffffff', 'hex'));
   });
 
   test('each escape sequence produces a single byte', () => {
-    expect(messageFormat('\\xff%%\\x25s')(message)).toEqual(Buffer.from('ff25' + '2573', 'hex'));
+    expect(messageFormat('\\xff%%\\x25s')([message])).toEqual(Buffer.from('ff25' + '2573', 'hex'));
   });
 
   test('an unknown placeholder causes an error whose message includes the placeholder', () => {

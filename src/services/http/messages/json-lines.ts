@@ -1,11 +1,11 @@
 /** Parses the lines that `samsa consume --json` prints and the console exports, and those of `kcat -J` (ADR 0260). */
 import { isUtf8 } from 'node:buffer';
-import { Ajv } from 'ajv';
 import { parseRecordJson } from '../../../common/json/untrusted-json.ts';
 import { decodeLatin1, decodeText } from '../../../common/platform/decode-text.ts';
 import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import { parseKeepingText } from '../json/json-skeleton.ts';
 import { isJsonValue } from '../json/json-values.ts';
+import { Schemas } from '../json/schemas.ts';
 import { bytes as bytesSchema, headers as headersSchema } from '../open-api/schemas.ts';
 import { fromKcatLine, isKcatLine } from './kcat-lines.ts';
 import type { JsonRecord } from './messages.ts';
@@ -20,8 +20,7 @@ type JsonLine = JsonRecord & { readonly topic?: unknown } & {
 const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
 /** The properties that `samsa consume --json` prints. */
 const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
-const ajv = new Ajv({ strict: false });
-const isMessage = ajv.compile<JsonLine>({
+const checkMessage = new Schemas().check({
   type: 'object',
   properties: {
     key: bytesSchema,
@@ -50,15 +49,17 @@ export function parseJsonLine(line: Buffer, where: string): JsonLine {
     throw new SyntaxError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
   if (isKcatLine(value)) value = fromKcatLine(value, where, isBinary);
-  if (isMessage(value)) {
+  const errors = checkMessage(value);
+  if (errors === null) {
+    const message = value as JsonLine;
     // Reject unknown properties. Otherwise a misspelled `value` property would leave the message without a value,
     // making it a tombstone.
-    const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
-    if (unknown === undefined) return value;
+    const unknown = Object.keys(message).find((name) => !PROPERTIES.includes(name));
+    if (unknown === undefined) return message;
     throw new SyntaxError(
       `${where} has the unknown property ${unknown}; valid properties are ${PROPERTIES.join(', ')}`,
     );
   }
-  const why = ajv.errorsText(isMessage.errors, { dataVar: 'the message' });
+  const why = errors.map(({ instancePath, message }) => `the message${instancePath} ${message}`).join(', ');
   throw new SyntaxError(`${where}: ${why}; write {"key": …, "value": …}, each as text or as {"json": …}`);
 }
