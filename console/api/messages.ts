@@ -3,7 +3,7 @@ import type { consumeQuery, page } from '../../src/services/http/open-api/consum
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
 import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
 import { fromBase64 } from '../format/hex.ts';
-import { ApiError, apiErrorOf, get, mayHaveRun, newKey, postWithKey } from './request.ts';
+import { ApiError, apiErrorOf, get, mayHaveRun, newKey, postWithKey, propertiesOf } from './request.ts';
 import { describeTopic } from './topics.ts';
 
 /** Removes the `{"json": …}` variant from a type, since the console reads and writes only text and bytes. */
@@ -145,9 +145,8 @@ export async function produceCopies(request: CopyRequest): Promise<ProduceRespon
 
 async function produceWithKey(request: object, idempotencyKey: string): Promise<ProduceResponse> {
   const response = await postWithKey('produce', request, idempotencyKey);
-  const body = response.clone().json();
-  const { offsets } = (await body.catch(() => ({}))) as Partial<FromSchema<typeof writtenOffsets>>;
-  if (offsets === undefined) throw await apiErrorOf(response);
+  const { offsets } = propertiesOf<FromSchema<typeof writtenOffsets>>(response);
+  if (offsets === undefined) throw apiErrorOf(response);
   return { status: response.status, offsets, isRecognized: response.headers.has('idempotency-recognized') };
 }
 

@@ -41,7 +41,7 @@ function withBody(method: string) {
 }
 
 /** Posts with an `Idempotency-Key`. Resolves with the response, whatever its status. */
-export function postWithKey(path: string, body: object, key: string): Promise<Response> {
+export function postWithKey(path: string, body: object, key: string): Promise<Received> {
   const headers = { ...JSON_BODY, 'idempotency-key': key };
   return fetchOrThrow(path, { method: 'POST', headers, body: JSON.stringify(body) });
 }
@@ -72,25 +72,38 @@ export function withQuery(path: string, query: Parameters): string {
 
 async function send<Result>(path: string, init: RequestInit): Promise<Result> {
   const response = await fetchOrThrow(path, init);
-  if (!response.ok) throw await apiErrorOf(response);
-  return response.status === 204 ? (undefined as Result) : (response.json() as Promise<Result>);
+  if (!response.ok) throw apiErrorOf(response);
+  return response.status === 204 ? (undefined as Result) : JSON.parse(response.text);
+}
+
+/** A response with its whole body. */
+interface Received extends Pick<Response, 'ok' | 'status' | 'headers'> {
+  readonly text: string;
 }
 
 /** Also receives the body, so that a connection that breaks in the middle of it is reported like any other. */
-async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
+async function fetchOrThrow(path: string, init: RequestInit): Promise<Received> {
   try {
     const response = await fetch(path, init);
-    await response.clone().arrayBuffer();
-    return response;
+    return { ok: response.ok, status: response.status, headers: response.headers, text: await response.text() };
   } catch (failure) {
     if (init.signal?.aborted) throw failure;
     throw new ApiError(0, 'DISCONNECTED', 'The broker is not responding. Is it still running?');
   }
 }
 
-/** Parses a problem document (RFC 9457) or a schema registry error. A proxy may respond with a different body. */
-export async function apiErrorOf(response: Response): Promise<ApiError> {
-  const problem = (await response.json().catch(() => ({}))) as { detail?: string; message?: string; error?: string };
+/** The properties of a JSON body. It has none if a proxy has responded with something else. */
+export function propertiesOf<Body>({ text }: Received): Partial<Body> {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+/** Parses a problem document (RFC 9457) or a schema registry error. */
+export function apiErrorOf(response: Received): ApiError {
+  const problem = propertiesOf<{ detail: string; message: string; error: string }>(response);
   const sentence = problem.detail ?? problem.message ?? `The broker responded with status ${response.status}.`;
   return new ApiError(response.status, problem.error ?? '', sentence);
 }
