@@ -75,7 +75,7 @@ const BATCH_GROUPS = 8;
 /** The JSON text that the groups of a batch may produce in total, apart from the last value of each. */
 const BATCH_TEXT_BYTES = 2 * 1024 * 1024;
 /** Values that do not match their schema use up the budget too. With a tiny one, each would need its own task. */
-const MIN_TEXT_BYTES = 64 * 1024;
+const MIN_BUDGET_BYTES = 64 * 1024;
 
 /** Encodes and decodes record keys and values, using the registry state that was read when the instance was created. */
 export class SchemaValues {
@@ -127,7 +127,7 @@ export class SchemaValues {
    */
   async decodeBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean, wantedBytes = BATCH_TEXT_BYTES) {
     const { messages, groups } = this.#nextBatch(all, from, isSearch);
-    const budgetBytes = Math.min(Math.max(wantedBytes, MIN_TEXT_BYTES), BATCH_TEXT_BYTES / groups.length);
+    const budgetBytes = Math.min(Math.max(wantedBytes, MIN_BUDGET_BYTES), BATCH_TEXT_BYTES / groups.length);
     let hasFailed = false;
     for (const group of groups) {
       try {
