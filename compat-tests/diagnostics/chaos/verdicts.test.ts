@@ -53,7 +53,8 @@ const SERVICES: Record<string, Service> = {
   'swallows-error': {
     fault: 'lose-call-response:at-call:1',
     problem: 'lost',
-    cause: /connection error may be swallowed/,
+    // The default plan responds with HTTP 500 first, which this service ignores too.
+    cause: targeted ? /connection error may be swallowed/ : /^An HTTP error is taken for a success/,
   },
   cancels: { fault: FAILED_CALL, problem: 'changed' },
   'orphan-id': {
