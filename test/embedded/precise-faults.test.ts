@@ -1,6 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildBatch } from '../../protocol/records/builder.ts';
+import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
 import { type EmbeddedBroker, startBroker, startCluster } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
@@ -117,6 +118,18 @@ describe('selectors', () => {
     };
     expect(await fetched(1)).toEqual({ 'a-0': 0, 'a-1': 6, 'b-0': 0 });
     expect(await fetched(2)).toEqual({ 'a-0': 0, 'a-1': 0, 'b-0': 0 });
+  });
+
+  test('a share fetch is selected by the partitions of its session', async () => {
+    const { broker, client } = await started();
+    const { topicId } = (await client.request(api.metadata, 12, { topics: [{ name: 'b' }] })).topics[0]!;
+    const fetch = (shareSessionEpoch: number, topics: { topicId: string; partitions: object[] }[] = []) =>
+      client.request(SHARE_FETCH, 1, { groupId: 'workers', memberId: 'm', shareSessionEpoch, topics });
+    await fetch(0, [{ topicId, partitions: [{ partitionIndex: 0 }] }]);
+    broker.faults.inject({ api: 'ShareFetch', topic: 'a', optional: true, disconnect: true });
+    expect((await fetch(1)).errorCode).toBe(0);
+    broker.faults.inject({ api: 'ShareFetch', topic: 'b', disconnect: true });
+    await expect(fetch(2)).rejects.toThrow('connection closed');
   });
 
   test('hasRecords skips empty fetch responses', async () => {

@@ -71,6 +71,10 @@ export class ShareSessions {
     return this.#byGroup.has(groupId);
   }
 
+  partitionsOf({ groupId, memberId }: ShareMember): PartitionId[] {
+    return [...(this.#byGroup.get(groupId)?.get(memberId)?.partitions.values() ?? [])];
+  }
+
   /**
    * Opens an empty session, replacing the member's previous session. The member keeps its locks.
    * @param client see `poolClient`

@@ -1,5 +1,6 @@
 import type { RequestSummary } from '../../../protocol/samsa/diagnostics.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { SHARE_FETCH } from '../../../protocol/schema/78-share-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
 import { didYouMean } from '../../common/text/closest-name.ts';
@@ -26,13 +27,26 @@ const SELECTORS = {
 /** The number of values that are remembered for an explanation. */
 const MAX_SEEN = 10;
 
-/** An incremental fetch names only the partitions that have changed, so the others are taken from its session. */
-export function candidateOf({ observed, broker }: InterceptedRequest): Candidate {
-  const { api, client, groupId, transactionalId, ...named } = observed.summary();
-  const ofSession = observed.is(FETCH) ? broker.fetchSessions.partitionsOf(observed.request) : [];
+export function candidateOf(intercepted: InterceptedRequest): Candidate {
+  const { api, client, groupId, transactionalId, ...named } = intercepted.observed.summary();
+  const ofSession = sessionPartitionsOf(intercepted);
   const topics = [...named.topics, ...ofSession.map(({ topic }) => topic)];
   const partitions = [...named.partitions, ...ofSession];
   return { api, clientId: client.clientId, groupId, transactionalId, topics, partitions };
+}
+
+/** A fetch in a session names only the partitions that have changed. */
+function sessionPartitionsOf({ observed, broker }: InterceptedRequest): readonly TopicPartition[] {
+  if (observed.is(FETCH)) return broker.fetchSessions.partitionsOf(observed.request);
+  if (!observed.is(SHARE_FETCH)) return [];
+
+  const { groupId, memberId } = observed.request;
+  if (groupId === null || memberId === null) return [];
+  const { topicsById } = broker.image();
+  return broker.shares.sessions.partitionsOf({ groupId, memberId }).flatMap(({ topicId, partition }) => {
+    const topic = topicsById.get(topicId)?.name;
+    return topic === undefined ? [] : { topic, partition };
+  });
 }
 
 export function selectsPartition({ topic, partition }: FaultTarget, found: TopicPartition): boolean {
