@@ -238,7 +238,7 @@ const SUMMARY: SummaryRow[] = [
 ];
 
 /** The scenarios of a plain `npm run bench`. */
-export const DEFAULT_SCENARIOS = [...new Set(SUMMARY.map(([, scenario]) => scenario))];
+export const DEFAULT_SCENARIOS = [...new Set(SUMMARY.map(([, scenario]) => scenario)), 'interfaces'];
 
 /** With fewer rounds, a median and a range mean little. */
 const MIN_ROUNDS = 3;
