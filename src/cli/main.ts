@@ -2,12 +2,14 @@
 /** The entry point of the `samsa` command-line tool. */
 import { join } from 'node:path';
 import { leaveClosedTerminals } from '../common/platform/closed-terminal.ts';
+import { tuneEngineLater } from '../common/platform/tune-engine.ts';
 import { enableCompileCache } from './compile-cache.ts';
 import { ExitCode } from './exit-code.ts';
 import { createProgram, withDefaultCommand } from './program.ts';
 
 enableCompileCache(join(import.meta.dirname, '..', '..'));
 process.on('exit', leaveClosedTerminals);
+tuneEngineLater();
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (failure: NodeJS.ErrnoException) => {
     // EPIPE means that the reader has closed the pipe, as in `samsa --help | head -1`. Other errors stay fatal, unless

@@ -1,6 +1,7 @@
 /** Declares the commands of `samsa`. Their implementations are loaded lazily. */
 import type { Command as CommandType } from 'commander';
 import packageJson from '../../package.json' with { type: 'json' };
+import { tuneEngine } from '../common/platform/tune-engine.ts';
 import { flushCompileCache } from './compile-cache.ts';
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
@@ -324,19 +325,4 @@ function brokerCount(text: string): number {
 function processId(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a process ID, or 0.');
-}
-
-/**
- * Sets V8 flags that improve latency and memory use. This runs only after the broker is ready, because changing the
- * flags makes Node.js recompile its internal code, which would delay startup by 15 ms.
- */
-async function tuneEngine(): Promise<void> {
-  const { setFlagsFromString } = await import('node:v8');
-  // Disable pretenuring. With it, long-waiting requests cause V8 to allocate the objects of later requests in the old
-  // generation, where they keep entire requests alive. The resulting full garbage collections increase a work queue's
-  // p99 latency several times over.
-  setFlagsFromString('--no-allocation-site-pretenuring');
-  // Limit heap growth to twice the size of the live data. By default, V8 lets the heap grow to four times that size
-  // before collecting garbage, so memory use would far exceed the configured limits.
-  setFlagsFromString('--heap-growing-percent=100');
 }
