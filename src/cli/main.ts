@@ -9,7 +9,6 @@ import { createProgram, withDefaultCommand } from './program.ts';
 
 enableCompileCache(join(import.meta.dirname, '..', '..'));
 process.on('exit', leaveClosedTerminals);
-tuneEngineLater();
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (failure: NodeJS.ErrnoException) => {
     // EPIPE means that the reader has closed the pipe, as in `samsa --help | head -1`. Other errors stay fatal, unless
@@ -19,6 +18,7 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 const args = withDefaultCommand(process.argv.slice(2));
+tuneEngineLater(args[0] === 'start' ? 'broker' : 'client');
 const program = await createProgram(args);
 try {
   await program.parseAsync([...process.argv.slice(0, 2), ...args]);

@@ -242,7 +242,7 @@ async function runSingleNode(common: CommonStartOptions, isSupervised: boolean):
     async onReady(address, httpUrl) {
       if (isSupervised) process.send?.({ address, httpUrl });
       whenReady();
-      await tuneEngine();
+      await tuneEngine('broker');
     },
   });
 }

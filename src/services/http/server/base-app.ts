@@ -4,6 +4,7 @@ import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Span, Tracing } from '../../../common/platform/tracing.ts';
+import { noteHttpRequest } from '../../../common/platform/tune-engine.ts';
 import type { HttpContext } from '../context.ts';
 import { invalid } from '../json/invalid.ts';
 import { problemOfBody } from '../json/json-bodies.ts';
@@ -129,6 +130,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   app.addHook('onRequest', (request, reply, done) => {
     // Health probes bypass admission control, so that unauthenticated clients cannot use up request slots.
     if (isProbe(request)) return done();
+    if (request.routeOptions.url !== '/metrics') noteHttpRequest();
     try {
       reply.raw.once('close', slots.occupy(request.socket, context.poolClientOf(request)));
       const share = context.admit(request, bodyBytes(request, config.httpRequestMaxBytes));
