@@ -62,13 +62,11 @@ export default defineConfig({
     },
     // Processes, not threads: tests send signals and load native modules.
     pool: 'forks',
-    // Raises V8's optimization threshold 15-fold, which saves a sixth of the time because most test code runs briefly.
-    // Later Node versions reject this flag.
-    execArgv: process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : [],
     // Reusing loaded and compiled modules across files takes 220 s in total, versus 370 s with a new process per file.
     isolate: false,
     // Caches transformed modules in node_modules, keyed by content. Otherwise each run starts by transforming them all.
-    experimental: { fsModuleCache: true, fsModuleCachePath: moduleCache },
+    fsModuleCache: true,
+    fsModuleCachePath: moduleCache,
     // More workers than cores, since many tests wait on timers.
     maxWorkers: Math.ceil(availableParallelism() * 1.5),
     coverage: { include: ['src/**/*.ts', 'protocol/**/*.ts'], reporter: ['text-summary', 'html', 'json'] },

@@ -22,7 +22,7 @@ updates:
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']
 
-  # The Node runtime inside the executables and the image stays on its LTS line.
+  # The Node runtime inside the executables and the image stays on its line (ADR 0050).
   - package-ecosystem: npm
     directory: /scripts/release/node
     schedule: { interval: weekly }

@@ -77,16 +77,16 @@ const clients: Suites = {
     files: ['clients/kafkajs/kafkajs.test.ts'],
     full: '--tls',
   },
-  'node-lts': {
-    does: 'kafkajs, with the broker on the newest LTS version of Node',
+  'node-shipped': {
+    does: 'kafkajs, with the broker on the version of Node inside the executables',
     tier: 'gate',
     files: ['clients/kafkajs/kafkajs.test.ts'],
-    full: '--node-lts',
+    full: '--node-shipped',
   },
-  'codecs-lts': {
-    does: 'the codec tests on the newest LTS version of Node, whose own zstd is missing from Node 20',
+  'codecs-shipped': {
+    does: 'the codec tests on the version of Node inside the executables',
     tier: 'gate',
-    files: ['clients/codecs-lts.test.ts'],
+    files: ['clients/codecs-shipped.test.ts'],
   },
   connect: {
     does: 'Kafka Connect, while workers and the broker are killed',
@@ -714,7 +714,7 @@ const packaging: Suites = {
     short: '--short',
   },
   'npm-versions': {
-    does: 'the command and the package install from a fresh clone and from git as documented, with npm 10, 11 and 12',
+    does: 'the command and the package install from a fresh clone and from git as documented, with npm 11 and 12',
     tier: 'nightly',
     files: ['packaging/npm-versions.test.ts'],
   },

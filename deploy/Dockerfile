@@ -1,7 +1,7 @@
 # An image of a Samsa broker that replaces other Kafka images (docs/guides/operating/docker.md).
 #   docker build -t samsa -f deploy/Dockerfile .
 #   docker run -p 127.0.0.1:9092:9092 -p 127.0.0.1:8082:8082 -v samsa:/var/lib/samsa samsa
-FROM node:24-trixie-slim AS build
+FROM node:26-trixie-slim AS build
 WORKDIR /src
 COPY . .
 RUN node scripts/release.mjs image-root

@@ -61,7 +61,7 @@ const coverage = values.coverage
 
 /** The maximum number of seeds per OS process, which bounds any memory that killed brokers leave behind. */
 const SEEDS_A_PROCESS = 250;
-/** On the newest Node, with a large young generation, simulations take half as long as on Node 20. */
+/** One pinned version, so that a seed replays alike everywhere. */
 const node = installNode('newest');
 const V8_FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 const isPlanted = kind === 'planted';

@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - name: Audit what Samsa ships
         run: node scripts/run.mjs scripts/release/audit.mjs
       # A new Node release must not fail the checks of a commit, which also call this workflow.

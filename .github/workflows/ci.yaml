@@ -20,16 +20,15 @@ jobs:
         with: { version: '${{ inputs.version }}' }
       # Some suites install system packages, mount disks and run containers.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
-  oldest-node:
-    name: Tests on Node 20
+  shipped-node:
+    name: Tests on the Node inside the executables
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 20 }
-      - run: npm test
-      - run: npm run test:slow
-      - run: npm run test:compat -- embedded
+        with: { node-version: 26 }
+      - run: node scripts/shipped-node.mjs
+      - run: node scripts/shipped-node.mjs --slow
   audit:
     uses: ./.github/workflows/audit.yaml

@@ -21,7 +21,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       # Some tests connect from a second address, and macOS has only 127.0.0.1. Without it, they are skipped.
       - if: runner.os == 'macOS'
         run: sudo ifconfig lo0 alias 127.0.0.2

@@ -38,7 +38,7 @@ jobs:
       - uses: actions/download-artifact@v8
         with: { name: verified }
       - uses: actions/setup-node@v5
-        with: { node-version: 24, registry-url: 'https://registry.npmjs.org' }
+        with: { node-version: 26, registry-url: 'https://registry.npmjs.org' }
       # This workflow is the package's trusted publisher, so it needs no token.
       - run: npm publish "./samsa-kafka-${GITHUB_REF_NAME#v}.tgz" --provenance --access public
 

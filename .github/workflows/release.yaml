@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: ./.github/actions/rehearse
         with: { version: '${{ inputs.version }}' }
       - run: node scripts/release/version.mjs check "$TAG" "$GITHUB_REPOSITORY"
@@ -41,7 +41,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: node scripts/release/audit-node.mjs
 
   # No other job needs this one, so it cannot block or delay the release.
@@ -56,7 +56,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: ./.github/actions/rehearse
         with: { version: '${{ inputs.version }}' }
       - uses: azure/setup-helm@v5
@@ -82,7 +82,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: ./.github/actions/rehearse
         with: { version: '${{ inputs.version }}' }
       - uses: actions/setup-python@v6
@@ -115,7 +115,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: ./.github/actions/rehearse
         with: { version: '${{ inputs.version }}' }
       - uses: actions/setup-java@v5

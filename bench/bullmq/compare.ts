@@ -144,7 +144,7 @@ async function rateOf(label: string, pid: number, count: () => number, available
   });
   await until('the first job', () => count() > 0);
   const runFor = async (durationMs: number, maxJobs: number) => {
-    for (const endMs = performance.now() + durationMs; performance.now() < endMs && count() < maxJobs; ) {
+    for (const endMs = performance.now() + durationMs; performance.now() < endMs && count() < maxJobs;) {
       await sleep(20);
     }
   };

@@ -18,7 +18,7 @@ async function postAll(job: Job, path: string, body: object, headers?: Record<st
 async function countPages(job: Job, topic: string, query: string): Promise<number> {
   const url = `${job.broker.url}/consume?topic=${job.topic(topic)}&max=${BATCH_RECORDS}&${query}`;
   let count = 0;
-  for (let next = {}; ; ) {
+  for (let next = {}; ;) {
     const page = await fetchJson<BodyOf<'page'>>(`${url}&${new URLSearchParams(next)}`);
     count += page.messages.length;
     if (!page.more) return count;

@@ -19,7 +19,7 @@ export async function internals(): Promise<Internals & { file: string }> {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node24',
     packages: 'external',
     logLevel: 'warning',
   });

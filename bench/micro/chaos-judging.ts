@@ -20,7 +20,7 @@ for (const [name, create] of Object.entries(LARGE_RUNS)) {
 
 function measure(steps: Iterator<void>): { cpuMs: number; wallMs: number }[] {
   const times = [];
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const startedMs = performance.now();
     const usage = process.cpuUsage();
     isDone = steps.next().done === true;

@@ -56,7 +56,7 @@ export function serveLoad<Options>(make: (options: Options) => Promise<Generator
   process.on('message', async ({ step, options }: { step: keyof Steps; options: Options }) => {
     try {
       process.send!({ step, result: await steps[step](options) });
-      if (step === 'stop') process.disconnect();
+      if (step === 'stop') process.disconnect!();
     } catch (error) {
       process.send!({ step, error: inspect(error) });
     }

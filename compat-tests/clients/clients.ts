@@ -6,8 +6,8 @@
  * - `produce TOPIC` creates a topic and writes the records of `records.ts`. The name ends in the codec: `orders.lz4`.
  * - `consume TOPIC` reads and verifies these records.
  */
-import { type Command, TYPESCRIPT, typescript } from '../harness/commands.ts';
-import { folder, goBuild, installNode, pythonWith } from '../harness/install.ts';
+import { type Command, typescript } from '../harness/commands.ts';
+import { folder, goBuild, pythonWith } from '../harness/install.ts';
 import { archiveClasses, compileJava, quickJvm } from '../harness/java/jvm.ts';
 import { type Service, startService } from '../harness/service.ts';
 
@@ -28,8 +28,7 @@ const installers = {
   sarama: () => [goBuild('clients/sarama')],
   'kafka-python': () => python('clients/kafka-python'),
   aiokafka: () => python('clients/aiokafka'),
-  // This client needs a newer Node than the broker does.
-  platformatic: () => [installNode('lts'), ...TYPESCRIPT, folder('clients/platformatic/client.ts')],
+  platformatic: () => typescript(folder('clients/platformatic/client.ts')),
 } satisfies Record<string, () => Command>;
 
 export type ClientName = keyof typeof installers;

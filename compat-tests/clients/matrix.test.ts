@@ -24,7 +24,7 @@ describe.each(CLIENTS)('%s', { timeout: HANG_MS }, (client) => {
 });
 
 describe.each(CLIENTS)('%s', { timeout: HANG_MS, concurrent: true }, (client) => {
-  test.sequential.each(CLIENTS.flatMap(topicsOf))('%s read', async (topic) => {
+  test.each(CLIENTS.flatMap(topicsOf))('%s read', { concurrent: false }, async (topic) => {
     await programs.get(client)!.ask(`consume ${topic}`);
   });
 });

@@ -64,7 +64,7 @@ export function npmInstall(path: string): void {
 }
 
 /** Installs one of the Node versions in `harness/node/`. Returns the path of the binary. */
-export function installNode(version: '22' | 'lts' | 'newest'): string {
+export function installNode(version: 'shipped' | 'newest'): string {
   npmInstall(`harness/node/${version}`);
   return folder(
     'harness/node',

@@ -1,13 +1,13 @@
 /** Follows docs/getting-started/installing.md in a fresh clone, with each major version of npm. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, test } from 'vitest';
 import { root } from '../../scripts/common/project.mjs';
 import { version } from '../../scripts/release/program.mjs';
 import { temporaryDirectory } from '../harness/cleanup.ts';
-import { installNode, run } from '../harness/install.ts';
+import { run } from '../harness/install.ts';
 import { blockOf } from './sample-output.ts';
 
 /** The commands in the "Build" and "Use" columns of an artifact's row. */
@@ -18,7 +18,7 @@ function commandsFor(artifact: string): string[] {
   return [...row.matchAll(/`(npm [^`]+)`/g)].map(([, command]) => command!);
 }
 
-describe.each(['10.9.11', '11.19.1', '12.2.3'])('npm %s', (npmVersion) => {
+describe.each(['11.19.1', '12.2.3'])('npm %s', (npmVersion) => {
   const clone = temporaryDirectory('clone');
   const prefix = temporaryDirectory('prefix');
   let env: NodeJS.ProcessEnv;
@@ -31,7 +31,7 @@ describe.each(['10.9.11', '11.19.1', '12.2.3'])('npm %s', (npmVersion) => {
 
     // Drop the settings that the npm of this run exports to its scripts, such as its own path.
     const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'));
-    const PATH = [join(prefix, 'bin'), dirname(installNode('lts')), process.env.PATH].join(delimiter);
+    const PATH = [join(prefix, 'bin'), process.env.PATH].join(delimiter);
     env = { ...Object.fromEntries(inherited), PATH, npm_config_prefix: prefix };
     shell(prefix, `npm install --global npm@${npmVersion}`);
     assert.equal(shell(prefix, 'npm --version').trim(), npmVersion);

@@ -1,7 +1,6 @@
 import { createContext, Fragment, useContext, useState } from 'react';
 import type { FindingAction } from '../../protocol/samsa/advice.ts';
 import { isOrdinary } from '../../protocol/samsa/finding-codes.ts';
-import { groupBy } from '../../src/common/collections/get-or-insert.ts';
 import { type ApplicationFinding, listFindings } from '../api/diagnostics.ts';
 import { href } from '../app/navigation.ts';
 import { type LoadState, useLoaded } from '../app/use-loaded.ts';
@@ -89,7 +88,7 @@ export function ApplicationFindings({ findings }: ApplicationFindingsProps) {
   if (findings.length === 0 && skipping === undefined) return null;
   const card = (each: ApplicationFinding) => <FindingCard key={keyOf(each)} finding={each} onSkip={setSkipping} />;
   // Some findings repeat for each partition, and would push the rest of the page off the screen.
-  const byCause = groupBy(findings, (each) => keyOf({ ...each, partition: null }));
+  const byCause = Map.groupBy(findings, (each) => keyOf({ ...each, partition: null }));
   return (
     <section className="finding-cards" aria-label="Findings">
       {Array.from(byCause, ([key, [first, ...others]]) => (

@@ -66,7 +66,7 @@ export function folded(lines: readonly DiffLine[], context: number): DiffLine[] 
   const isFar = (at: number): boolean =>
     at < lines.length && lines.slice(Math.max(0, at - context), at + context + 1).every(({ kind }) => kind === 'same');
   const shown: DiffLine[] = [];
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     let run = 0;
     while (isFar(at + run)) run++;
     shown.push(run > 1 ? { kind: 'skipped', text: `${run} unchanged lines` } : lines[at]!);

@@ -45,7 +45,7 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
 
   const read: Matches['read'] = async function* (form, options) {
     for (const [done, { partition, start, end }] of ranges.entries()) {
-      for (let next = start; next < end; ) {
+      for (let next = start; next < end;) {
         // Without an offset, the broker looks up where the time range starts.
         const position = since !== undefined && next === start ? {} : { offset: next };
         const request = { ...position, partition, search, since, until, max: PAGE, raw: form === 'raw' };

@@ -89,7 +89,7 @@ function block(text: string, index: number) {
 /** Splits text into blocks at line boundaries. */
 function blocksOf(text: string): string[] {
   const blocks: string[] = [];
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     const end = text.indexOf('\n', from + BLOCK_CHARACTERS);
     const next = end < 0 ? text.length : end + 1;
     blocks.push(text.slice(from, next));

@@ -187,7 +187,7 @@ export class MessageList {
     const partitions = skipped.length > 0 && end !== undefined ? { partitions: [...end.keys()].join() } : {};
     let found = 0;
     let replacement = start;
-    for (let isLoading = true; isLoading; ) {
+    for (let isLoading = true; isLoading;) {
       const request = { ...this.#next, ...partitions, until, max: PAGE - found, search };
       const page = await readMessages(this.#topic, request, signal);
       if (signal.aborted) return;

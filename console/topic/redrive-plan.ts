@@ -1,5 +1,5 @@
 /** What a redrive would send, and how its copies can be placed in the target's partitions. */
-import { getOrInsert, groupBy } from '../../src/common/collections/get-or-insert.ts';
+import { getOrInsert } from '../../src/common/collections/get-or-insert.ts';
 import { idOf, type Message, messageOrigins, originalTopicOf, PARTITIONERS, type Placement } from '../api/messages.ts';
 import { count, counted } from '../format/numbers.ts';
 import { allMatches, undecodedNote } from './all-matches.ts';
@@ -53,7 +53,7 @@ interface Returning {
 }
 
 function countOrigins(message: Message, byTopic: Map<string, Returning>): void {
-  for (const [topic, [first]] of groupBy(messageOrigins(message), (origin) => origin.topic)) {
+  for (const [topic, [first]] of Map.groupBy(messageOrigins(message), (origin) => origin.topic)) {
     if (first?.partition !== undefined) {
       const returning = getOrInsert(byTopic, topic, () => ({ messages: 0, highestPartition: 0 }));
       returning.messages += 1;

@@ -101,7 +101,7 @@ export function buildFiltered(
 ): Buffer {
   const fixed = batch.timestampType === 'LogAppendTime' ? batch.exactMaxTimestamp : undefined;
   const forEachKept = (visit: (cursor: RecordCursor, timestamp: number | bigint) => void): void => {
-    for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+    for (const cursor = new RecordCursor(batch, body); cursor.next();) {
       if (isKept[cursor.index] === 1) visit(cursor, fixed ?? cursor.timestamp);
     }
   };

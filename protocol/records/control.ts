@@ -19,13 +19,7 @@ import { buildBatch } from './builder.ts';
 import type { NewRecord, Record } from './record.ts';
 
 export type ControlType =
-  | 'abort'
-  | 'commit'
-  | 'leaderChange'
-  | 'snapshotHeader'
-  | 'snapshotFooter'
-  | 'kraftVersion'
-  | 'kraftVoters';
+  'abort' | 'commit' | 'leaderChange' | 'snapshotHeader' | 'snapshotFooter' | 'kraftVersion' | 'kraftVoters';
 
 const TYPES: readonly ControlType[] = [
   'abort',

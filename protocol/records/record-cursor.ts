@@ -125,7 +125,7 @@ export class RecordCursor {
   get longestHeaderKey(): number {
     const bytes = this.#bytes;
     let longest = 0;
-    for (let at = skipVarint(bytes, this.#headersAt); at < this.end; ) {
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end;) {
       const keyBytes = uvarint(bytes, at) >>> 1;
       longest = Math.max(longest, keyBytes);
       at = skipVarint(bytes, at) + keyBytes;
@@ -138,7 +138,7 @@ export class RecordCursor {
   /** Whether all header keys of the current record are valid UTF-8. */
   get hasUtf8HeaderKeys(): boolean {
     const bytes = this.#bytes;
-    for (let at = skipVarint(bytes, this.#headersAt); at < this.end; ) {
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end;) {
       const start = skipVarint(bytes, at);
       at = start + (uvarint(bytes, at) >>> 1);
       // Most keys are short and ASCII, which takes less time to find out than a call of `isUtf8`.
@@ -154,7 +154,7 @@ export class RecordCursor {
   /** Whether the current record has a header with one of these keys. */
   hasHeader(keys: readonly Buffer[]): boolean {
     const bytes = this.#bytes;
-    for (let at = skipVarint(bytes, this.#headersAt); at < this.end; ) {
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end;) {
       const keyBytes = uvarint(bytes, at) >>> 1;
       at = skipVarint(bytes, at);
       for (const key of keys) {
@@ -171,7 +171,7 @@ export class RecordCursor {
   headersWith(keys: readonly Buffer[], maxCount: number): RecordHeader[] {
     const bytes = this.#bytes;
     const found: RecordHeader[] = [];
-    for (let at = skipVarint(bytes, this.#headersAt); at < this.end && found.length < maxCount; ) {
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end && found.length < maxCount;) {
       const keyAt = skipVarint(bytes, at);
       const keyBytes = uvarint(bytes, at) >>> 1;
       const size = uvarint(bytes, keyAt + keyBytes);
@@ -188,7 +188,7 @@ export class RecordCursor {
   /** @internal Whether the current record's key or value starts with one of these bytes. */
   hasDataStartingWith(firstBytes: readonly number[]): boolean {
     const bytes = this.#bytes;
-    for (let at = skipVarint(bytes, this.offsetDeltaAt); at < this.#headersAt; ) {
+    for (let at = skipVarint(bytes, this.offsetDeltaAt); at < this.#headersAt;) {
       const field = uvarint(bytes, at);
       const size = isNegative(field) ? 0 : field >>> 1;
       at = skipVarint(bytes, at);

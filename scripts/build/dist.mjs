@@ -8,7 +8,7 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { NODE_VERSIONS, root } from '../common/project.mjs';
+import { NODE_VERSIONS, root, SHIPPED_NODE_MAJOR } from '../common/project.mjs';
 import { buildConsole } from './console.mjs';
 import { refreshIndexes } from './indexes.mjs';
 import { withLibraries } from './libraries.mjs';
@@ -99,7 +99,7 @@ const commandChunks = onTopOf([
  * @param {(message: string) => string} fail returns the statement that reports the message
  */
 const nodeCheck = (fail) =>
-  `if (!process.getBuiltinModule) ${fail(`"Samsa needs Node ${NODE_VERSIONS}, but this is " + process.version + "."`)};`;
+  `if (parseInt(process.versions.node) < ${SHIPPED_NODE_MAJOR}) ${fail(`"Samsa needs Node ${NODE_VERSIONS}, but this is " + process.version + "."`)};`;
 const inLibrary = nodeCheck((message) => `throw new Error(${message})`);
 const inCommand = nodeCheck((message) => `console.error(${message}), process.exit(1)`);
 
@@ -113,7 +113,7 @@ const settings = {
   bundle: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20.19',
+  target: 'node24',
   packages: 'external',
   plugins: [neededAtOnce],
   // Keep the package small. Names and line breaks stay.

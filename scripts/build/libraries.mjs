@@ -114,7 +114,7 @@ async function buildLibraries(esbuild, specifiers, into) {
   /** @type {import('esbuild').Metafile['inputs']} */
   let inputs = {};
   // Libraries also import files from each other, so rebuild until no new files are found.
-  for (let before = 0; before < count(); ) {
+  for (let before = 0; before < count();) {
     before = count();
     inputs = (await esbuild.build({ ...settings(imported), outdir })).metafile.inputs;
   }
@@ -160,7 +160,7 @@ function settings(imported) {
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node24',
     // Resolve to the files that Node itself would load, not to the variants that packages provide for bundlers.
     conditions: [],
     supported: { 'dynamic-import': false },

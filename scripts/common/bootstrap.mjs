@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { refreshIndexes } from '../build/indexes.mjs';
-import { NODE_VERSIONS, npm, root, stop } from './project.mjs';
+import { NODE_VERSIONS, npm, root, SHIPPED_NODE_MAJOR, stop } from './project.mjs';
 
 export { root };
 
@@ -37,8 +37,7 @@ export async function ensureBuilt({ assetsOnly = false } = {}) {
 }
 
 function requireNode() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  const isSupported = major > 22 || (major === 22 && minor >= 3) || (major === 20 && minor >= 19);
+  const isSupported = Number.parseInt(process.versions.node, 10) >= SHIPPED_NODE_MAJOR;
   if (!isSupported) stop(`Samsa needs Node ${NODE_VERSIONS}, but this is ${process.version}.`);
 }
 

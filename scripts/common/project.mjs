@@ -66,5 +66,7 @@ export function stop(sentence) {
   process.exit(1);
 }
 
-/** The range of `engines` in words. Node 21, and 22 before 22.3, lack `process.getBuiltinModule`. */
-export const NODE_VERSIONS = '20.19, or 22.3 or later';
+/** The range of `engines` in words. */
+export const NODE_VERSIONS = '26 or later';
+/** The Node inside the executables (ADR 0050). The code must run on it, so only older versions are refused. */
+export const SHIPPED_NODE_MAJOR = 24;

@@ -1,4 +1,4 @@
-/** Importing this module lets the thread import TypeScript, which Node 20 cannot. It also works with `node --import`. */
+/** Importing this module lets the thread import TypeScript that uses the built package. It also works with `node --import`. */
 import { join } from 'node:path';
 import { register } from 'tsx/esm/api';
 import { root } from './project.mjs';

@@ -11,13 +11,7 @@ const threads = require('node:worker_threads');
 
 const directory = pathToFileURL(__dirname + sep).href;
 
-// The executable has Node 24, but the installed types are those of Node 20, which lacks this function.
-Reflect.get(modules, 'registerHooks')({
-  /**
-   * @param {string} specifier
-   * @param {{ parentURL?: string }} context
-   * @param {(specifier: string, context: object) => { url: string }} nextResolve
-   */
+modules.registerHooks({
   resolve(specifier, context, nextResolve) {
     const resolved = nextResolve(specifier, context);
     const isOutside = resolved.url.startsWith('file:') && !resolved.url.startsWith(directory);

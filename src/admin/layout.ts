@@ -97,7 +97,7 @@ export async function sampleLayout(cluster: Cluster, sampleMs: number, signal: A
 
 /** Runs a search to completion, yielding to the event loop periodically because it may run inside a broker. */
 export async function planned({ ports: { clock } }: Cluster, search: Search): Promise<Plan> {
-  for (let endMs = clock.monotonic() + SLICE_MS; ; ) {
+  for (let endMs = clock.monotonic() + SLICE_MS; ;) {
     const step = search.next();
     if (step.done === true) return step.value;
     if (clock.monotonic() < endMs) continue;

@@ -5,7 +5,7 @@
 import { lstatSync, mkdirSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Node 20 has neither function. */
+/** Other runtimes may lack these functions. */
 interface CompileCache {
   enableCompileCache?(directory: string): unknown;
   flushCompileCache?(): void;

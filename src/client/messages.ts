@@ -20,8 +20,7 @@ export type MessageBytes = string | Uint8Array | { readonly base64: string } | {
 
 /** Headers as an ordered list, or as an object in which a repeated key maps to an array. */
 export type HeadersOf<V> =
-  | readonly { readonly key: string; readonly value?: V | undefined }[]
-  | Readonly<{ [key: string]: V | readonly V[] }>;
+  readonly { readonly key: string; readonly value?: V | undefined }[] | Readonly<{ [key: string]: V | readonly V[] }>;
 
 export type MessageHeaders = HeadersOf<MessageBytes | null | undefined>;
 

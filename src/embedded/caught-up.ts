@@ -37,7 +37,7 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
  * markers and aborted messages also occupy offsets.
  */
 async function hasMessages(client: EmbeddedLink, start: Position, end: number): Promise<boolean> {
-  for (let position = start; position.offset < end; ) {
+  for (let position = start; position.offset < end;) {
     const wanted = { partitions: [position], maxMessages: 1, isolation: 'read_committed' } as const;
     const [read] = await client.fetch(wanted);
     const isAtEnd = read === undefined || read.nextOffset === position.offset;

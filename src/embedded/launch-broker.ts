@@ -29,7 +29,6 @@ import {
   schemaRegistrySettings,
   THROWAWAY_DATA,
 } from './launch.ts';
-import { provideAsyncDispose } from './lifetime.ts';
 import { loadInit } from './load-init.ts';
 import { loadRelease } from './releases/load-release.ts';
 import { newTopics, type StartTopics } from './start-topics.ts';
@@ -88,8 +87,6 @@ const MEMORY_CONFIGS = {
 };
 
 export async function launchBroker(options: StartBrokerOptions & InternalOptions): Promise<EmbeddedBroker> {
-  provideAsyncDispose();
-
   const { storage = 'memory', port = 0, configs = {}, logger = silentLogger, defersHttp = false } = options;
   const release = await loadRelease(options.kafkaVersion, configs, options.consumerClock);
   const topics = newTopics(options.topics ?? {}, release);

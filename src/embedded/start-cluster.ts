@@ -2,7 +2,6 @@ import { rejectUnknownKeys } from '../broker/config/warnings.ts';
 import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { EmbeddedCluster } from './cluster/embedded-cluster.ts';
 import type { StartClusterOptions } from './cluster/launch-cluster.ts';
-import { provideAsyncDispose } from './lifetime.ts';
 
 const OPTIONS = ['brokers', 'topics', 'init', 'configs', 'losesWrites', 'logger', 'schemaRegistry', 'kafkaVersion'];
 
@@ -13,7 +12,6 @@ const OPTIONS = ['brokers', 'topics', 'init', 'configs', 'losesWrites', 'logger'
  * @example await using cluster = await startCluster({ brokers: 3, topics: { orders: 1 } });
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<EmbeddedCluster> {
-  provideAsyncDispose();
   rejectUnknown('startCluster', options, OPTIONS);
   rejectUnknownKeys(Object.keys(options.configs ?? {}));
   const { launchCluster } = await import('./cluster/launch-cluster.ts');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../protocol/acls.ts';
 import { aclFinder, confinerTo } from '../../src/admin/copy/acls.ts';
@@ -12,7 +12,7 @@ function narrow(acl: Acl, names: ReadonlySet<string>): Acl[] {
     .map((resourceName) => ({ ...acl, resourceName, patternType: PatternType.LITERAL }));
 }
 
-test('aclFinder and confinerTo find the same as comparing each name with each ACL', () => {
+test('aclFinder and confinerTo find the same as comparing each name with each ACL', async () => {
   const names = fc.string({ unit: fc.constantFrom('a', 'b', '*'), maxLength: 3 });
   const acl = fc.record({
     resourceType: fc.constant(ResourceType.GROUP),
@@ -23,12 +23,12 @@ test('aclFinder and confinerTo find the same as comparing each name with each AC
     operation: fc.constant(AclOperation.READ),
     permissionType: fc.constant(AclPermission.ALLOW),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(acl), names, (acls, name) => {
       expect(aclFinder(acls)(name)).toEqual(acls.filter((each) => narrow(each, new Set([name])).length > 0));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(acl, fc.array(names), (each, groups) => {
       expect(confinerTo(new Set(), new Set(groups))(each)).toEqual(narrow(each, new Set(groups.sort())));
     }),

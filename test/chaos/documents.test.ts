@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { identityOf, rowsOf } from '../../src/chaos/outputs/item.ts';
 import { expecting, inTopic, record, verdict } from './items.ts';
@@ -35,8 +35,8 @@ const printers = fc.constantFrom<(entries: readonly Entry[]) => string>(
 /** Ignores the order of an object's fields. */
 const canonical = (value: unknown): string => JSON.stringify(value, ['at', 'cents', 'status']);
 
-test('any change of a value changes the rows', () => {
-  fc.assert(
+test('any change of a value changes the rows', async () => {
+  await fc.assert(
     fc.property(maps, printers, fc.nat(), fc.nat(), (entries, print, n, position) => {
       const index = n % entries.length;
       const [key, value] = entries[index]!;
@@ -52,8 +52,8 @@ test('any change of a value changes the rows', () => {
   );
 });
 
-test('any change of the key that a value belongs to changes the rows', () => {
-  fc.assert(
+test('any change of the key that a value belongs to changes the rows', async () => {
+  await fc.assert(
     fc.property(maps, printers, fc.oneof(dataKeys, names), (entries, print, otherKey) => {
       const [key, value] = entries[0]!;
       const other = entries.find(([each]) => each === otherKey);
@@ -70,7 +70,7 @@ test('any change of the key that a value belongs to changes the rows', () => {
   );
 });
 
-test("any change of the order within a key's list changes the rows", () => {
+test("any change of the order within a key's list changes the rows", async () => {
   const withOtherOrder = (elements: fc.Arbitrary<unknown>) =>
     fc
       .array(elements, { minLength: 2, maxLength: 4 })
@@ -82,7 +82,7 @@ test("any change of the order within a key's list changes the rows", () => {
     fc.tuple(names, withOtherOrder(scalars)),
   );
 
-  fc.assert(
+  await fc.assert(
     fc.property(maps, printers, lists, (entries, print, [key, [list, shuffled]]) => {
       const others = entries.filter(([each]) => each !== key);
       expect(compared(print([...others, [key, shuffled]]))).not.toEqual(compared(print([...others, [key, list]])));
@@ -91,8 +91,8 @@ test("any change of the order within a key's list changes the rows", () => {
   );
 });
 
-test('the order of the rows is free', () => {
-  fc.assert(
+test('the order of the rows is free', async () => {
+  await fc.assert(
     fc.property(maps, printers, (entries, print) => {
       expect(compared(print(entries.toReversed()))).toEqual(compared(print(entries)));
     }),

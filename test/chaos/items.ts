@@ -4,7 +4,6 @@ import type { Item } from '../../src/chaos/outputs/item.ts';
 import { resultOf } from '../../src/chaos/report/result.ts';
 import type { Entry } from '../../src/chaos/run/history.ts';
 import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
-import { groupBy } from '../../src/common/collections/get-or-insert.ts';
 
 export function record(key: string | null, value: string | object, headers = {}): Item {
   return { topic: 't', key, value: typeof value === 'string' ? value : JSON.stringify(value), headers };
@@ -24,7 +23,7 @@ export const inTopic = (topic: string, ...items: Item[]): Item[] =>
 
 /** The evidence of a run that has left `items` in its topics and its state. */
 export function evidenceOf(reference: ExpectedOutput[], items: Item[], facts: Partial<Evidence> = {}): Evidence {
-  const outputs = groupBy(items, ({ topic }) => topic);
+  const outputs = Map.groupBy(items, ({ topic }) => topic);
   return {
     outputs,
     baseline: new Map(reference.map(({ topic, items }) => [topic, items])),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { ChaosFlags } from '../../src/chaos/options.ts';
@@ -107,15 +107,18 @@ class Service {
 }
 
 /** Checks a property for each of the given effects of one order, in any service. */
-function forAny(effects: readonly Effect[], check: (service: Service, effect: Effect, victim: number) => void): void {
+async function forAny(
+  effects: readonly Effect[],
+  check: (service: Service, effect: Effect, victim: number) => void,
+): Promise<void> {
   const property = fc.property(designs, fc.constantFrom(...effects), (design, effect) =>
     check(new Service(design), effect, design.victim),
   );
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 }
 
-test('new IDs, failed requests and redelivered updates pass', () => {
-  forAny(['shipped'], (service, _, victim) => {
+test('new IDs, failed requests and redelivered updates pass', async () => {
+  await forAny(['shipped'], (service, _, victim) => {
     const { paid, shipped } = service.effectsOf(victim);
     expect(service.judge({ shipped: [shipped, paid, shipped] }, { strict: true, exactlyOnce: true }).status).toBe(
       'passed',
@@ -123,8 +126,8 @@ test('new IDs, failed requests and redelivered updates pass', () => {
   });
 });
 
-test('a lost effect fails, whatever is answered or accepted elsewhere', () => {
-  forAny(['row', 'charge', 'shipped', 'event'], (service, effect) => {
+test('a lost effect fails, whatever is answered or accepted elsewhere', async () => {
+  await forAny(['row', 'charge', 'shipped', 'event'], (service, effect) => {
     const otherLetter = inTopic('orders.dlq', service.effectsOf(3).event);
     const replacements = { [effect]: effect === 'event' ? otherLetter : [] };
     expect(service.judge(replacements, service.flagsExcept(effect))).toMatchObject({
@@ -134,44 +137,44 @@ test('a lost effect fails, whatever is answered or accepted elsewhere', () => {
   });
 });
 
-test('a repeated effect fails, whatever is answered or accepted elsewhere', () => {
-  forAny(['row', 'charge', 'event'], (service, effect, victim) => {
+test('a repeated effect fails, whatever is answered or accepted elsewhere', async () => {
+  await forAny(['row', 'charge', 'event'], (service, effect, victim) => {
     const item = service.effectsOf(victim)[effect];
     expect(service.judge({ [effect]: [item, item] }, service.flagsExcept(effect)).status).toBe('failed');
   });
 });
 
-test('an effect with an ID that its row does not have fails', () => {
-  forAny(['charge', 'event'], (service, effect, victim) => {
+test('an effect with an ID that its row does not have fails', async () => {
+  await forAny(['charge', 'event'], (service, effect, victim) => {
     const orphan = service.effectsOf(victim, 4)[effect];
     expect(service.judge({ [effect]: [orphan] }, service.flagsExcept(effect)).status).toBe('failed');
   });
 });
 
-test('an accepted ID mismatch hides no other', () => {
-  forAny(['charge', 'event'], (service, effect, victim) => {
+test('an accepted ID mismatch hides no other', async () => {
+  await forAny(['charge', 'event'], (service, effect, victim) => {
     const { charge, event } = service.effectsOf(victim, 4);
     expect(service.judge({ charge: [charge], event: [event] }, service.flagsExcept(effect)).status).toBe('failed');
   });
 });
 
-test('another action at a generated path fails', () => {
-  forAny(['charge'], (service, effect, victim) => {
+test('another action at a generated path fails', async () => {
+  await forAny(['charge'], (service, effect, victim) => {
     const { charge } = service.effectsOf(victim);
     const cancellation = { ...charge, key: String(charge.key).replace('charge', 'cancellation') };
     expect(service.judge({ charge: [cancellation] }, service.flagsExcept(effect)).status).toBe('failed');
   });
 });
 
-test('a path that ends with an old PUT fails', () => {
-  forAny(['shipped'], (service, effect, victim) => {
+test('a path that ends with an old PUT fails', async () => {
+  await forAny(['shipped'], (service, effect, victim) => {
     const { paid, shipped } = service.effectsOf(victim);
     expect(service.judge({ shipped: [shipped, paid] }, service.flagsExcept(effect)).problem).toBe('stale');
   });
 });
 
-test('the line that is printed for a missing call covers other orders, and no other output', () => {
-  forAny(['charge', 'paid'], (service, effect) => {
+test('the line that is printed for a missing call covers other orders, and no other output', async () => {
+  await forAny(['charge', 'paid'], (service, effect) => {
     const { question, advice } = service.judge({ [effect]: [] }, {}, 1);
     const flags = parse((question ?? advice)!.split('\n').at(-1)!);
     expect(service.judge({ [effect]: [] }, flags, 2).status).toBe('passed');

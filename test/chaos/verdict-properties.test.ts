@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
@@ -40,9 +40,9 @@ const services = fc
 const NOT_A_PASS = /failed|undecided/;
 const RUNS = { numRuns: 500 };
 
-test('removing a required output never passes, whatever else is written', () => {
+test('removing a required output never passes, whatever else is written', async () => {
   const additions = fc.subarray(['failure event', 'duplicates', 'other invoice', 'other dead letters'] as const);
-  fc.assert(
+  await fc.assert(
     fc.property(services, fc.nat(), additions, ({ names, orders, invoices, itemOf, invoiceOf, statusOf }, n, added) => {
       const index = n % names.length;
       const rest = invoices.toSpliced(index, 1);
@@ -58,9 +58,9 @@ test('removing a required output never passes, whatever else is written', () => 
   );
 });
 
-test('changing a required output never passes', () => {
+test('changing a required output never passes', async () => {
   const values = fc.oneof(fc.constantFrom(null, undefined, ''), fc.integer({ min: 0, max: 12 }));
-  fc.assert(
+  await fc.assert(
     fc.property(services, fc.nat(), values, ({ names, invoices, invoiceOf, statusOf }, n, value) => {
       const index = n % names.length;
       const changed = invoiceOf(names[index]!, value);
@@ -71,8 +71,8 @@ test('changing a required output never passes', () => {
   );
 });
 
-test('redelivery alone never fails', () => {
-  fc.assert(
+test('redelivery alone never fails', async () => {
+  await fc.assert(
     fc.property(services, fc.nat(6), fc.nat(6), ({ invoices, statusOf }, committed, uncommitted) => {
       expect(statusOf([...invoices.slice(0, committed + uncommitted), ...invoices.slice(committed)])).toMatch(
         /passed|warning/,
@@ -82,9 +82,9 @@ test('redelivery alone never fails', () => {
   );
 });
 
-test('redelivered updates of a compacted topic never fail', () => {
+test('redelivered updates of a compacted topic never fail', async () => {
   const updates = fc.array(fc.tuple(fc.constantFrom('a', 'b'), fc.constantFrom('on', 'off', 'idle')), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(updates, fc.nat(9), fc.nat(9), (pairs, committed, uncommitted) => {
       const items = pairs.map(([key, value]) => record(key, value));
       const written = [...items.slice(0, committed + uncommitted), ...items.slice(committed)];

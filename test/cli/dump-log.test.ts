@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { Log } from '../../src/broker/log/log.ts';
@@ -419,7 +419,7 @@ test('dump-log reports a validation result instead of crashing if a file of any 
     }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...names), bytes, async (name, content) => {
+    fc.property(fc.constantFrom(...names), bytes, async (name, content) => {
       for (const other of names) rmSync(join(home, other), { force: true });
       if (name.endsWith('index')) written(LOG, good);
       const { stderr } = await dump([written(name, content)], { printDataLog: true });

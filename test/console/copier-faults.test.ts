@@ -1,5 +1,5 @@
 /** Tests that the console's redrive reports success only for a complete copy, whatever goes wrong on the way. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { produce } from '../../console/api/messages.ts';
 import { allMatches } from '../../console/topic/all-matches.ts';
@@ -42,7 +42,7 @@ test('following the advice writes every valid message once and in order, and onl
   let redrives = 0;
   const lostResponses = fc.option(fc.integer({ min: 1, max: 3 }), { nil: undefined, freq: 2 });
 
-  const property = fc.asyncProperty(importScenarios, fc.boolean(), lostResponses, async (scenario, skips, lost) => {
+  const property = fc.property(importScenarios, fc.boolean(), lostResponses, async (scenario, skips, lost) => {
     const target = `redrive-${redrives++}`;
     const messages = messagesOf(scenario.records);
     let cancellation = new AbortController();

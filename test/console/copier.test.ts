@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Copier } from '../../console/topic/copier.ts';
 import { startBroker } from '../../src/index.ts';
@@ -18,7 +18,7 @@ test('after rejections, skipping or retrying sends every other message once, in 
   const records = fc.array(record, { maxLength: 25, size: 'max' });
   let runs = 0;
 
-  const property = fc.asyncProperty(records, fc.nat(2), async (input, retries) => {
+  const property = fc.property(records, fc.nat(2), async (input, retries) => {
     const target = `target-${runs++}`;
     const messages = input.map(({ key, size }, offset) => {
       return { topic: 'dead', partition: 0, offset, timestamp: 0, key, value: `${offset}`.padEnd(size), headers: {} };

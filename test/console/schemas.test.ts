@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as registry from '../../console/api/schemas.ts';
 import { type DiffLine, diffLines, folded } from '../../console/format/diff.ts';
@@ -17,14 +17,14 @@ test('a diff uses the smallest possible number of edits', () => {
   expect(diffOf('abcabba', 'cbabac').filter(({ kind }) => kind !== 'same')).toHaveLength(5);
 });
 
-test('both texts can be reconstructed from their diff, even if they are too large to compare line by line', () => {
+test('both texts can be reconstructed from their diff, even if they are too large to compare line by line', async () => {
   const check = (a: string, b: string): void => {
     const lines = diffOf(a, b);
     const without = (other: string) => lines.flatMap(({ kind, text }) => (kind === other ? [] : text)).join('');
     expect([without('added'), without('removed')]).toEqual([a, b]);
   };
   const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c') });
-  fc.assert(fc.property(text, text, check));
+  await fc.assert(fc.property(text, text, check));
   check('ab'.repeat(1500), 'ba'.repeat(1500));
 });
 

@@ -62,7 +62,7 @@ test(
       const hostile = await TestClient.connect(port);
       hostile.socket.resume();
       const stream = hostileStream(random);
-      for (let at = 0; at < stream.length; ) {
+      for (let at = 0; at < stream.length;) {
         const end = at + 1 + random.below(stream.length);
         hostile.send(stream.subarray(at, end));
         at = end;
@@ -87,7 +87,7 @@ test(
       const stream = random.below(2) === 0 ? random.bytes(random.below(300)) : hostileStream(random);
       let given = 0;
       try {
-        for (let at = 0; at < stream.length; ) {
+        for (let at = 0; at < stream.length;) {
           const end = Math.min(stream.length, at + 1 + random.below(50));
           splitter.push(Buffer.from(stream.subarray(at, end)));
           at = end;

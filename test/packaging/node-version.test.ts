@@ -1,12 +1,12 @@
-/** Runs the built package without `process.getBuiltinModule`, which Node 21 and Node 22.0 to 22.2 lack. */
+/** Runs the built package in a process that claims to be Node 22. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-const SENTENCE = `Samsa needs Node 20.19, or 22.3 or later, but this is ${process.version}.`;
+const SENTENCE = `Samsa needs Node 26 or later, but this is ${process.version}.`;
 
 function onOldNode(...args: string[]) {
-  const preload = 'data:text/javascript,delete process.getBuiltinModule';
+  const preload = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '22.23.3' })`;
   const cwd = join(import.meta.dirname, '../../dist');
   return spawnSync(process.execPath, ['--import', preload, ...args], { cwd, encoding: 'utf8' });
 }

@@ -1,7 +1,6 @@
 /** Keeps the start fast by checking what the built package loads and caches, instead of timing it (ADR 0242). */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import modules from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -86,8 +85,7 @@ test('the CLI sets no variable that the applications under `samsa chaos` would i
   expect(reports.testMode.changedVariables).toEqual([]);
 });
 
-// Node 20 has no compile cache. `npm run test:release -- newest-node` runs this test.
-test.runIf('flushCompileCache' in modules)('a killed test broker leaves a compile cache for the next one', async () => {
+test('a killed test broker leaves a compile cache for the next one', async () => {
   const { cache, stderr } = await run(TEST_MODE, { NODE_DEBUG_NATIVE: 'COMPILE_CACHE' });
   expect(cache).toContain(join(installed, '.compile-cache'));
   expect(stderr).toMatch(/test-mode\.js was accepted/);

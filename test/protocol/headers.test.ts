@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { codec, encodeWhole } from '../../protocol/codec.ts';
 import {
@@ -74,8 +74,8 @@ describe('the hand-written header codecs', () => {
   const clientIds = fc.option(fc.string({ unit: 'grapheme', maxLength: 40 }), { nil: null });
   const tagged = fc.array(fc.record({ tag: fc.nat(200), data: fc.uint8Array({ maxLength: 9 }).map(Buffer.from) }));
 
-  test('decode headers in the same way as the generated codecs', () => {
-    fc.assert(
+  test('decode headers in the same way as the generated codecs', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 13 }), clientIds, tagged, (requestApiVersion, clientId, fields) => {
         const request = messageNamed('ProduceRequest')!;
         const version = requestHeaderVersion(request, requestApiVersion);
@@ -105,8 +105,8 @@ describe('the hand-written header codecs', () => {
     );
   });
 
-  test('encode headers in the same way as the generated codecs', () => {
-    fc.assert(
+  test('encode headers in the same way as the generated codecs', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
         fc.constantFrom(8, 9),

@@ -63,7 +63,7 @@ class Backups extends BrokerCluster {
     const offsetAt = async (timestamp: number) =>
       (await this.finish(listOffsets(this.client, [{ topic, partition }], timestamp))).get(`${topic}-${partition}`)!;
     const found: string[] = [];
-    for (let offset = await offsetAt(EARLIEST_TIMESTAMP), end = await offsetAt(LATEST_TIMESTAMP); offset < end; ) {
+    for (let offset = await offsetAt(EARLIEST_TIMESTAMP), end = await offsetAt(LATEST_TIMESTAMP); offset < end;) {
       const { messages, nextOffset } = await this.fetch(topic, partition, offset);
       expect(nextOffset).toBeGreaterThan(offset);
       found.push(...messages.map((each) => `${each.offset}:${each.value}`));

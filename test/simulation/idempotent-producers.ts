@@ -81,7 +81,7 @@ export async function runIdempotentProducers(seed: number): Promise<IdempotentPr
   const readErrors: unknown[] = [];
   for (let partition = 0; partition < PARTITIONS; partition++) {
     reader.assign([{ topic: TOPIC, partition, offset: 0 }]);
-    for (let isAtEnd = false; !isAtEnd; ) {
+    for (let isAtEnd = false; !isAtEnd;) {
       const polled = await world.finish(reader.poll().catch((error) => void readErrors.push(error)));
       if (polled === undefined) break;
       for (const { messages, nextOffset, endOffset } of polled) {

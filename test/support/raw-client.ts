@@ -29,7 +29,7 @@ export class RawClient {
       });
     });
     socket.on('error', () => {});
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#received = Buffer.concat([this.#received, chunk]);
       while (this.#received.length >= 4 && this.#received.length >= 4 + this.#received.readInt32BE(0)) {
         const end = 4 + this.#received.readInt32BE(0);

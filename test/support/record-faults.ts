@@ -2,7 +2,7 @@
  * Generates imports in which several things go wrong at once, and judges their results. Every tool that copies records
  * into a topic is tested with it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { EmbeddedBroker, Fault } from '../../src/index.ts';
 

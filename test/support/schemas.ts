@@ -21,7 +21,7 @@ export function readSchemas(cluster: Cluster): Promise<SchemaRecord[]> {
   return cluster.retrying(async () => {
     const records: SchemaRecord[] = [];
     const { start = 0, end = 0 } = (await offsetRangeOf(cluster, PLACE.topic)) ?? {};
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       const { messages, nextOffset } = await readFrom(cluster, PLACE, offset);
       for (const { key, value } of messages) records.push({ key: String(key), value: value && String(value) });
       offset = nextOffset;

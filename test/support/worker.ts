@@ -12,7 +12,7 @@ export function bundle(entry: string, options: BuildOptions) {
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node24',
     logLevel: 'warning',
     ...options,
   });

@@ -7,7 +7,7 @@
  *
  *   --against kafka  uses Apache Kafka, which shows that the scenarios are right
  *   --tls            connects with server and client certificates
- *   --node-lts       runs the broker on the newest LTS version of Node
+ *   --node-shipped   runs the broker on the version of Node inside the executables
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -28,10 +28,10 @@ const { ConfigResourceTypes, Kafka, logLevel } = kafkajs;
 const options = suiteOptions({
   against: { type: 'string', default: 'samsa' },
   tls: { type: 'boolean' },
-  'node-lts': { type: 'boolean' },
+  'node-shipped': { type: 'boolean' },
 });
 const tls = options.tls ? await tlsListener() : undefined;
-const node = options['node-lts'] ? installNode('lts') : undefined;
+const node = options['node-shipped'] ? installNode('shipped') : undefined;
 const broker = await useBroker({ kind: kindOf(options.against), node, ...tls });
 
 await registerCodecs();

@@ -46,7 +46,7 @@ export async function createCluster(name: string, address: string) {
 
     /** Produces unique records, spread over the partitions. `many` is the number of records. */
     async produce(topic: string, partitions: number, many: number) {
-      for (const end = produced + many; produced < end; ) {
+      for (const end = produced + many; produced < end;) {
         const messages = Array.from({ length: Math.min(100, end - produced) }, () => {
           const { key, value, headers, timestamp } = recordAt(name, produced);
           const partition = produced % partitions;

@@ -1,7 +1,4 @@
-/**
- * Topics, records, groups and offsets with @platformatic/kafka. The scenarios are in client.ts, which runs on the
- * newest LTS version of Node, because the client does not support Node 20.
- */
+/** Topics, records, groups and offsets with @platformatic/kafka. The scenarios are in client.ts. */
 import { testScenarios, useBrokerUnderTest } from '../scenarios.ts';
 
 await testScenarios('platformatic', await useBrokerUnderTest());

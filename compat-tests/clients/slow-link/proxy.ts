@@ -59,7 +59,7 @@ export async function startProxy({ port, roundTripMs, loses = () => false }: Pro
 /** Calls `callback` with each complete frame received on the socket, including the frame's size prefix. */
 function onFrames(socket: Socket, callback: (frame: Buffer) => void): void {
   let received = Buffer.alloc(0);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);
     while (received.length >= 4 && received.length >= 4 + received.readInt32BE(0)) {
       const end = 4 + received.readInt32BE(0);

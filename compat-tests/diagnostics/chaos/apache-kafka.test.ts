@@ -9,7 +9,6 @@ import { readdirSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import kafkajs from 'kafkajs';
 import { beforeAll, describe, onTestFinished } from 'vitest';
-import { groupBy } from '../../../src/common/collections/get-or-insert.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import type { Command } from '../../harness/commands.ts';
 import { freePort } from '../../harness/ports.ts';
@@ -59,7 +58,7 @@ const server = createServer((client) => {
   let received = Buffer.alloc(0);
   let isHeld = false;
   broker.pipe(client);
-  client.on('data', (chunk) => {
+  client.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);
     while (!isHeld && received.length >= 4 && received.length >= 4 + received.readInt32BE(0)) {
       const frame = received.subarray(0, 4 + received.readInt32BE(0));
@@ -156,7 +155,7 @@ const selected = [...applications('buggy'), ...applications('fixed')].filter(({ 
   isShort ? client === 'librdkafka' && ['commit-first', 'swallowed-error'].includes(design) : design in FAULTS,
 );
 
-describe.each([...groupBy(selected, ({ client }) => client)])('Apache Kafka, %s', (_, ofClient) => {
+describe.each([...Map.groupBy(selected, ({ client }) => client)])('Apache Kafka, %s', (_, ofClient) => {
   // The clients have no assignor in common, so a killed member of the previous one would keep this one out.
   beforeAll(() => until('an empty group', isGroupEmpty, LIMIT_MS));
 

@@ -18,7 +18,7 @@ export async function checkPartition(raw: Raw, partition: Partition) {
   const end = await offsetOf(raw, partition, -1);
   assert.equal(end, partition.next, `${partition.name}: its end`);
   const found = [];
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const read = await readFrom(raw, partition, at);
     // Retention or compaction has advanced the log start offset, so start over.
     if (read === undefined) {

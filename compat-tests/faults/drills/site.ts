@@ -150,7 +150,7 @@ export class Site {
     const { leader } = await this.partition();
     if (leader === undefined) return 'offline';
     const found = new Map<number, string>();
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const partitions = [{ partition: 0, fetchOffset: offset, partitionMaxBytes: 1 << 20 }];
       const body = { replicaId: -1, maxWaitMs: 0, minBytes: 0, topics: [{ topic: this.topic, partitions }] };
       const response = (await this.request(leader, 'Fetch', 11, body)).responses[0]!.partitions[0]!;

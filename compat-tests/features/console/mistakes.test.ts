@@ -36,7 +36,7 @@ const setPassword = (name: string) =>
 async function settleJobs(queue: string, jobs: number, acknowledgement: object): Promise<void> {
   await post(`${url}/queues/${queue}/settings`, { deadLetterTopic: `dlq.${queue}` });
   await produce(queue, numbered(jobs));
-  for (let settled = 0; settled < jobs; ) {
+  for (let settled = 0; settled < jobs;) {
     const { messages } = await post<BodyOf<'received'>>(`${url}/queues/${queue}/receive?max=100&wait=1000`);
     const receipts = messages.map(({ receipt }) => receipt);
     if (receipts.length > 0) await post(`${url}/queues/${queue}/acknowledge`, { receipts, ...acknowledgement });

@@ -67,7 +67,7 @@ export class RawMember {
 
   /** Joins and sends heartbeats until `close`. Rejects on error. */
   async run(subscription: Heartbeat) {
-    for (let response = await this.join(subscription); this.#raw !== undefined; ) {
+    for (let response = await this.join(subscription); this.#raw !== undefined;) {
       if (response.assignment !== null) {
         response = await this.report();
         continue;

@@ -15,7 +15,7 @@ import { RawMember } from './raw-member.ts';
 
 const MEMORY_MB = 300;
 /**
- * The limit assumes Node 20's young generation of 48 MB. Node 24 takes up to 192 MB, depending on the machine's memory.
+ * The limit assumes a young generation of 48 MB. Node takes up to 192 MB, depending on the machine's memory.
  */
 const NODE_ARGS = ['--max-semi-space-size=16'];
 

@@ -282,7 +282,7 @@ function seen(page: Page) {
 
 async function consumeAll(topic: string) {
   const all = [];
-  for (let offset = 'earliest'; ; ) {
+  for (let offset = 'earliest'; ;) {
     const { messages, next } = await fetchJson<BodyOf<'page'>>(
       `${url}/consume?topic=${topic}&offset=${offset}&max=10000`,
     );

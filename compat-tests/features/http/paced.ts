@@ -31,7 +31,7 @@ export async function paced({ port, path, body, perSecond, seconds, connections 
   const clients = await Promise.all(Array.from({ length: connections }, () => client()));
   const startMs = performance.now();
   const total = perSecond * seconds;
-  for (let sent = 0; sent < total; ) {
+  for (let sent = 0; sent < total;) {
     const nowMs = performance.now();
     for (; sent < total && startMs + (sent * 1000) / perSecond <= nowMs; sent++) {
       due.push(startMs + (sent * 1000) / perSecond);

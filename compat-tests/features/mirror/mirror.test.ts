@@ -295,7 +295,7 @@ async function partitionContents(cluster: Side, topic: string, partition: number
   let fetchOffset = await offsetAt(-2n);
   const lines = [`start ${fetchOffset}`];
   // A new leader rejects this lookup until its high watermark is up to date.
-  for (const endOffset = await offsetAt(-1n); fetchOffset < endOffset; ) {
+  for (const endOffset = await offsetAt(-1n); fetchOffset < endOffset;) {
     const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 << 24 }] }];
     const { responses } = await request('Fetch', 12, { maxWaitMs: 0, minBytes: 0, topics });
     const { errorCode, records: bytes } = responses[0]!.partitions[0]!;

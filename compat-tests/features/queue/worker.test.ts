@@ -345,7 +345,9 @@ describe.concurrent.each(['samsa', 'kafka'] as const)('%s', async (kind) => {
   });
 
   // A closing worker allows only 2 s for leaving its group, so this runs after the others, which keep the machine busy.
-  test.sequential('messages sent before the first worker starts are delivered with their key, value and headers', async () => {
+  test('messages sent before the first worker starts are delivered with their key, value and headers', {
+    concurrent: false,
+  }, async () => {
     const jobs = open<{ to: string }>();
     const sent = await jobs.add({ to: 'ada' }, { key: 'k', headers: { trace: 't' } });
     const seen = watch(jobs.process((message) => message.json().to));

@@ -27,7 +27,7 @@ describe.each<Kind>(isShort ? ['samsa'] : ['samsa', 'kafka'])('%s', async (kind)
 
     for (const [what, scenario] of Object.entries(scenarios)) {
       if (name === 'librdkafka' && NOT_FOR_LIBRDKAFKA.includes(what)) continue;
-      test.sequential(what, () => runScenario(scenario, client, address));
+      test(what, { concurrent: false }, () => runScenario(scenario, client, address));
     }
   });
 });

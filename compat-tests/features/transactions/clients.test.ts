@@ -42,7 +42,7 @@ afterAll(async () => {
 
 describe.concurrent.each(chosen)('%s', (name) => {
   for (const [what, scenario] of Object.entries(scenarios)) {
-    test.sequential(what, () => scenario({ ...clients.get(name)!, topic }));
+    test(what, { concurrent: false }, () => scenario({ ...clients.get(name)!, topic }));
   }
 });
 

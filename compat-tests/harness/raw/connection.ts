@@ -75,7 +75,7 @@ export class Raw {
     this.#responseTimeoutMs = responseTimeoutMs;
     this.#clientId = clientId;
     socket.on('error', () => {});
-    socket.on('data', (chunk) => this.#take(chunk));
+    socket.on('data', (chunk: Buffer) => this.#take(chunk));
     socket.on('close', () => {
       for (const respond of this.#waiting.splice(0)) respond(null);
     });

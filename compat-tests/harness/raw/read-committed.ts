@@ -12,7 +12,7 @@ export async function committedValues(request: Requester, topic: string, partiti
 /** Like `committedValues`, with each record's offset. */
 export async function committedRecords(request: Requester, topic: string, partition: number) {
   const committed: { offset: number; value: string }[] = [];
-  for (let fetchOffset = 0; ; ) {
+  for (let fetchOffset = 0; ;) {
     const response = await request('Fetch', 12, {
       maxWaitMs: 0,
       minBytes: 0,

@@ -49,7 +49,7 @@ export function exchange(address: string, bytes: Buffer, responses = 1): Promise
     let total = 0;
     socket.on('data', (chunk: Buffer) => {
       total += chunk.length;
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         if (missing > 0) {
           const taken = Math.min(missing, chunk.length - at);
           missing -= taken;

@@ -407,7 +407,7 @@ export function featureRows(): Row[] {
       const letters = async () =>
         (await target.request('ListOffsets', 7, { replicaId: -1, topics })).topics[0]!.partitions[0]!.offset;
       return async (user) => {
-        for (let rejected = 0; rejected < 4; ) {
+        for (let rejected = 0; rejected < 4;) {
           const response = await call(user, 'receive?max=4&wait=30000');
           if (!response.ok) return [response.status];
           const receipts = ((await response.json()) as BodyOf<'received'>).messages.map(({ receipt }) => receipt);

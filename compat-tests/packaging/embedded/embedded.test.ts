@@ -2,9 +2,9 @@
  * `npm run test:compat -- embedded`: tests the published package. The `npm pack` tarball is installed into an empty
  * project without running scripts. The examples of docs/getting-started/quick-start-node.md and
  * docs/guides/testing/testing.md then run verbatim, along with the tests in `project/`: vitest, jest, node:test,
- * TypeScript, `npx samsa-kafka`. Node 22 and 24 each get a fresh install.
+ * TypeScript, `npx samsa-kafka`. A second install has no compiler.
  *
- *   --short    leaves out Node 22, the oldest module resolution, and half of the suites of 100 tests
+ *   --short    leaves out the oldest module resolution, and half of the suites of 100 tests
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -104,8 +104,7 @@ for (const [runner, runIt, ending, short] of [
 }
 test('npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM', () => npxStart(project, ['npx'], process.env));
 
-if (!isShort) testOnNode('22', '22');
-testOnNode('24', 'lts');
+testOnNode('26', 'newest');
 
 /** Packs a copy of the repository, because packing writes type declarations that would interfere with other suites. */
 function pack() {
@@ -177,7 +176,7 @@ function furnish(directory: string): void {
  * Does a fresh install with the given Node, with install scripts enabled but no compiler or Python available. Then runs
  * the examples and the CLI.
  */
-function testOnNode(name: string, version: '22' | 'lts'): void {
+function testOnNode(name: string, version: 'newest'): void {
   const directory = temporaryDirectory(`node-${name}`);
   const PATH = join(directory, 'bin');
   const node = join(PATH, 'node');

@@ -13,7 +13,6 @@ import { codeOf } from '../../../src/cli/commands/acl.ts';
 import { UsageError } from '../../../src/cli/commands/arguments.ts';
 import { isConfirmed } from '../../../src/cli/commands/confirm.ts';
 import type { Session } from '../../../src/cli/commands/session.ts';
-import { groupBy } from '../../../src/common/collections/get-or-insert.ts';
 import { CONNECTION, connectionOf, type Options, parseAction, print, type Tool, whenConnected } from './options.ts';
 
 type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'>;
@@ -48,7 +47,7 @@ async function list(session: Session, options: Options, resources: readonly Reso
   for (const principal of options.has('principal') ? options.all('principal') : [undefined]) {
     if (principal !== undefined) print(session, `ACLs for principal \`${principal}\``);
     const shown = found.filter((acl) => principal === undefined || acl.principal === principal);
-    for (const [resource, entries] of groupBy(shown, resourceText)) {
+    for (const [resource, entries] of Map.groupBy(shown, resourceText)) {
       print(session, `Current ACLs for resource \`${resource}\`:\n${entryLines(entries)}`);
     }
   }

@@ -118,7 +118,7 @@ async function describe(session: Session, options: Options): Promise<void> {
 
 async function partitionsOf(cluster: Cluster, name: string) {
   const partitions: Partition[] = [];
-  for (let cursor: Page['nextCursor'] = null; ; ) {
+  for (let cursor: Page['nextCursor'] = null; ;) {
     const page: Page = await (await cluster.any()).send(DESCRIBE_TOPIC_PARTITIONS, { topics: [{ name }], cursor });
     const topic = page.topics[0]!;
     throwIfFailed(topic, `topic ${name}`);

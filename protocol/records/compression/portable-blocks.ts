@@ -28,7 +28,7 @@ interface Sequence {
 function* sequencesOf(data: Buffer): Generator<Sequence> {
   const lastSeen = new Int32Array(1 << HASH_BITS).fill(-1);
   let start = 0;
-  for (let at = 0; at < data.length - NO_MATCH_START_BYTES; ) {
+  for (let at = 0; at < data.length - NO_MATCH_START_BYTES;) {
     const word = data.readInt32LE(at);
     const hash = Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS);
     const earlier = lastSeen[hash]!;

@@ -80,7 +80,7 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
 
   const maxBlockBytes = isSingleSegment ? MAX_BLOCK_BYTES : Math.min(windowBytes, MAX_BLOCK_BYTES);
   let bound = 0;
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     if (at + 3 > data.length) throw corrupt('zstd', `is truncated in the frame at byte ${start}`);
     const header = data.readUIntLE(at, 3);
     const type = (header >> 1) & 3;

@@ -76,7 +76,7 @@ function fallbackDecompressor(): Zstd['decompress'] | undefined {
   };
 }
 
-/** Typings for `node:zlib` functions that are missing from the Node 20 types. */
+/** The parts of `node:zlib` that other runtimes may lack. */
 interface ZlibWithZstd {
   readonly constants: { readonly ZSTD_c_compressionLevel: number };
   createZstdDecompress(): ZstdStream;

@@ -7,7 +7,6 @@
 import type { Acl } from '../../../protocol/acls.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { someOf } from '../../common/text/wording.ts';
@@ -277,7 +276,7 @@ async function restoreGroupOffsets(context: RestoreContext, plan: RestorePlan, g
  */
 function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOffset[], targets: readonly Target[]) {
   const kept = new Set(targets.flatMap(({ source, topic }) => (source.name === topic.name ? [topic.name] : [])));
-  const byGroup = groupBy(offsets, ({ group }) => group);
+  const byGroup = Map.groupBy(offsets, ({ group }) => group);
   for (const { group, reason, isRefused } of skipped) {
     const topic = byGroup.get(group)?.find((each) => kept.has(each.topic))?.topic;
     if (topic === undefined) continue;

@@ -7,7 +7,7 @@ import { decompress } from '../../../protocol/records/compression.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
-import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import { describeSegment, folderOf, type StoredSegment } from '../../common/storage/manifest.ts';
 import { type Store, StoreError } from '../../common/storage/store.ts';
@@ -52,7 +52,7 @@ export async function tierSource(
     throw new BackupError(`${store.name} has neither backups nor tiered segments; check the prefix`);
   }
 
-  const byTopic = groupBy([...found.values()], ({ topicId }) => topicId);
+  const byTopic = Map.groupBy([...found.values()], ({ topicId }) => topicId);
   if ([...byTopic.values()].reduce((sum, each) => sum + uploadedPartitions(each), 0) > MAX_PARTITIONS) {
     const { stem } = [...found.values()].reduce((a, b) => (b.partition > a.partition ? b : a));
     throw new BackupError(
@@ -125,7 +125,7 @@ function topicOf(
   const damaged = segments.flatMap(({ description }) => (description instanceof DamagedObject ? [description] : []));
   const warnings: string[] = [];
   const count = Math.max(uploadedPartitions(segments), partitionCounts.get(topic) ?? 0);
-  const byPartition = groupBy(segments, ({ partition }) => partition);
+  const byPartition = Map.groupBy(segments, ({ partition }) => partition);
 
   const partitions = Array.from({ length: count }, (_, partition): SourcePartition => {
     const own = byPartition.get(partition) ?? [];
@@ -139,7 +139,7 @@ function topicOf(
 
     const startOffset = spans[0]?.copy.startOffset ?? 0;
     const endOffset = spans.at(-1)?.nextOffset ?? 0;
-    const byStart = groupBy(own, (each) => integerKey(each.startOffset));
+    const byStart = Map.groupBy(own, (each) => integerKey(each.startOffset));
 
     for (const [at, { copy }] of spans.entries()) {
       const from = spans[at - 1]?.nextOffset ?? startOffset;

@@ -215,7 +215,7 @@ function schedulerRecords(batch: BatchView): Iterable<Record> {
 }
 
 function hasHeaders(batch: BatchView): boolean {
-  for (const cursor = new RecordCursor(batch); cursor.next(); ) if (cursor.objects > 1) return true;
+  for (const cursor = new RecordCursor(batch); cursor.next();) if (cursor.objects > 1) return true;
   return false;
 }
 

@@ -3,7 +3,6 @@
  * never merged: if this one has schemas that the source lacks, the copy only reserves the source's IDs.
  */
 import { highestIdsRecord, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { type Entry, type RegistrySnapshot, raise, unqualified } from './registry-snapshot.ts';
 
@@ -138,7 +137,7 @@ function reservation(source: RegistrySnapshot, local: RegistrySnapshot, changes:
  * use a subject that is named after a record, or has a custom name.
  */
 function selectedSubjects(entries: readonly Entry[], selectsTopic: SchemaScope['selectsTopic']): Set<string | null> {
-  const bySubject = groupBy(entries, ({ subject }) => subject);
+  const bySubject = Map.groupBy(entries, ({ subject }) => subject);
   const selected = new Set<string | null>();
   for (const subject of bySubject.keys()) {
     if (subject === null) continue;

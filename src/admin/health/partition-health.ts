@@ -7,7 +7,6 @@ import type { Advice, SuggestedCommand } from '../../../protocol/samsa/advice.ts
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count, shellCommand } from '../../common/text/wording.ts';
@@ -105,7 +104,7 @@ function asConsequences(
   live: ReadonlySet<number>,
   find: (partitions: readonly Partition[]) => Finding[],
 ): Finding[] {
-  return [...groupBy(partitions, (partition) => causeOf(partition, live))].flatMap(([cause, affected]) =>
+  return [...Map.groupBy(partitions, (partition) => causeOf(partition, live))].flatMap(([cause, affected]) =>
     find(affected).map((finding) => (cause === undefined ? finding : { ...finding, cause, isConsequence: true })),
   );
 }

@@ -1,6 +1,5 @@
 /** Groups findings by their root cause. */
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 
 /** The values of `Finding.cause`. Brokers that are down share one cause, since they often fail together. */
 export const CAUSES = {
@@ -23,7 +22,7 @@ export function isFailing({ status, cause }: { readonly status: string; readonly
  * original order. If several findings name the same cause, the first one is treated as the root cause.
  */
 export function byRootCause(findings: readonly Finding[]): Finding[] {
-  const groups = [...groupBy(findings, (finding) => finding.cause ?? finding).values()].map(rootFirst);
+  const groups = [...Map.groupBy(findings, (finding) => finding.cause ?? finding).values()].map(rootFirst);
   const rank = ([root]: readonly Finding[]): number =>
     root?.cause === CAUSES.down ? 0 : root?.status === 'problem' ? 1 : 2;
   return groups.sort((a, b) => rank(a) - rank(b)).flat();

@@ -6,7 +6,6 @@ import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { sumOf } from '../../client/resources/log-dirs.ts';
 import { fromBrokers, readReport } from '../../client/samsa/reports.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { type MirrorField, mirrorFields, PROMOTION_EXPIRY_MS } from '../../common/config/mirror-keys.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count, shellCommand } from '../../common/text/wording.ts';
@@ -101,7 +100,7 @@ function statusOf(
     isRunning &&
     sumOf(reports.map(({ partitions }) => partitions)) === sumOf(active.map(({ partitions }) => partitions));
 
-  const reported = groupBy(
+  const reported = Map.groupBy(
     reports.flatMap((report) => report.topics),
     ({ topic }) => topic,
   );

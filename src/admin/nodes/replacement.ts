@@ -187,7 +187,7 @@ async function awaitReplicas(
   try {
     const notice = await cluster.retrying(() => throttleReassignments(cluster, all.map(copyOf), bytesPerSecond, true));
     if (notice !== undefined) onEvent({ type: 'step', text: notice });
-    for (let left = all; left.length > 0; ) {
+    for (let left = all; left.length > 0;) {
       await sleep(cluster.ports.clock, POLL_MS, signal);
       left = await behind();
 

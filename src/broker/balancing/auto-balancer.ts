@@ -258,7 +258,7 @@ export class AutoBalancer {
     isValid: () => boolean,
   ): Promise<void> {
     const traffic = new Map(layout.partitions.map((each) => [partitionName(each), each.traffic]));
-    for (let at = 0; at < moves.length && isValid(); ) {
+    for (let at = 0; at < moves.length && isValid();) {
       term.ending.signal.throwIfAborted();
       const next = moves.slice(at, at + BATCH_SIZE[kind]);
       while (JSON.stringify(next).length > MAX_BATCH_CHARACTERS) next.pop();

@@ -7,7 +7,6 @@ import { NO_LEADER } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { CAUSES } from '../../admin/health/root-causes.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count, shellCommand, someOf } from '../../common/text/wording.ts';
 import type { Log } from '../log/log.ts';
@@ -119,7 +118,7 @@ export function partitionProblems(sources: FaultSources): string[] {
 
 export function partitionFaultFindings(nodeId: number, sources: FaultSources): Finding[] {
   const explained = partitionFaults(sources).filter(({ reason }) => reason !== undefined);
-  const groups = groupBy(explained, ({ reason, advice, loss }) => `${reason} ${advice} ${loss === undefined}`);
+  const groups = Map.groupBy(explained, ({ reason, advice, loss }) => `${reason} ${advice} ${loss === undefined}`);
   return [...groups.values()].slice(0, MAX_FINDINGS).map((faults) => {
     const { reason, advice, isOffline, loss } = faults[0]!;
     const places = faults.map(({ topicPartition }) => topicPartition);

@@ -10,7 +10,7 @@ import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
  */
 export function checkRecordSizes(batch: BatchView, body: Buffer, maxRecordBytes: number): void {
   if (body.length <= maxRecordBytes || batch.compression === 'none') return;
-  for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+  for (const cursor = new RecordCursor(batch, body); cursor.next();) {
     const { sizeInBytes } = cursor;
     if (sizeInBytes <= maxRecordBytes) continue;
     throw new KafkaError(

@@ -385,7 +385,7 @@ export class KRaftNode {
   async #work(): Promise<void> {
     this.#isWorking = true;
     try {
-      for (let at = 0; at < this.#queue.length && this.#failure === undefined; ) {
+      for (let at = 0; at < this.#queue.length && this.#failure === undefined;) {
         await this.#queue[at++]!();
         // Run all queued tasks first, so that the state is persisted and messages are sent only once for all of them.
         if (at < this.#queue.length) continue;

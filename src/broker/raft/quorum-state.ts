@@ -29,8 +29,7 @@ export const initialQuorumState: QuorumState = {
  * are stored in the log.
  */
 export type QuorumStateForm =
-  | { readonly kraftVersion: 0; readonly voters: readonly number[] }
-  | { readonly kraftVersion: 1 };
+  { readonly kraftVersion: 0; readonly voters: readonly number[] } | { readonly kraftVersion: 1 };
 
 /** The message is for one of several voters. Other nodes need no stored vote, and start without the file. */
 export class CorruptQuorumStateError extends Error {

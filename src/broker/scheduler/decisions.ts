@@ -153,7 +153,7 @@ export class ScheduleOperation {
 function isLarge(batch: BatchView): boolean {
   if (batch.sizeInBytes > STEP_BYTES || batch.count > STEP_MESSAGES) return true;
   let objects = 0;
-  for (const cursor = new RecordCursor(batch); cursor.next(); ) objects += cursor.objects;
+  for (const cursor = new RecordCursor(batch); cursor.next();) objects += cursor.objects;
   return objects > STEP_OBJECTS;
 }
 

@@ -271,7 +271,7 @@ export class MessageIndex {
 
   /** Moves a chain of slots to the buckets in which they now belong. */
   #relink(first: number): void {
-    for (let slot = first; slot !== NONE; ) {
+    for (let slot = first; slot !== NONE;) {
       const next = this.#next.get(slot);
       this.#link(slot);
       slot = next;

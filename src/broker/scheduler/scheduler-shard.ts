@@ -169,7 +169,7 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
 /** Decodes a single record from a copy of its bytes, so that it does not keep the whole batch in memory. */
 function copyRecord(batch: BatchView, offset: number) {
   const body = recordBytes(batch);
-  for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+  for (const cursor = new RecordCursor(batch, body); cursor.next();) {
     if (batch.baseOffset + cursor.offsetDelta !== offset) continue;
     const [record] = recordsIn(batch, () => Buffer.from(body.subarray(cursor.start, cursor.end)), 1);
     return record;

@@ -94,7 +94,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   const progress = { client: group.client, offset: 0, readsFrom: 0 };
 
   // Retries wait outside `attempt`, so that they hold no memory.
-  for (let failedReads = 0, failedWrites = 0; progress.offset !== END; ) {
+  for (let failedReads = 0, failedWrites = 0; progress.offset !== END;) {
     const { deadLetters } = group.settings();
     // There is nothing more to write if the dead-letter topic was removed from the group config after these records were
     // marked for archiving.

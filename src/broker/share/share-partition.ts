@@ -525,7 +525,7 @@ export class SharePartition {
   /** Notifies waiting fetches of appends, releases and expired locks. Safe to call reentrantly. */
   #wake(): void {
     if (this.#wakeUps++ > 0) return;
-    for (let served = 0; served < this.#wakeUps; ) {
+    for (let served = 0; served < this.#wakeUps;) {
       served = this.#wakeUps;
       this.#ports.parked.checkAndComplete(this.waitKey);
     }

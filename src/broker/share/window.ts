@@ -162,7 +162,7 @@ export class Window {
     const changed: Run[] = [];
     let at = 0;
     for (const run of this.#runs) {
-      for (let from = run.firstOffset; from <= run.lastOffset; ) {
+      for (let from = run.firstOffset; from <= run.lastOffset;) {
         while (at < ranges.length && ranges[at]!.lastOffset < from) at++;
         const range = ranges[at];
         const isInside = range !== undefined && range.firstOffset <= from;

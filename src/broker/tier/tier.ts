@@ -193,7 +193,7 @@ function paced(clock: Clock, maxBytesPerSecond: () => number) {
   return async (bytes: number, signal: AbortSignal): Promise<void> => {
     // Request at most one second's quota of bytes at a time, so that an increase in the rate limit takes effect
     // quickly.
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const rate = maxBytesPerSecond();
       const some = Math.min(left, rate);
       left -= some;

@@ -1,5 +1,4 @@
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Journal } from '../journal.ts';
 import type { ChaosFlags } from '../options.ts';
@@ -48,7 +47,7 @@ export function withFullFirstBatch(waves: readonly Wave[]): Wave[] {
   const [first, second, ...rest] = waves;
   if (first === undefined || second === undefined) return [...waves];
 
-  const batches = groupBy(first.records, partitionName);
+  const batches = Map.groupBy(first.records, partitionName);
   const joinsSingle = second.records.some((record) => batches.get(partitionName(record))?.length === 1);
   if (first.records.length !== 1 && !joinsSingle) return [...waves];
   return [{ ...first, records: [...first.records, ...second.records] }, { ...second, records: [] }, ...rest];
@@ -142,7 +141,7 @@ export class Input {
     // Use one timestamp for all waves, so that a delay cannot move a record into another time window of the
     // application.
     this.#timestamp ??= clock.now();
-    for (const [topic, ofTopic] of groupBy(wave.records, ({ topic }) => topic)) {
+    for (const [topic, ofTopic] of Map.groupBy(wave.records, ({ topic }) => topic)) {
       const records = ofTopic.map(({ topic: _, timestamp = this.#timestamp, ...rest }) => ({ ...rest, timestamp }));
       type Written = { records: { partition: number; offset: number }[] };
       const sentMs = clock.now();

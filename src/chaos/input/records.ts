@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../../protocol/json.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { InitState, InitTopic } from '../../services/init/init-state.ts';
 import type { Setup } from '../options.ts';
 import { route, type TestBroker } from '../test-broker.ts';
@@ -77,7 +76,7 @@ export function inWaves<T>(operations: readonly T[]): T[][] {
  */
 export function badRecords(records: readonly InputRecord[], value: Json): Map<InputRecord, InputRecord> {
   const entries = byTopic(records).map((all) => {
-    const [largest = []] = [...groupBy(all, partitionName).values()].sort((a, b) => b.length - a.length);
+    const [largest = []] = [...Map.groupBy(all, partitionName).values()].sort((a, b) => b.length - a.length);
     const next = largest[1] ?? largest[0]!;
     const shared = Object.entries(next.headers).filter(([name, each]) =>
       all.every(({ headers }) => isDeepStrictEqual(headers[name], each)),
@@ -108,7 +107,7 @@ export function copiesOfFirst(records: readonly InputRecord[]): Map<InputRecord,
 }
 
 export function byTopic(records: readonly InputRecord[]): InputRecord[][] {
-  return [...groupBy(records, ({ topic }) => topic).values()];
+  return [...Map.groupBy(records, ({ topic }) => topic).values()];
 }
 
 export function isJsonObject({ value }: InputRecord): boolean {

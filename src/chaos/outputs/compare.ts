@@ -1,5 +1,5 @@
 /** Compares one output of a run with the same output of the reference. */
-import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type ExpectedOutput, flawsOf, identifier } from './expected.ts';
 import { InvertedIndex } from './inverted-index.ts';
 import { fieldsOf, type Item, identityOf, isCall, isKeyed, isPutOrDelete, keyOf } from './item.ts';
@@ -47,8 +47,8 @@ export function differenceOf(
   actual: readonly Item[],
   identify: (item: Item) => string = identityOf,
 ): Difference {
-  const wanted = groupBy(expected, identify);
-  const found = groupBy(actual, identify);
+  const wanted = Map.groupBy(expected, identify);
+  const found = Map.groupBy(actual, identify);
   return {
     missing: [...wanted].flatMap(([id, items]) => items.slice(found.get(id)?.length)),
     unexpected: [...found].flatMap(([id, items]) => (wanted.has(id) ? [] : items)),
@@ -71,7 +71,7 @@ export function latestByKey(items: readonly Item[]): Item[] {
 /** Redelivery repeats a part of a key's sequence. That is not a reordering, unless it leaves a table stale. */
 export function reorderings(expected: ExpectedOutput, actual: readonly Item[]): Reordering[] {
   const identify = identifier(expected);
-  const sequencesOf = (items: readonly Item[]) => [...groupBy(items.filter(isKeyed), keyOf).values()];
+  const sequencesOf = (items: readonly Item[]) => [...Map.groupBy(items.filter(isKeyed), keyOf).values()];
   const written = new InvertedIndex(sequencesOf(actual), (items) => items.map(identify));
 
   const reorderingOf = (items: readonly Item[], wanted: readonly string[]): Omit<Reordering, 'expected'>[] => {
@@ -110,7 +110,7 @@ export function orderIn(
   expected: ExpectedOutput,
 ): (wanted: readonly Item[]) => Item[] | undefined {
   const identify = identifier(expected);
-  const positions = groupBy([...rows.keys()], (position) => identify(rows[position]!));
+  const positions = Map.groupBy([...rows.keys()], (position) => identify(rows[position]!));
 
   return (wanted) => {
     const ids = wanted.map(identify);
@@ -129,15 +129,15 @@ function includesInOrder(found: readonly string[], wanted: readonly string[]): b
 
 /** All values of each field, as JSON. */
 export function valuesByPath(items: readonly Item[], fields = fieldsOf): Map<string, string[]> {
-  const byPath = groupBy(items.flatMap(fields), ([path]) => path);
+  const byPath = Map.groupBy(items.flatMap(fields), ([path]) => path);
   return new Map(Array.from(byPath, ([path, all]) => [path, all.map(([, json]) => json)]));
 }
 
 /** The paths whose values differ between two sets of items that should be alike. */
 export function varyingParts(first: readonly Item[], second: readonly Item[], expected: ExpectedOutput): string[] {
   if (first.length !== second.length) return [];
-  const a = groupBy(first, keyOf);
-  const b = groupBy(second, keyOf);
+  const a = Map.groupBy(first, keyOf);
+  const b = Map.groupBy(second, keyOf);
   // Compare key by key unless the keys vary too. A random field, such as a status, can have the same values overall in
   // both runs.
   const paths = [...a].some(([key, { length }]) => b.get(key)?.length !== length)

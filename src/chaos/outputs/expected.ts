@@ -1,5 +1,5 @@
 /** What a run must write to one output, and which differences from that are excused. */
-import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, memoize } from '../../common/collections/get-or-insert.ts';
 import { splitIgnore } from '../options.ts';
 import {
   hasTimestamp,
@@ -161,7 +161,7 @@ export function flawsOf(expected: ExpectedOutput, actual: readonly Item[]): Map<
     return new Map();
   }
   const identify = identifier(expected);
-  const byIdentity = groupBy(expected.items, identify);
+  const byIdentity = Map.groupBy(expected.items, identify);
   const fieldsIn = memoize((originals: readonly Item[]) => ignoredFieldsOf(originals, expected));
   const owners = new Map<string, ReadonlySet<string>>();
 

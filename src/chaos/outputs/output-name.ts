@@ -1,5 +1,5 @@
 /** Names the output of an item, for the lines that the user is advised to add. */
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { describeValues } from './allowed-values.ts';
 import { type ExpectedOutput, valueAt, valuesAt } from './expected.ts';
 import { tokensIn } from './generated.ts';
@@ -35,7 +35,7 @@ export function limitedIgnoreEntries(
   items: readonly Item[],
   reference: readonly ExpectedOutput[],
 ): string[] {
-  const byEntry = groupBy(items, (item) => ignoreEntries(path, [item], reference)[0]);
+  const byEntry = Map.groupBy(items, (item) => ignoreEntries(path, [item], reference)[0]);
   return [...byEntry].flatMap(([entry, alike]) => {
     if (entry === undefined) return [];
     // The entry for the path of a call already names its route.
@@ -63,7 +63,7 @@ function isParameter(segments: readonly string[], index: number, expected: Expec
 
 /** For each route of the reference, the values that each of its segments has. */
 const segmentsByRoute = memoize((expected: ExpectedOutput) => {
-  const routes = groupBy(expected.items.map(segmentsOf), (segments) => routeOf(segments, expected));
+  const routes = Map.groupBy(expected.items.map(segmentsOf), (segments) => routeOf(segments, expected));
   const valuesIn = (calls: readonly string[][]) =>
     calls[0]!.map((_, index) => new Set(calls.map((each) => each[index])));
   return new Map(Array.from(routes, ([route, calls]) => [route, valuesIn(calls)]));

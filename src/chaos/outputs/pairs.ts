@@ -43,7 +43,7 @@ export function* pairUpInSteps(
   let available = yield* mapInSteps([...others.entries()], ([position, item]) => featuresOf(item, position, expected));
   const taken = new Set<Item>();
   // An item whose candidates were all taken gets new ones in the next round.
-  for (let before = -1; pairs.size > before; ) {
+  for (let before = -1; pairs.size > before;) {
     before = pairs.size;
     for (const { original, other } of yield* candidatePairs(unpaired, available)) {
       if (pairs.has(original.item) || taken.has(other.item)) continue;

@@ -1,5 +1,5 @@
 /** Derives the expected outputs from runs without faults: what they agree on, and which request causes what. */
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { linesToAdd, listLine, UntestableError } from '../options.ts';
 import { compare, type Difference, differenceOf, isEquivalent, reorderings, varyingParts } from '../outputs/compare.ts';
 import {
@@ -30,7 +30,7 @@ export function attribute(stages: readonly Stage[], isTable: boolean): Item[] {
   const absent = stages.map((stage) => new Set(differenceOf(items, stage.items).missing));
   const requestOf = (item: Item) => stages[absent.findIndex((each) => !each.has(item))]!.request;
   const writers = writersOf(stages);
-  const byKey = groupBy(items, keyOf);
+  const byKey = Map.groupBy(items, keyOf);
   const requestsOf = memoize((updates: readonly Item[]) => [...new Set(updates.map(requestOf))]);
   return items.map((item) => {
     const request = requestOf(item);

@@ -1,5 +1,4 @@
 /** Finds the distinct API calls of an input, each of which may be made by different code (ADR 0141). */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { someOf } from '../../common/text/wording.ts';
 import { fieldsOf, type Item } from '../outputs/item.ts';
 import { isWrite } from '../run/http-api.ts';
@@ -46,7 +45,7 @@ export function profileCalls(first: CallLog, second: CallLog, input: readonly It
   const earlierNames = namesIn(first.all, inputValues);
   const routeNames = [...namesIn(second.all, inputValues)].filter((name) => earlierNames.has(name));
 
-  const byRoute = (lines: readonly string[]) => groupBy(lines, (line) => routeOf(line, routeNames));
+  const byRoute = (lines: readonly string[]) => Map.groupBy(lines, (line) => routeOf(line, routeNames));
   const earlierRoutes = byRoute(first.ofInput);
   const routes = byRoute(second.ofInput);
   const calls: DistinctCall[] = [];

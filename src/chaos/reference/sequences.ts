@@ -2,7 +2,7 @@
  * Finds the IDs that come from a database sequence. They are the same in all runs without faults, but a rollback skips
  * a value. Candidates are chosen by their name and consecutive values, and confirmed by a run with less input.
  */
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { linesToAdd, listLine, UntestableError } from '../options.ts';
 import { valuesByPath } from '../outputs/compare.ts';
 import {
@@ -85,7 +85,7 @@ export const assumingSequences = memoize(
 /** Ignores the suspected fields that have other values in `partial`, the output for only the end of the input. */
 export function withProvenSequences(expected: ExpectedOutput, partial: readonly Item[]): ExpectedOutput {
   const identify = identifier(assumingSequences(expected));
-  const originals = groupBy(expected.items, identify);
+  const originals = Map.groupBy(expected.items, identify);
   const hasShifted = (path: string): boolean => {
     const valuesOf = memoize((items: readonly Item[]) => new Set(items.map((item) => valueAt(item, path))));
     return partial.some((item) => {

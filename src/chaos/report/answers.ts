@@ -1,5 +1,4 @@
 /** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0141). */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
 import { type Item, isCall, isRow } from '../outputs/item.ts';
@@ -28,7 +27,7 @@ export function formatQuestions(
   reference: readonly ExpectedOutput[],
   flags: ChaosFlags,
 ): string {
-  const byEntry = groupBy(questions, ({ answer }) => answer && entryOf(answer, reference));
+  const byEntry = Map.groupBy(questions, ({ answer }) => answer && entryOf(answer, reference));
   const text = Array.from(byEntry.values(), ([first]) => first!.text).join('\n');
   const answers = questions.flatMap(({ answer }) => answer ?? []);
   return answers.length === 0 ? text : `${text} ${formatAnswers(answers, reference, flags)}`;
@@ -80,7 +79,7 @@ function ignoringIds({ idMismatches }: OutputDiff): Answer[] {
 function formatAnswers(answers: readonly Answer[], reference: readonly ExpectedOutput[], flags: ChaosFlags): string {
   const current = { accept: flags.accept, ignore: flags.ignore, 'dead-letters': flags.deadLetters };
   const lines = Array.from(
-    groupBy(answers, ({ option }) => option),
+    Map.groupBy(answers, ({ option }) => option),
     ([option, alike]) => {
       const added = alike.map((answer) => entryOf(answer, reference));
       return listLine(option, [...(current[option] ?? []), ...added]);

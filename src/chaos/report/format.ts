@@ -1,5 +1,4 @@
 /** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { count } from '../../common/text/wording.ts';
 import { section } from '../options.ts';
@@ -109,7 +108,7 @@ export function reportLines(report: Report, emphasize: (heading: string) => stri
 function largestOfEachProblem(runs: readonly RunResult[]): RunResult[] {
   const sizeOf = ({ properties }: RunResult): number =>
     new Set(withStatus(properties, 'warning').flatMap(({ items = [] }) => items)).size;
-  const byProblem = groupBy(runs, ({ problem }) => problem);
+  const byProblem = Map.groupBy(runs, ({ problem }) => problem);
   return Array.from(byProblem.values(), (alike) => alike.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]!);
 }
 

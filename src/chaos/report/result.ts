@@ -1,5 +1,4 @@
 /** Turns the outcome of a run into what a reader needs: what went wrong, how, the likely mistake, and a replay. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { ChaosFlags, Problem } from '../options.ts';
 import type { Difference, Reordering } from '../outputs/compare.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
@@ -160,7 +159,7 @@ export function suspectOutputs(
     if (problem === 'lost' || problem === 'partial') return ['missing'];
     return copies.has(item) ? ['duplicates'] : [];
   };
-  const byOutput = groupBy([...changed, ...failed, ...inQuestion], ({ item }) => item.topic);
+  const byOutput = Map.groupBy([...changed, ...failed, ...inQuestion], ({ item }) => item.topic);
   return new Map(Array.from(byOutput, ([topic, all]) => [topic, [...new Set(all.flatMap(kindsOf))]]));
 }
 

@@ -1,5 +1,4 @@
 /** Summarizes all runs by property, and decides whether they tested enough to count as a pass. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { roughly } from '../../common/config/units.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { STILL_WAITING } from '../faults/steps.ts';
@@ -38,12 +37,12 @@ const VIOLATIONS: Record<keyof typeof CHECKERS, string> = {
 export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>[]): Judgement[] {
   const all = runs.flatMap(({ fault, properties }) => {
     // Count a run once, even if it has the same problem in several forms.
-    const distinct = groupBy(properties, ({ property, status, problem }) => `${property} ${status} ${problem}`);
+    const distinct = Map.groupBy(properties, ({ property, status, problem }) => `${property} ${status} ${problem}`);
     return Array.from(distinct.values(), ([first]) => ({ ...first!, fault }));
   });
 
   return Object.entries(VIOLATIONS).flatMap(([property, violation]) => {
-    const byStatus = groupBy(
+    const byStatus = Map.groupBy(
       all.filter((each) => each.property === property),
       ({ status }) => status,
     );
@@ -59,7 +58,7 @@ export function summarize(runs: readonly Pick<RunResult, 'fault' | 'properties'>
       const eventOf = (each: Judgement): string =>
         each.summary.endsWith(WITH_NEW_KEY) ? `${violation} ${WITH_NEW_KEY}` : violation;
       const byProblem = Array.from(
-        groupBy(alike, (each) => `${each.problem} ${eventOf(each)}`).values(),
+        Map.groupBy(alike, (each) => `${each.problem} ${eventOf(each)}`).values(),
         (runs) => `${eventOf(runs[0]!)} in ${describeRuns(runs)} [${runs[0]!.problem}]`,
       );
       if (status !== 'undecided') return { property, status, problem, summary: byProblem.join('; ') };
@@ -97,7 +96,7 @@ export function favoursOf({ flags }: Setup, references: readonly Reference[], ru
     ...Array.from(tables, (name) => `missing updates in ${name}, except each key's last (it is compared as a table)`),
     uncompared.size > 0 && `${[...uncompared].join(', ')} (written, but not compared)`,
     ...Array.from(
-      groupBy(excuses, ({ text }) => text),
+      Map.groupBy(excuses, ({ text }) => text),
       ([text, alike]) => `${text} (${describeRuns(alike)})`,
     ),
     references.some(({ profile }) => profile.group) &&
@@ -135,7 +134,7 @@ export function whyUndecided(
 export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: readonly RunResult[]): string[] {
   const { profile, waves, outputs, traits } = reference;
   const tested = new Set(runs.filter(({ status }) => status !== 'skipped').map(situationOf));
-  const skipped = groupBy(
+  const skipped = Map.groupBy(
     runs.filter((run) => !tested.has(situationOf(run))),
     situationOf,
   );

@@ -1,6 +1,6 @@
 /** Reads the outputs of a run: its committed records, the rows of `--state`, and its calls to APIs. */
 import type { Json } from '../../../protocol/json.ts';
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { stateCommands } from '../options.ts';
 import { type Item, isRecord, type Outputs, rowsOf } from '../outputs/item.ts';
 import type { ProcessTree } from '../processes/process-tree.ts';
@@ -40,7 +40,7 @@ const latestItems = memoize((_: Run) => new Map<string, readonly Item[]>());
 
 /** Keeps the objects of unchanged items, so that a large output is not parsed and stored again at each reading. */
 function reusingItems(run: Run, name: string, items: readonly Item[]): readonly Item[] {
-  const known = groupBy(latestItems(run).get(name) ?? [], (item) => JSON.stringify(item));
+  const known = Map.groupBy(latestItems(run).get(name) ?? [], (item) => JSON.stringify(item));
   const reused = items.map((item) => known.get(JSON.stringify(item))?.pop() ?? item);
   latestItems(run).set(name, reused);
   return reused;
@@ -94,7 +94,7 @@ function mayHaveSchema({ key, value, headers }: Item): boolean {
 async function readDecoded({ broker }: Run, topic: string): Promise<Required<Item>[]> {
   type Page = { messages: Required<Item>[]; next: { offset: string }; more: boolean };
   const records: Required<Item>[] = [];
-  for (let offset = 'earliest'; ; ) {
+  for (let offset = 'earliest'; ;) {
     const query = new URLSearchParams({ topic, offset, decode: 'true', isolation: 'read_committed', wait: '0' });
     const { messages, next, more } = await broker.call<Page>('GET', `${broker.ready.httpUrl}/consume?${query}`);
     records.push(...messages);

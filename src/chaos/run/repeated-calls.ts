@@ -1,4 +1,4 @@
-import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type ExpectedOutput, exactly, identifier } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 
@@ -50,7 +50,7 @@ export class RepeatedCalls {
     return getOrInsert(this.#tallies, topic, () => {
       const output = this.#reference.find((each) => each.topic === topic) ?? exactly(topic, []);
       const identify = identifier(output);
-      return { identify, expected: groupBy(output.items, identify), applied: new Map() };
+      return { identify, expected: Map.groupBy(output.items, identify), applied: new Map() };
     });
   }
 }

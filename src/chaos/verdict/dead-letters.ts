@@ -1,5 +1,5 @@
 /** Looks for missing output among the dead letters, which may be records, rows or calls. */
-import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, memoize } from '../../common/collections/get-or-insert.ts';
 import { differenceOf } from '../outputs/compare.ts';
 import { type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { describeItem, type Item, isRecord } from '../outputs/item.ts';
@@ -130,7 +130,7 @@ function destinationsIn(reference: readonly ExpectedOutput[], evidence: Evidence
     const earlier = baseline.get(topic) ?? [];
     // Naming an endpoint takes a pass over the reference, so skip the items that the reference has too.
     const { unexpected } = differenceOf(earlier, all);
-    const byName = groupBy(unexpected, (item) => outputNameOf(item, reference));
+    const byName = Map.groupBy(unexpected, (item) => outputNameOf(item, reference));
     return Array.from(byName, ([name, [first]]) => ({
       name,
       isDeclared: isDeadLetter(first!, evidence),
@@ -143,7 +143,7 @@ function destinationsIn(reference: readonly ExpectedOutput[], evidence: Evidence
 /** Returns a function that finds the letters for a missing item of the diff. */
 function letterFinder(all: readonly Destination[], { expected, missing }: OutputDiff, evidence: Evidence) {
   const identify = identifier(expected);
-  const byIdentity = groupBy(missing, identify);
+  const byIdentity = Map.groupBy(missing, identify);
   const inputFinders = new Map<string, ReturnType<typeof inputLetterFinder>>();
 
   const find = memoize((equalItems: readonly Item[]): Letters => {

@@ -1,5 +1,5 @@
 /** A generated ID may have any value, but IDs that are equal in the reference must be equal in the run (ADR 0141). */
-import { getOrInsert, groupBy } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { generatedIdsOf, type IdField, identifier, overlap } from '../outputs/expected.ts';
 import { isPrimaryKey, isSmallNumber } from '../outputs/generated.ts';
 import { describeItem, type Item, isRecord, isWithin, nameOf } from '../outputs/item.ts';
@@ -22,7 +22,7 @@ export function checkGeneratedIds(diffs: readonly OutputDiff[]): OutputDiff[] {
   const mismatches: IdMismatch[] = [];
   const questions: Question[] = [];
 
-  for (const equal of groupBy(diffs.flatMap(occurrencesIn), ({ value }) => value).values()) {
+  for (const equal of Map.groupBy(diffs.flatMap(occurrencesIn), ({ value }) => value).values()) {
     const mayBeCoincidence = isSmallNumber(equal[0]!.value);
     // An ID that is in the same field of several items may be that of a batch or a process, which a restart changes.
     const isShared = new Set(equal.map(fieldOf)).size < equal.length;
@@ -62,8 +62,8 @@ export function idsThatDifferInDuplicates({ expected, actual, duplicates }: Outp
     return [];
   }
   const identify = identifier(expected);
-  const originals = groupBy(expected.items, identify);
-  const copies = groupBy(actual, identify);
+  const originals = Map.groupBy(expected.items, identify);
+  const copies = Map.groupBy(actual, identify);
 
   const paths = [...new Set(duplicates)].flatMap((item) => {
     const countValues = (items: readonly Item[] = [], path: string): number => {
@@ -83,19 +83,19 @@ function occurrencesIn({ expected, actual }: OutputDiff): Occurrence[] {
     return [];
   }
   const identify = identifier(expected);
-  const written = groupBy(actual, identify);
+  const written = Map.groupBy(actual, identify);
   const valueSets = new Map<string, ReadonlySet<string>>();
   // Headers describe an attempt rather than an entity.
   const idsOf = (item: Item) => generatedIdsOf(item, expected).filter(({ path }) => !isWithin(path, ['headers']));
 
-  return [...groupBy(expected.items, identify)].flatMap(([identity, items]) => {
+  return [...Map.groupBy(expected.items, identify)].flatMap(([identity, items]) => {
     const versions = written.get(identity) ?? [];
     // Missing items are classified by the other steps.
     if (versions.length < items.length) {
       return [];
     }
     const actualIds = new Map<string, ReadonlySet<string>>();
-    for (const [path, ids] of groupBy(versions.flatMap(idsOf), ({ path }) => path)) {
+    for (const [path, ids] of Map.groupBy(versions.flatMap(idsOf), ({ path }) => path)) {
       const values = ids.map(({ value }) => value);
       actualIds.set(
         path,
@@ -113,9 +113,9 @@ function divergingPairs(equal: readonly Occurrence[], targetsOf: typeof targetsO
   if (equal.length === 1) {
     return [];
   }
-  return [...groupBy(equal, fieldOf).values()].flatMap((sources) => {
+  return [...Map.groupBy(equal, fieldOf).values()].flatMap((sources) => {
     const targets = targetsOf(sources[0]!, equal);
-    const byValues = [...groupBy(targets, ({ actualValues }) => actualValues)];
+    const byValues = [...Map.groupBy(targets, ({ actualValues }) => actualValues)];
 
     return sources.flatMap((source): [Occurrence, Occurrence][] => {
       const isOther = (target: Occurrence): boolean => target !== source;

@@ -1,5 +1,5 @@
 /** Finds the items that contain a record's whole value, unchanged or in an envelope, as a dead letter does. */
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { InvertedIndex } from '../outputs/inverted-index.ts';
 import { type Field, fieldsOf, type Item, isWithin, keyOf } from '../outputs/item.ts';
 import { ignoredPaths } from '../outputs/scope.ts';
@@ -52,7 +52,7 @@ export function withDistinctContent(records: readonly Item[]): Item[] {
 }
 
 function distinct<T>(all: readonly T[], identify: (each: T) => string): T[] {
-  return Array.from(groupBy(all, identify).values(), ([first]) => first!);
+  return Array.from(Map.groupBy(all, identify).values(), ([first]) => first!);
 }
 
 /** The items that have the rarest of the wanted values. */

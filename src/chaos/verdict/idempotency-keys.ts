@@ -1,5 +1,4 @@
 /** An idempotency key shows that a call is meant to happen once. Under another key, the API applies it again. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { identifier } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 import type { OutputDiff } from './classification.ts';
@@ -15,7 +14,7 @@ export function repeatedWithNewKey({ expected, actual, duplicates }: OutputDiff)
   const identify = identifier(expected);
   const keyCounts = (items: readonly Item[]): Map<string, number> => {
     const keyed = items.filter(({ idempotencyKey }) => idempotencyKey !== undefined);
-    const counts = Array.from(groupBy(keyed, identify), ([identity, calls]) => {
+    const counts = Array.from(Map.groupBy(keyed, identify), ([identity, calls]) => {
       const keys = new Set(calls.map(({ idempotencyKey }) => idempotencyKey));
       return [identity, keys.size] as const;
     });

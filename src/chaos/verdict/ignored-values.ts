@@ -1,5 +1,5 @@
 /** An ignored field may vary only as far as its `ignore` entry allows (ADR 0141). */
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { splitIgnore } from '../options.ts';
 import { isAllowed } from '../outputs/allowed-values.ts';
 import { identifier, valuesAt } from '../outputs/expected.ts';
@@ -17,7 +17,7 @@ export function askAboutIgnoredValues(diff: OutputDiff): OutputDiff {
 
   const limitedPaths = limited.map(({ subject }) => subject);
   const identify = identifier(expected);
-  const byIdentity = groupBy(expected.items, identify);
+  const byIdentity = Map.groupBy(expected.items, identify);
   const usualFields = memoize((originals: readonly Item[]) => new Set(originals.flatMap(fieldsOf).map(String)));
 
   const isOutside = (item: Item, path: string, value: string): boolean => {

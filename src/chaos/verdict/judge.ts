@@ -1,5 +1,4 @@
 /** Applies the user's policy to what the checkers find. It does so item by item, so an accepted one hides no other. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { ChaosFlags, Problem } from '../options.ts';
 import type { Item } from '../outputs/item.ts';
 import { CHECKERS, type Finding, type Violation } from './checkers.ts';
@@ -76,7 +75,7 @@ function judgeViolation(violation: Violation, { traits }: Evidence, policy: Poli
   const mayBeRetry = (item: Item): boolean => retryTopics.has(item.topic) && rate(item).status === 'failed';
   const questions = items.filter(mayBeRetry).map((item) => askAboutRetry(problem, item));
   const certain = items.filter((item) => !mayBeRetry(item));
-  const groups = groupBy(certain, (item) => JSON.stringify(rate(item)));
+  const groups = Map.groupBy(certain, (item) => JSON.stringify(rate(item)));
   return [
     ...Array.from(groups.values(), (alike) => ({ ...rate(alike[0]), summary: describe(alike), items: alike })),
     ...judgeQuestions(questions, `output that it consumes itself may be ${problem}`, policy),
@@ -96,7 +95,7 @@ function judgeQuestions(questions: readonly Question[], summary: string, policy:
   const asked = questions.map((each) =>
     each.problem === 'unexpected' && retryTopics.has(each.item.topic) ? askAboutRetry(each.problem, each.item) : each,
   );
-  return Array.from(groupBy(asked, acceptedAs), ([problem, alike]) =>
+  return Array.from(Map.groupBy(asked, acceptedAs), ([problem, alike]) =>
     problem === null
       ? { status: 'undecided', problem, summary, questions: alike }
       : { status: 'accepted', problem, summary: problem === 'retried' ? 'a retry topic differs' : summary },

@@ -2,7 +2,7 @@
  * Judges the order of the rows in a JSON list of `--state`. Such a list may be a table, whose order is free, or a history.
  * So only the rows of one input key must keep their order, and only if all runs without faults agree on it (ADR 0141).
  */
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { someOf } from '../../common/text/wording.ts';
 import { differenceOf, orderIn, type Reordering } from '../outputs/compare.ts';
 import { type ExpectedOutput, identifier, mayHoldId } from '../outputs/expected.ts';
@@ -82,10 +82,10 @@ function sequencesIn(list: readonly Item[], findOrigins: FindOrigins, expected: 
   }
 
   // Without a key, only their IDs tell which rows belong together.
-  const byKey = groupBy(list, (row) => keysOf(findOrigins(row)).certain[0]);
+  const byKey = Map.groupBy(list, (row) => keysOf(findOrigins(row)).certain[0]);
   return [...byKey].flatMap(([key, rows]): Sequence[] =>
     key === undefined
-      ? Array.from(groupBy(rows, (row) => idsOf(row, expected)).values(), (alike) => ({
+      ? Array.from(Map.groupBy(rows, (row) => idsOf(row, expected)).values(), (alike) => ({
           rows: alike,
           hasOneKey: false,
         }))

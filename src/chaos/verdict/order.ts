@@ -1,5 +1,5 @@
 /** Classifies differences in the order of a key's updates. */
-import { groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
 import { reorderings as findReorderings, latestByKey, type Reordering } from '../outputs/compare.ts';
 import { identifier } from '../outputs/expected.ts';
 import { describeItem, type Item, isPutOrDelete, keyOf, nameOf } from '../outputs/item.ts';
@@ -15,7 +15,7 @@ export function askAboutSkippedUpdates(diff: OutputDiff): OutputDiff {
   const { expected, actual } = diff;
   const identify = identifier(expected);
   const lastCalls = new Set(latestByKey(actual.filter(isPutOrDelete)).map(identify));
-  const updatesByPath = groupBy(expected.items.filter(isPutOrDelete), keyOf);
+  const updatesByPath = Map.groupBy(expected.items.filter(isPutOrDelete), keyOf);
   const endsAsExpected = (item: Item): boolean => {
     const updates = updatesByPath.get(keyOf(item)) ?? [];
     return updates.length > 1 && lastCalls.has(identify(updates.at(-1)!));

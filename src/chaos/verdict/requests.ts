@@ -1,5 +1,4 @@
 /** Compares an output with the reference, given that some `--drive` requests may have failed or been retried. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { compare, reorderings } from '../outputs/compare.ts';
 import { type ExpectedOutput, identifier, ignoring, lastNumberIn, valueAt } from '../outputs/expected.ts';
 import { describeItem, type Item, keyOf, nameOf } from '../outputs/item.ts';
@@ -70,7 +69,7 @@ export function partialEffects(diffs: readonly OutputDiff[]): PartialEffect[] {
   const applied = diffs
     .flatMap(({ expected }) => expected.items)
     .filter((item) => item.contributors === undefined && !unacknowledged.has(item));
-  const appliedByRequest = groupBy(applied, ({ request }) => request);
+  const appliedByRequest = Map.groupBy(applied, ({ request }) => request);
 
   return [...unacknowledged].flatMap((absent) => {
     const present = appliedByRequest.get(absent.request)?.[0];
@@ -101,9 +100,9 @@ function wasRetried(request: number, { requests }: Evidence): boolean {
  */
 function wasReset(path: string, expected: ExpectedOutput, actual: readonly Item[]): boolean {
   const identify = identifier(expected);
-  const written = groupBy(actual, identify);
+  const written = Map.groupBy(actual, identify);
   const writtenOnce = expected.items.filter((item) => written.get(identify(item))?.length === 1);
-  const sequences = [writtenOnce, ...groupBy(writtenOnce, keyOf).values()];
+  const sequences = [writtenOnce, ...Map.groupBy(writtenOnce, keyOf).values()];
 
   return sequences.some((items) => {
     const [usual, ...others] = directionsOf(path, items);

@@ -1,5 +1,4 @@
 /** Tells a total that lacks an effect from one that has it twice. The result only words a cause. */
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type ExpectedOutput, valueAt } from '../outputs/expected.ts';
 import { isNamedAsId, isPrimaryKey } from '../outputs/generated.ts';
 import { fieldsOf, type Item, isRow, isWithin, textOf } from '../outputs/item.ts';
@@ -86,7 +85,7 @@ function amountsIn(records: readonly Item[]): { record: Item; amount: number }[]
   const fields = records.flatMap((record) =>
     fieldsOf(record).map(([path, json]) => ({ record, path, amount: Math.abs(numberIn(json)) })),
   );
-  return [records.map((record) => ({ record, amount: 1 })), ...groupBy(fields, ({ path }) => path).values()];
+  return [records.map((record) => ({ record, amount: 1 })), ...Map.groupBy(fields, ({ path }) => path).values()];
 }
 
 /** The values that say whose total it is. */

@@ -2,7 +2,7 @@
  * Limits what the user can be asked about dead letters that do not clearly belong to one input. A letter that names
  * another input, or that is needed for another one, cannot explain a missing item.
  */
-import { getOrInsert, groupBy, memoize } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, memoize } from '../../common/collections/get-or-insert.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
 import { isNamedAsId } from '../outputs/generated.ts';
 import { InvertedIndex } from '../outputs/inverted-index.ts';
@@ -32,7 +32,7 @@ export function* assignLetters(
   const numberOf = memoize(({ records }: Origins) =>
     getOrInsert(inputNumbers, records.map(identityOf).join(), () => inputNumbers.size),
   );
-  const byInput = groupBy(expected.items, (item) => item.request ?? `input ${numberOf(originsOfItem(item))}`);
+  const byInput = Map.groupBy(expected.items, (item) => item.request ?? `input ${numberOf(originsOfItem(item))}`);
   yield;
   const namedInputs = inputsNamedBy(unmatched, evidence);
   yield;
@@ -135,6 +135,6 @@ function idsOf(record: Item): string[] {
 }
 
 function uniqueIdsOf(records: readonly Item[]): string[] {
-  const copies = groupBy(records.flatMap(idsOf), String);
+  const copies = Map.groupBy(records.flatMap(idsOf), String);
   return [...copies.values()].filter(({ length }) => length === 1).flat();
 }

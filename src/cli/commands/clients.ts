@@ -65,7 +65,7 @@ export async function trace({ cluster, output, stderr, printSignal }: Session, f
   const endMs = clock.monotonic() + durationMs;
   let { cursor } = await readTrace(cluster, filter);
   stderr.write(`samsa: tracing for ${flags.duration}; press Ctrl-C to stop\n`);
-  for (let printed = 0; printed < count && clock.monotonic() < endMs; ) {
+  for (let printed = 0; printed < count && clock.monotonic() < endMs;) {
     try {
       await sleep(clock, POLL_MS, signal);
     } catch (failure) {

@@ -57,7 +57,7 @@ export class Schemas {
     const registry = await this.registry();
     const options = { maxBytes: Number.POSITIVE_INFINITY, isSearch };
     // A call stops early after a schema has exceeded a sandbox limit.
-    for (let done = 0; done < messages.length; ) {
+    for (let done = 0; done < messages.length;) {
       for await (const batch of decodeMessages(registry, this.#cluster, messages.slice(done), TASK_OPTIONS, options)) {
         yield batch;
         done += batch.length;

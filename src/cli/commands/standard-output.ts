@@ -52,7 +52,7 @@ function fileOutput(descriptor: number, onError: (failure: Error) => void): Outp
     write(text, done) {
       const bytes = typeof text === 'string' ? Buffer.from(text) : text;
       try {
-        for (let written = 0; written < bytes.length; ) {
+        for (let written = 0; written < bytes.length;) {
           written += writeSync(descriptor, bytes, written, bytes.length - written);
         }
       } catch (failure) {

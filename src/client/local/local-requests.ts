@@ -17,8 +17,7 @@ export interface LocalRequestsOptions {
 
 /** An API's request and response schemas, as a pair or as an entry of `apis`. */
 export type LocalApi<Req extends Message, Res extends Message> =
-  | readonly [request: Req, response: Res]
-  | { readonly request: Req; readonly response: Res };
+  readonly [request: Req, response: Res] | { readonly request: Req; readonly response: Res };
 
 export function schemasOf<Req extends Message, Res extends Message>(
   api: LocalApi<Req, Res>,

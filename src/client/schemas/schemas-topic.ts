@@ -91,7 +91,7 @@ export async function appendAt(
   if (baseOffset === undefined) return false;
   // The leader acknowledges a duplicate batch with the original batch's offset, so read the log to see whose batch was
   // written.
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     const { messages } = await readFrom(cluster, place, baseOffset + at);
     if (messages.length === 0) return false;
     for (const found of messages.slice(0, records.length - at)) {

@@ -232,7 +232,7 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
 
   if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
     const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       const read = await readAt(
         cluster,
         { ...state, offset },

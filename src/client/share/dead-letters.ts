@@ -141,7 +141,7 @@ export async function listDeadLetters(
   { limit = DEFAULT_PAGE_SIZE, after }: DeadLetterOptions,
 ): Promise<StoredDeadLetter[]> {
   const letters: StoredDeadLetter[] = [];
-  for (let from: string | undefined | null = after; from !== null && letters.length < limit; ) {
+  for (let from: string | undefined | null = after; from !== null && letters.length < limit;) {
     const page = await deadLetterPage(cluster, queue, { limit: limit - letters.length, after: from });
     letters.push(...page.letters);
     from = page.next;

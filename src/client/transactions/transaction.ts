@@ -91,7 +91,7 @@ export class Transaction {
    * afterwards are rejected.
    */
   async finish(): Promise<void> {
-    for (let last: unknown; last !== this.#calls.settled(); ) {
+    for (let last: unknown; last !== this.#calls.settled();) {
       last = this.#calls.settled();
       await last;
     }

@@ -11,13 +11,6 @@ export function getOrInsert<K, V>(
   return created;
 }
 
-/** A substitute for `Map.groupBy`, which is not available in Node.js 20. */
-export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) getOrInsert(groups, keyOf(item), () => []).push(item);
-  return groups;
-}
-
 /** Caches the result of `compute` for each argument, for as long as that object exists. It must not be modified. */
 export function memoize<Key extends object, Value>(compute: (key: Key) => Value): (key: Key) => Value {
   const results = new WeakMap<Key, Value>();

@@ -68,7 +68,7 @@ export class ChannelWriter<Value> {
     let from = 0;
     while (left > 0) {
       const room = yield* this.room(Math.min(left, this.maxBytes));
-      for (let at = 0; at < room.length; ) {
+      for (let at = 0; at < room.length;) {
         const copied = parts[part]!.copy(room, at, from);
         at += copied;
         from += copied;

@@ -17,14 +17,9 @@ export function stringifyExactly(value: unknown): string {
 }
 
 function stringifyBigints(value: unknown): string {
-  const withPrefix = (prefix: string): string =>
-    JSON.stringify(value, (_name, each) => (typeof each === 'bigint' ? `${prefix}${each}` : each));
-  const json = withPrefix('');
-
-  // Node 20 has no `JSON.rawJSON`, so bigints become strings with a prefix that no other string has.
-  let prefix = 'bigint#';
-  while (json.includes(prefix)) prefix += '#';
-  return withPrefix(prefix).replace(new RegExp(`"${prefix}(-?\\d+)"`, 'g'), '$1');
+  // TypeScript's libraries do not declare this function yet.
+  const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown };
+  return JSON.stringify(value, (_name, each) => (typeof each === 'bigint' ? rawJSON(String(each)) : each));
 }
 
 /** Like `JSON.parse`, but returns an integer that a number cannot hold as a string of its digits. */

@@ -70,7 +70,7 @@ export class JsonScanner {
     const { json, start, end } = this;
     const first = json.charCodeAt(start);
     if (first === Token.STRING) {
-      for (let at = start + 1; at < end - 1; ) {
+      for (let at = start + 1; at < end - 1;) {
         const char = json.charCodeAt(at);
         at = char === BACKSLASH ? afterMatch(ESCAPE, json, at) : at + 1;
         if (char < SPACE || at < 0) return false;

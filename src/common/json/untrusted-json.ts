@@ -63,7 +63,7 @@ export function checkPropertyNames(text: string): boolean {
 /** A string has no unescaped quote inside, so a few probes show that a text of short strings has no long one. */
 function mayHaveLongString(scanner: JsonScanner): boolean {
   const { json } = scanner;
-  for (let at = 0; json.length - at > MAX_KEY_LENGTH; ) {
+  for (let at = 0; json.length - at > MAX_KEY_LENGTH;) {
     let quote = json.lastIndexOf('"', at + MAX_KEY_LENGTH);
     while (quote > at && scanner.isEscaped(quote)) quote = json.lastIndexOf('"', quote - 1);
     if (quote <= at) return true;

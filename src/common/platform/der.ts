@@ -30,7 +30,7 @@ export function objectIdentifier(bytes: Buffer): string {
 /** Parses a sequence of DER elements. Throws `RangeError` for an invalid or indefinite length, or a multi-byte tag. */
 export function elements(bytes: Buffer): Element[] {
   const found: Element[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = bytes.readUInt8(at);
     let length = bytes.readUInt8(at + 1);
     if ((tag & 0x1f) === 0x1f || length === 0x80) throw new RangeError('invalid DER: an element is encoded as BER');

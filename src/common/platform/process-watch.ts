@@ -2,7 +2,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import {
   constants,
-  type IntervalHistogram,
   monitorEventLoopDelay,
   type PerformanceEntry,
   PerformanceObserver,
@@ -39,7 +38,7 @@ export type LoopDelays = Readonly<Record<'min' | 'max' | 'mean' | 'stddev' | 'p5
 export class ProcessWatch {
   /** Garbage collection statistics since monitoring started, keyed by the kind of collection. */
   readonly gc = new Map<string, GcTimes>();
-  readonly #delays: IntervalHistogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  readonly #delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   #utilization = performance.eventLoopUtilization();
   readonly #collections = new PerformanceObserver((list) => {
     for (const { detail, duration } of list.getEntries() as GcEntry[]) {

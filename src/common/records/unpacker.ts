@@ -65,7 +65,7 @@ export class Unpacker {
     }
     this.#spentBytes += part.sizeInBytes;
     const objectBytes = this.#maxObjects === undefined ? OBJECT_BYTES : this.#budgetBytes / this.#maxObjects;
-    for (const cursor = new RecordCursor(part); cursor.next(); ) this.#spentBytes += cursor.objects * objectBytes;
+    for (const cursor = new RecordCursor(part); cursor.next();) this.#spentBytes += cursor.objects * objectBytes;
     return part;
   }
 

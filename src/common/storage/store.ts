@@ -109,7 +109,7 @@ export function bytesSource(bytes: Buffer): Source {
  * the buffer is full.
  */
 export async function fill(bytes: Buffer, file: File, position: number): Promise<Buffer> {
-  for (let filled = 0; filled < bytes.length; ) {
+  for (let filled = 0; filled < bytes.length;) {
     const count = await file.read(bytes, filled, bytes.length - filled, position + filled);
     if (count === 0) throw new Error(`unexpected end of file in ${file.path} after ${position + filled} bytes`);
     filled += count;

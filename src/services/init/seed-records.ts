@@ -10,7 +10,6 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { type Message, recordSizeBound, toRecord } from '../../client/messages.ts';
 import { appendOnce } from '../../client/produce/conditional-append.ts';
 import { partitionForKey } from '../../client/produce/partitioner.ts';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 import type { DeclaredTopic } from './declarations.ts';
 
 const BATCH_BYTES = 512 * 1024;
@@ -57,7 +56,7 @@ export async function seedRecords(
     }
   };
   for await (const group of batches()) {
-    await Promise.all([...groupBy(group, ({ partition }) => partition).values()].map(appendMissing));
+    await Promise.all([...Map.groupBy(group, ({ partition }) => partition).values()].map(appendMissing));
   }
 }
 

@@ -1,6 +1,5 @@
 /** Finds the delimiter and the header row of a CSV file from its first lines. */
 import { parse } from 'csv-parse/sync';
-import { groupBy } from '../../common/collections/get-or-insert.ts';
 
 export interface CsvLayout {
   readonly delimiter: string;
@@ -82,7 +81,7 @@ function candidateFor(sample: string, delimiter: string, givenLine: number | und
   const header = rows[at]!;
   const above = rows.slice(0, at);
   const split = rows.slice(at).filter((cells) => cells.length > 1);
-  const byWidth = groupBy(split, (cells) => cells.length);
+  const byWidth = Map.groupBy(split, (cells) => cells.length);
   return {
     delimiter,
     headerLine: givenLine ?? above.reduce((line, cells) => line + linesOf(cells), 1),

@@ -58,7 +58,7 @@ export async function* splitLines(chunks: AsyncIterable<Buffer>, options: LineOp
   let tail: Buffer = Buffer.alloc(0);
   for await (const chunk of chunks) {
     const data = tail.length === 0 ? chunk : Buffer.concat([tail, chunk]);
-    for (let start = 0; ; ) {
+    for (let start = 0; ;) {
       const at = data.indexOf(needle, start);
       const end = at >= 0 ? at : Math.max(start, data.length - delimiter.length + 1);
       if (!isTooLong && end > start) {

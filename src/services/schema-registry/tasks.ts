@@ -124,7 +124,7 @@ export const checkReserved = task(
 
 /** Iterates over a comma-separated list, which can have millions of entries. */
 function* namesIn(list: string): Generator<string> {
-  for (let start = 0; start < list.length; ) {
+  for (let start = 0; start < list.length;) {
     const comma = list.indexOf(',', start);
     const end = comma < 0 ? list.length : comma;
     const name = list.slice(start, end).trim();

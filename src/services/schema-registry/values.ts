@@ -394,7 +394,7 @@ export async function* decodeMessages(
   if (values === undefined) return yield messages;
 
   let bytes = 0;
-  for (let from = 0; from < messages.length; ) {
+  for (let from = 0; from < messages.length;) {
     const batch = await values.decodeBatch(messages, from, isSearch, maxBytes - bytes);
     let count = 0;
     do {

@@ -190,18 +190,6 @@ describe('a trusted certificate with keyCertSign and no basic constraints is not
   });
 });
 
-// Later versions of Node discard the client's intermediate CAs before a listener can see them (ADR 0026).
-const isNode20 = process.version.startsWith('v20.');
-
-test.runIf(isNode20)('a listener rejects a weak intermediate CA that the client presents', async () => {
-  const { connects } = await start(root.cert);
-  for (const digest of ['sha256', 'md5'] as const) {
-    const intermediate = authority('intermediate', 'issuing', { parent: root, digest });
-    const { cert, key } = intermediate.issue({ CN: 'alice' });
-    expect(await connects({ cert: cert + intermediate.cert, key }), digest).toBe(digest === 'sha256');
-  }
-});
-
 describe('a truststore without trusted entries', () => {
   const withClientAuth = (clientAuth: string) => ({
     'ssl.client.auth': clientAuth,

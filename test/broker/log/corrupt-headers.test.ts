@@ -37,7 +37,7 @@ async function withEachFlip(offset: number, check: (log: Log) => Promise<string 
 
 /** Reads like a client that verifies nothing, and describes the first offset that it skips or stalls at. */
 async function consume(log: Log, from: number, to: number, maxBytes: number): Promise<string | undefined> {
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const { records } = await log.read(offset, { maxBytes, minOneMessage: true, isolation: 'logEnd', verifies: true });
     if (records.length === 0) return `stalls at ${offset}`;
     for (const each of batches(Buffer.concat(records))) {

@@ -44,7 +44,7 @@ async function load(
   run.flushedTo = log.recoveryPoint;
   const producerId = run.next++;
   fs.powerOffAfter(1 + Math.floor(random() * 60));
-  for (let sequence = 0; !fs.isPoweredOff; ) {
+  for (let sequence = 0; !fs.isPoweredOff;) {
     const value = `${producerId}.${sequence}`;
     const appends = Array.from({ length: 1 + Math.floor(random() * 3) }, (_, at) => ({
       value: `${value}+${at}`,

@@ -13,7 +13,7 @@ class WatchedExecutor implements Executor {
 
   async run<Input, Output>(job: Job<Input, Output>, input: Input, { isLarge = false }: RunOptions = {}) {
     this.runs.push(isLarge ? `${job.name}, alone` : job.name);
-    for (const steps = job.run(input); ; ) {
+    for (const steps = job.run(input); ;) {
       const step = steps.next();
       if (step.done === true) return step.value;
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
@@ -95,7 +95,7 @@ async function compare(log: Log, model: Model, probe: number): Promise<void> {
 describe('a log', () => {
   it('behaves like a list of batches for any sequence of operations', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { minLength: 5, maxLength: 60 }),
         fc.double({ min: 0, max: 1, noNaN: true }),
         fc.constantFrom(0, 150, 4096),

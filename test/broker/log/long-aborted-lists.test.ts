@@ -88,7 +88,7 @@ it.each([true, false])('ends a read with a long list after 1 MiB (may stay in fi
   // The index takes more than one step to search.
   const { read, log } = await spannedLog(9000, 'aborted'.repeat(20));
   let batches = 0;
-  for (let from = 0; from < log.logEndOffset; ) {
+  for (let from = 0; from < log.logEndOffset;) {
     const data = await read(from, 50 * 1024 ** 2, mayStayInFile);
     expect(data.sizeInBytes).toBeLessThanOrEqual(1024 ** 2);
     expectOnlyCommitted(data);

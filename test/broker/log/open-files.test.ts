@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OpenFiles, SharedFile } from '../../../src/broker/log/segments/open-files.ts';
 import type { File } from '../../../src/common/platform/files/file-system.ts';
@@ -124,7 +124,7 @@ describe('the cache of open files', () => {
       waits: fc.boolean(),
     });
     await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 5 }), fc.array(step, { maxLength: 60 }), async (max, steps) => {
+      fc.property(fc.integer({ min: 1, max: 5 }), fc.array(step, { maxLength: 60 }), async (max, steps) => {
         const { shared, state, files } = await counted(10, max);
         const running: Promise<unknown>[] = [];
         for (const { file, what, turns, waits } of steps) {

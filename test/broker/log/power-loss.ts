@@ -388,7 +388,7 @@ function epochEnds(log: Log): unknown[] {
 /** Reads the records starting at an offset, and verifies their batch checksums. */
 async function stored(log: Log, from = log.logStartOffset): Promise<Map<number, Entry>> {
   const found = new Map<number, Entry>();
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const fetched = await log.read(at, { maxBytes: 4096, minOneMessage: true, isolation: 'logEnd' });
     if (fetched.sizeInBytes === 0) return found;
     const bytes = Buffer.concat(fetched.records);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { TailBudget, TailCache } from '../../../src/broker/log/tail-cache.ts';
@@ -151,7 +151,7 @@ describe('TailCache', () => {
     },
   );
 
-  it('returns what a list of the batches would, for any appends and reads', () => {
+  it('returns what a list of the batches would, for any appends and reads', async () => {
     const step = fc.record({
       sizes: fc.array(fc.constantFrom(1, 300, 5000, 20_000, 70_000), { minLength: 1, maxLength: 3 }),
       gap: fc.nat(2),
@@ -191,7 +191,7 @@ describe('TailCache', () => {
         for (const records of found.records) cache.buffers.release(records);
       }
     });
-    fc.assert(check, { numRuns: 30, seed: 1 });
+    await fc.assert(check, { numRuns: 30, seed: 1 });
   });
 
   it('does not keep a large request buffer alive when caching a small batch from it', () => {

@@ -1,5 +1,5 @@
 /** Checks that the ACLs of an image, and the authorizer's index of them, are updated instead of rebuilt. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/metadata/control/acl-control.ts';
@@ -58,7 +58,7 @@ test('creating an ACL, and authorizing with it, reads none of the other ACLs', (
   expect(read).not.toHaveBeenCalled();
 });
 
-test('duplicates and decisions stay right through any sequence of creations and deletions', () => {
+test('duplicates and decisions stay right through any sequence of creations and deletions', async () => {
   const topics = ['a', 'b', 'stored-0'];
   const step = fc.record({
     topic: fc.constantFrom(...topics),
@@ -80,5 +80,5 @@ test('duplicates and decisions stay right through any sequence of creations and 
       if (isAsked) expect(topics.map(acls.mayRead)).toEqual(topics.map(isAllowed));
     }
   });
-  fc.assert(property, { numRuns: 12 });
+  await fc.assert(property, { numRuns: 12 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AutoVoters } from '../../../src/broker/metadata/auto-voters.ts';
 import { nextVoterChange, type QuorumSeat } from '../../../src/broker/metadata/control/voter-choice.ts';
@@ -29,7 +29,7 @@ function seatsOf(text: string): QuorumSeat[] {
 /** Applies voter changes until no more are needed. Returns each change along with the resulting voters. */
 function follow(first: readonly QuorumSeat[]) {
   const steps: { name: string; voters: QuorumSeat[] }[] = [];
-  for (let seats = first; ; ) {
+  for (let seats = first; ;) {
     const change = nextVoterChange(seats, first[0]!.id);
     if (change === undefined) return steps;
     if (steps.length > 2 * seats.length) throw new Error('the changes do not end');
@@ -65,13 +65,13 @@ test.each([
   ).toBe(changes);
 });
 
-test('voter changes always terminate, never remove the leader, keep a majority of the voters ready, and place voters on different machines if possible', () => {
+test('voter changes always terminate, never remove the leader, keep a majority of the voters ready, and place voters on different machines if possible', async () => {
   const seat = fc.tuple(
     fc.constantFrom(...'abcdABCD'),
     fc.constantFrom('', '', '', '?', '!'),
     fc.constantFrom('', '@x', '@y', '@z'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(seat, { maxLength: 8 }), (others) => {
       const seats = seatsOf(['A1', ...others.map(([at, mark, rack], id) => `${at}${id + 2}${mark}${rack}`)].join(' '));
       const steps = follow(seats);

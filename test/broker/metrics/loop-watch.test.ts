@@ -24,7 +24,7 @@ class LoopClock implements Clock {
 
   /** Advances time while the event loop is idle. */
   idle(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.#dueMs <= endMs; ) {
+    for (const endMs = this.nowMs + ms; this.#dueMs <= endMs;) {
       this.nowMs = this.#dueMs;
       this.#callback();
     }

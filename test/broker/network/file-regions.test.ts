@@ -139,7 +139,7 @@ describe('responses sent from files', () => {
     for (let round = 0; round < 3; round++) {
       socket.write(framed('5 9000000'));
       const received: Buffer[] = [];
-      for (let left = 4 + response.length; left > 0; ) {
+      for (let left = 4 + response.length; left > 0;) {
         const [bytes] = (await once(socket, 'data')) as [Buffer];
         received.push(bytes);
         left -= bytes.length;

@@ -13,7 +13,7 @@ describe('requests', () => {
     const random = seededRandom(7);
     const bodies = Array.from({ length: 60 }, (_, index) => random.bytes(index === 30 ? 400_000 : index * 50));
     const stream = Buffer.concat(bodies.map(framed));
-    for (let at = 0; at < stream.length; ) {
+    for (let at = 0; at < stream.length;) {
       const end = at + 1 + Math.floor(random.float() * (random.float() < 0.5 ? 7 : 20_000));
       await client.sent(stream.subarray(at, end));
       at = end;

@@ -300,7 +300,7 @@ test('messages that are due together are not all read, or removed, in one event 
   await broker.produce('wide', messages);
   /** Makes a turn's 10 ms last for at most 50 messages, on any machine. */
   const work = (): void => {
-    for (const endMs = performance.now() + 0.2; performance.now() < endMs; );
+    for (const endMs = performance.now() + 0.2; performance.now() < endMs;);
   };
   let read = 0;
   let removed = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { Authorizer } from '../../../src/broker/security/authorizer.ts';
@@ -165,7 +165,7 @@ describe('an authorizer', () => {
     expect(authorizer(acls).isAllowedSomewhere(alice, READ, TOPIC)).toBe(true);
   });
 
-  it('gives the same results as a linear scan of all ACLs', () => {
+  it('gives the same results as a linear scan of all ACLs', async () => {
     const name = fc.stringMatching(/^[ab]{1,4}$/);
     const entry = fc.record({
       resourceName: fc.oneof(name, fc.constant('*')),
@@ -175,7 +175,7 @@ describe('an authorizer', () => {
       operation: fc.constantFrom(READ, WRITE, DESCRIBE, ALL),
       permissionType: fc.constantFrom(ALLOW, DENY),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 12 }), name, fc.boolean(), (acls, topic, allowIfNoAcl) => {
         const asked = authorizer(acls, { allowIfNoAcl });
         for (const operation of [READ, WRITE, DESCRIBE]) {

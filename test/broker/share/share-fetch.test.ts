@@ -37,7 +37,7 @@ describe('when each iteration of the event loop has time for only one operation'
       onTestFinished(() => open.mockRestore());
       await scene.send(Array.from({ length: 8 }, (_, partition) => ({ partition, value: 'job' })));
       const member = await scene.member('first');
-      for (let held = 0; held < 8; ) held += deliveredBy(await member.fetch()).length;
+      for (let held = 0; held < 8;) held += deliveredBy(await member.fetch()).length;
       let nowMs = 0;
       const clock = {
         monotonic: () => (nowMs += 10),

@@ -37,7 +37,7 @@ async function rejectAll(scene: Scene, batches: Buffer): Promise<string[]> {
   await restore(scene, batches);
   const member = await scene.member();
   const taken: string[] = [];
-  for (let range = await member.take({ maxWaitMs: 1000 }); range !== '' && taken.length < 5; ) {
+  for (let range = await member.take({ maxWaitMs: 1000 }); range !== '' && taken.length < 5;) {
     taken.push(range);
     const [first, last] = range.split(/[-#]/).map(Number);
     await member.say([first!, last!, REJECT]);

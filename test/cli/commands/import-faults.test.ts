@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test, vi } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
 import { expectImported, importScenarios, prepareImport } from '../../support/record-faults.ts';
@@ -32,7 +32,7 @@ function advisedFlags(stderr: string): string[] {
 
 test('following the advice writes every valid record once and in order, and only then succeeds', async () => {
   let imports = 0;
-  const property = fc.asyncProperty(importScenarios, fc.boolean(), async (scenario, skipsAtOnce) => {
+  const property = fc.property(importScenarios, fc.boolean(), async (scenario, skipsAtOnce) => {
     const topic = `import-${imports++}`;
     const lines = scenario.records.map(({ key, value }) => `${JSON.stringify({ key, value }).padEnd(LINE_BYTES)}\n`);
     let interruption = new AbortController();

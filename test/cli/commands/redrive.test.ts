@@ -1,7 +1,7 @@
 /** Tests that a copy or a redrive with the CLI keeps each key's partition and order, and reports what it leaves out. */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, assert, expect, onTestFinished, test, vi } from 'vitest';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { LocalClient } from '../../../src/client/local/local-client.ts';
@@ -31,7 +31,7 @@ test('after rejections, skipping or retrying writes every other line once, in th
   const lines = fc.array(line, { minLength: 1, maxLength: 40, size: 'max' });
   let runs = 0;
 
-  const property = fc.asyncProperty(lines, fc.nat(2), async (input, retries) => {
+  const property = fc.property(lines, fc.nat(2), async (input, retries) => {
     const topic = `property-${runs++}`;
     const records = input.map(({ key, size }, at) => ({ key, value: `${at}`.padEnd(size) }));
     const stdin = jsonLines(records);

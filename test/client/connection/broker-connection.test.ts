@@ -22,7 +22,7 @@ async function startOldBroker(versions: number[]): Promise<number> {
     { apiKey: 18, minVersion: 0, maxVersion: 4 },
   ];
   const server = createServer((socket) => {
-    socket.on('data', (received) => {
+    socket.on('data', (received: Buffer) => {
       const { apiVersion } = peekRequest(received.subarray(4));
       versions.push(apiVersion);
       const isKnown = apiVersion <= 4;

@@ -143,7 +143,7 @@ test('a message is not reported as completed if the fetch that carries its ackno
     }
   });
   for (const event of ['completed', 'lost'] as const) {
-    worker.on(event, (message: QueueMessage<number>) => events.push(`${event} ${message.json()}`));
+    worker.on(event, (message: QueueMessage<number>, _outcome?: unknown) => events.push(`${event} ${message.json()}`));
   }
   await expect.poll(() => events).toHaveLength(6);
   expect(events.sort()).toEqual([...[0, 1, 2, 3, 4].map((value) => `completed ${value}`), 'lost 3']);

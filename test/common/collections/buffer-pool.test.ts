@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BufferPool, MIN_POOLED_BYTES } from '../../../src/common/collections/buffer-pool.ts';
 
@@ -26,10 +26,10 @@ describe('BufferPool', () => {
     expect(() => pool.release(buffer)).toThrow(RangeError);
   });
 
-  it('uses at most 25% more memory than requested', () => {
+  it('uses at most 25% more memory than requested', async () => {
     const pool = new BufferPool();
     const sizes = fc.integer({ min: MIN_POOLED_BYTES, max: 2 * KIB * KIB });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (bytes) => {
         const buffer = pool.take(bytes);
         expect(buffer.length).toBe(bytes);
@@ -85,9 +85,9 @@ describe('BufferPool', () => {
     expect(pool.freeBytes).toBe(0);
   });
 
-  it('never hands out memory that is still in use', () => {
+  it('never hands out memory that is still in use', async () => {
     const step = fc.record({ take: fc.boolean(), bytes: fc.integer({ min: 1, max: 200 * KIB }), which: fc.nat() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const pool = new BufferPool({ maxFreeBytes: 300 * KIB, overwriteFreed: 0xdd });
         const held: { buffer: Buffer; mark: number }[] = [];

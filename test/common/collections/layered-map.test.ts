@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { withChanges } from '../../../src/common/collections/layered-map.ts';
 
@@ -11,8 +11,8 @@ function numbered(size: number): [number, number][] {
 }
 
 describe('withChanges', () => {
-  it('returns a changed copy, and does not change earlier maps', () => {
-    fc.assert(
+  it('returns a changed copy, and does not change earlier maps', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(0, 10, 1200), fc.array(changes, { minLength: 1, maxLength: 40 }), (size, steps) => {
         const model = new Map(numbered(size));
         let map: ReadonlyMap<number, number> = new Map(model);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ascending, OrderedMap } from '../../../src/common/collections/ordered-map.ts';
 
@@ -25,8 +25,8 @@ const step = fc.oneof(
 );
 
 describe('OrderedMap', () => {
-  it('behaves like a sorted array', () => {
-    fc.assert(
+  it('behaves like a sorted array', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 1500 }), key, key, (steps, probe, to) => {
         const map = new OrderedMap<number, number>(ascending);
         const model = new Model();

@@ -103,7 +103,7 @@ if (!isMainThread) {
   if (traffic.role === 'writer') {
     const writer = new RingWriter(traffic.memory);
     const steps = writing(writer, traffic);
-    for (let step = steps.next(); step.done !== true; ) step = steps.next(writer.roomForSync(step.value));
+    for (let step = steps.next(); step.done !== true;) step = steps.next(writer.roomForSync(step.value));
   } else {
     const reader = new RingReader(traffic.memory);
     const steps = reading(reader, traffic);

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Ring } from '../../../src/common/collections/ring.ts';
 
 describe('Ring', () => {
-  it('behaves like an array', () => {
+  it('behaves like an array', async () => {
     const step = fc.oneof(fc.record({ push: fc.integer() }), fc.integer(), fc.constantFrom('shift', 'clear'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 500 }), fc.integer({ min: 1, max: 20 }), (steps, capacity) => {
         const ring = new Ring<number>(capacity);
         const model: number[] = [];

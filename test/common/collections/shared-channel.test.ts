@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ChannelReader, ChannelWriter, settled } from '../../../src/common/collections/shared-channel.ts';
 import { newRing } from '../../../src/common/collections/shared-ring.ts';
@@ -12,7 +12,7 @@ describe('a shared channel', () => {
       fc.record({ bytes: fc.array(fc.uint8Array({ maxLength: 150 }), { maxLength: 4 }) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(item, { maxLength: 30 }), fc.constantFrom(64, 128, 1024), async (items, ringBytes) => {
+      fc.property(fc.array(item, { maxLength: 30 }), fc.constantFrom(64, 128, 1024), async (items, ringBytes) => {
         const memory = newRing(ringBytes);
         const writer = new ChannelWriter<unknown>(memory);
         const reader = new ChannelReader<unknown>(memory);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { newRing, RingReader, RingWriter } from '../../../src/common/collections/shared-ring.ts';
 import { seeds } from '../../support/long.ts';
@@ -63,14 +63,14 @@ describe('a shared ring', () => {
     expect(writer.reserve(25)).toBeUndefined();
   });
 
-  it('behaves like a simple in-memory queue of messages', () => {
+  it('behaves like a simple in-memory queue of messages', async () => {
     const step = fc.oneof(
       fc.record({ offer: fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 4 }) }),
       fc.record({ next: fc.integer({ min: 1, max: 4 }) }),
       fc.constant('drain'),
       fc.constant('release'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), fc.constantFrom(96, 128, 300), (steps, bytes) => {
         const { writer, reader } = ring(bytes);
         const waiting: Buffer[] = [];
@@ -174,7 +174,7 @@ describe('a shared ring between threads', () => {
   async function write(each: Traffic): Promise<void> {
     const writer = new RingWriter(each.memory);
     const steps = writing(writer, each);
-    for (let step = steps.next(); step.done !== true; ) step = steps.next(await writer.roomFor(step.value));
+    for (let step = steps.next(); step.done !== true;) step = steps.next(await writer.roomFor(step.value));
   }
 
   async function read(each: Traffic): Promise<number> {

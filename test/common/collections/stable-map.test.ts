@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { StableMap } from '../../../src/common/collections/stable-map.ts';
 
-it('behaves like a Map while keys come and go', () => {
+it('behaves like a Map while keys come and go', async () => {
   const step = fc.tuple(fc.nat(100), fc.option(fc.nat(), { nil: undefined, freq: 2 }));
   const check = fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
     const stable = new StableMap<number, number>();
@@ -16,5 +16,5 @@ it('behaves like a Map while keys come and go', () => {
     for (let key = 0; key <= 100; key++) expect(stable.get(key)).toBe(plain.get(key));
     expect(stable.values().sort()).toEqual([...plain.values()].sort());
   });
-  fc.assert(check, { seed: 1 });
+  await fc.assert(check, { seed: 1 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TimerHeap } from '../../../src/common/collections/timer-heap.ts';
 import { type Clock, SystemClock, type Timer } from '../../../src/common/platform/clock.ts';
@@ -140,7 +140,7 @@ describe('timers in a heap', () => {
       fc.record({ advance: fc.integer({ min: 0, max: 30 }) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
         const run = async (clock: SimulatedClock, timers: Clock): Promise<string[]> => {
           const fired: string[] = [];
           const made: Timer[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { unitOf, withoutUnit, withUnit } from '../../../src/common/config/units.ts';
 
@@ -18,10 +18,10 @@ test.each([
   expect(withoutUnit(shown, unitOf(name))).toBe(stored);
 });
 
-test('a value round-trips through formatting and parsing', () => {
+test('a value round-trips through formatting and parsing', async () => {
   const values = fc.tuple(fc.nat(), fc.constantFrom(1, 1000, 1024, 3_600_000)).map(([a, b]) => String(a * b));
   const isKept = (text: string, unit: 'ms' | 'bytes') => withoutUnit(withUnit(text, unit), unit) === text;
-  fc.assert(fc.property(values, fc.constantFrom('ms', 'bytes'), isKept));
+  await fc.assert(fc.property(values, fc.constantFrom('ms', 'bytes'), isKept));
 });
 
 test('values that have an unknown unit or are too large are passed through for the broker to reject', () => {

@@ -35,7 +35,7 @@ export const allocate: Task<null, never> = {
   name: 'test/allocate',
   run() {
     // Each time the array grows, V8 makes a single large allocation.
-    for (const list = []; ; ) list.push(0.5);
+    for (const list = []; ;) list.push(0.5);
   },
 };
 /** A task that keeps 8 MB in the cache but reports its size as one byte. Returns the thread ID. */

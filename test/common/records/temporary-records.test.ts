@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BATCH_HEADER_BYTES, BatchView, recordBytes } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -12,12 +12,12 @@ function batchOf(compression: CompressionType, size: number, fill = 0): BatchVie
 
 const bodyOf = (batch: BatchView): Buffer => batch.bytes().subarray(BATCH_HEADER_BYTES);
 
-test('records that a reader keeps stay intact while later batches are decompressed', () => {
+test('records that a reader keeps stay intact while later batches are decompressed', async () => {
   const shape = fc.record({
     compression: fc.constantFrom<CompressionType>('none', 'gzip', 'snappy', 'lz4', 'zstd'),
     size: fc.constantFrom(10, 3000, 30_000, 100_000, 300_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(shape), (shapes) => {
       const kept = shapes.map(({ compression, size }, fill) => {
         const batch = batchOf(compression, size, fill);

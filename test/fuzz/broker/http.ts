@@ -39,7 +39,7 @@ function requestOf(line: string, headers: Record<string, string>, body: Buffer =
 async function call(broker: BrokerProcess, request: Buffer, then?: Buffer): Promise<Buffer> {
   const socket = connect(broker.ports.http!, '127.0.0.1').on('error', () => {});
   const parts: Buffer[] = [];
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     if (parts.push(bytes) > 1) return;
     if (then === undefined || !bytes.includes('HTTP/1.1 101')) socket.destroy();
     else socket.write(then);

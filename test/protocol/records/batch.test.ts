@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BATCH_HEADER_BYTES, BatchView, batches, type NewRecord, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -48,8 +48,8 @@ function simple(count: number): NewRecord[] {
 }
 
 describe.each(CODECS)('a batch with compression %s', (compression) => {
-  it('keeps its records and header fields when it is encoded and decoded', () => {
-    fc.assert(
+  it('keeps its records and header fields when it is encoded and decoded', async () => {
+    await fc.assert(
       fc.property(
         fc.array(newRecord, { minLength: 1, maxLength: 20 }),
         fc.record({
@@ -70,6 +70,7 @@ describe.each(CODECS)('a batch with compression %s', (compression) => {
             list.map((record, i) => ({ ...record, offset: header.baseOffset + i })),
           );
           const latest = list.map((record) => record.exactTimestamp ?? BigInt(record.timestamp));
+          // biome-ignore lint/complexity/useMathMinMax: Math.max rejects bigints
           expect(batch.exactMaxTimestamp).toBe(latest.reduce((a, b) => (a > b ? a : b), -1n));
         },
       ),
@@ -109,8 +110,8 @@ describe.each(CODECS)('a batch with compression %s', (compression) => {
 });
 
 describe.each(LEGACY_CODECS)('legacy messages with compression %s', (compression) => {
-  it.each([0, 1] as const)('keep their records when they are encoded and decoded with magic %d', (magic) => {
-    fc.assert(
+  it.each([0, 1] as const)('keep their records when they are encoded and decoded with magic %d', async (magic) => {
+    await fc.assert(
       fc.property(fc.array(newRecord, { minLength: 1, maxLength: 10 }), fc.nat(), (list, baseOffset) => {
         const views = [...batches(buildLegacy(list, { magic, baseOffset, compression }))];
         expect(views.map((view) => view.isValid())).not.toContain(false);
@@ -274,8 +275,8 @@ describe('malformed batches', () => {
     }
   });
 
-  it('random record bytes with a valid checksum either decode or fail cleanly', () => {
-    fc.assert(
+  it('random record bytes with a valid checksum either decode or fail cleanly', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 120 }),
         fc.integer({ min: 0, max: 127 }),
@@ -293,8 +294,8 @@ describe('malformed batches', () => {
     );
   });
 
-  it('random legacy messages either decode or fail cleanly', () => {
-    fc.assert(
+  it('random legacy messages either decode or fail cleanly', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 120 }),
         fc.integer({ min: 0, max: 15 }),

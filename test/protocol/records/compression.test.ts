@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { wasmLz4 } from '../../../protocol/records/compression/lz4-wasm.ts';
 import { portableLz4 } from '../../../protocol/records/compression/portable-blocks.ts';
@@ -58,8 +58,8 @@ describe('compression types', () => {
 });
 
 describe.each(ALL)('compression type %s', (type) => {
-  it('round-trips arbitrary data', () => {
-    fc.assert(
+  it('round-trips arbitrary data', async () => {
+    await fc.assert(
       fc.property(data, (bytes) => {
         expect(decompress(type, compress(type, bytes)).equals(bytes)).toBe(true);
       }),
@@ -97,8 +97,8 @@ describe.each(CODECS)('%s decompression', (type) => {
     }
   });
 
-  it('fails cleanly on random bytes, with or without a valid header', () => {
-    fc.assert(
+  it('fails cleanly on random bytes, with or without a valid header', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat({ max: 40 }), (bytes, kept) => {
         const hostile = Buffer.concat([compressed.subarray(0, kept), bytes]);
         try {
@@ -167,8 +167,8 @@ describe('lz4 at a non-default level', () => {
   const native: { decompressFrameSync(frame: Buffer): Buffer } = require('lz4-napi');
   const levels = fc.constantFrom(1, 2, 4, 8, 12, 17);
 
-  it('produces output that both our decoder and the native library can decompress', () => {
-    fc.assert(
+  it('produces output that both our decoder and the native library can decompress', async () => {
+    await fc.assert(
       fc.property(data, levels, (bytes, level) => {
         const frame = compress('lz4', bytes, { level });
         expectSame(decompress('lz4', frame), bytes);
@@ -223,8 +223,8 @@ describe.each([
   const roundTrip = (bytes: Buffer, blockBytes = 2 ** 22): Buffer =>
     Buffer.from(decodeBlock(blockOf(bytes), blockBytes)!);
 
-  it('reads blocks written by the native library', () => {
-    fc.assert(
+  it('reads blocks written by the native library', async () => {
+    await fc.assert(
       fc.property(data, (bytes) => expectSame(roundTrip(bytes), bytes)),
       { numRuns: 60 },
     );
@@ -248,9 +248,9 @@ describe.each([
     expectSame(roundTrip(bytes.subarray(1), blockBytes), bytes.subarray(1));
   });
 
-  it('remains usable after any malformed block', () => {
+  it('remains usable after any malformed block', async () => {
     const valid = text.subarray(0, 1000);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.constantFrom(...BLOCK_SIZES), (bytes, size) => {
         decodeBlock(Buffer.from(bytes), size);
         expectSame(roundTrip(valid, size), valid);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32, crc32c } from '../../../protocol/records/crc32c.ts';
 
@@ -13,9 +13,9 @@ describe('crc32c', () => {
     expect(crc32c(Buffer.alloc(0))).toBe(0);
   });
 
-  it('returns the same result from both libraries for any buffer range', () => {
+  it('returns the same result from both libraries for any buffer range', async () => {
     crc32c(Buffer.alloc(128 * 1024)); // Checksumming a large buffer causes the native library to be loaded.
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600, size: 'max' }), fc.nat({ max: 40 }), (bytes, from) => {
         const data = Buffer.concat([Buffer.alloc(from, 1), bytes, Buffer.from([2, 3])]);
         expect(crc32c(data, from, from + bytes.length)).toBe(bitwise(bytes));

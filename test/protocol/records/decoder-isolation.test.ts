@@ -1,10 +1,10 @@
 /**
  * A decoder's result depends only on its input. Decoders and their memory are shared by all topics and principals, so
- * nothing of one batch may affect the next. The `codecs-lts` suite runs this file on the Node version that we ship.
+ * nothing of one batch may affect the next. The `codecs-shipped` suite runs this file on the Node version that we ship.
  */
 import { createCipheriv, createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decompress as decompressWithFzstd } from 'fzstd';
 import { expect, test } from 'vitest';
 import { decompressGzip } from '../../../protocol/records/compression/gzip.ts';
@@ -138,14 +138,14 @@ function outcomeOf(decode: Decode, input: Buffer, maxBytes = MAX_BYTES): string 
 const mutations = fc.array(fc.record({ at: fc.oneof(fc.nat(40), fc.nat()), byte: fc.nat(255) }), { maxLength: 2 });
 const limits = fc.constantFrom(MAX_BYTES, MAX_BYTES, 256 * KIB, 4 * KIB);
 
-test.each(implementations)('$name: an input decodes the same whatever came before it', ({ create, inputs }) => {
+test.each(implementations)('$name: an input decodes the same whatever came before it', async ({ create, inputs }) => {
   const first = create();
   const second = create();
   const earlierInputs = fc.tuple(inputs(contentsOf(1)), inputs(contentsOf(2)));
   let accepted = 0;
   let rejected = 0;
 
-  fc.assert(
+  await fc.assert(
     fc.property(earlierInputs, inputs(contentsOf(3)), mutations, limits, (earlier, original, changes, maxBytes) => {
       const input = Buffer.from(original);
       for (const { at, byte } of changes) input[at % input.length] = byte;

@@ -1,6 +1,6 @@
 /** The JavaScript fallbacks of the native libraries, each compared with the library that it replaces. */
 import { createRequire, Module } from 'node:module';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import snappyjs from 'snappyjs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { xxh3 } from '../../../src/broker/coordinator/group/xxh3.ts';
@@ -50,7 +50,7 @@ describe('if no native library loads', () => {
       const piece = data.subarray(0, 32 * 1024);
       if (piece.length > 0) expect(snappy.uncompressSync(compressSnappy(piece).subarray(20)).equals(piece)).toBe(true);
     };
-    fc.assert(fc.property(contents, check), RUNS);
+    await fc.assert(fc.property(contents, check), RUNS);
     expect(compressSnappy(Buffer.alloc(10_000)).length).toBeLessThan(1000);
     expect(refused).toContain('snappy');
   });
@@ -76,7 +76,7 @@ describe('if no native library loads', () => {
   it('the native library reads LZ4 frames', async () => {
     const { compressLz4 } = await fresh('protocol/records/compression/lz4.ts');
     const check = (data: Buffer): boolean => lz4.decompressFrameSync(compressLz4(data)).equals(data);
-    fc.assert(fc.property(contents, check), RUNS);
+    await fc.assert(fc.property(contents, check), RUNS);
     expect(compressLz4(Buffer.alloc(10_000)).length).toBeLessThan(1000);
     expect(refused).toContain('lz4-napi');
   });

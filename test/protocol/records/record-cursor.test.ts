@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   BATCH_HEADER_BYTES,
@@ -36,7 +36,7 @@ type Row = readonly [offset: number, timestamp: number | bigint, key: Buffer | n
 function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
   const rows: Row[] = [];
   try {
-    for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+    for (const cursor = new RecordCursor(batch, body); cursor.next();) {
       const { bytes, start, end } = cursor.key;
       const key = cursor.hasKey ? bytes.subarray(start, end) : null;
       rows.push([batch.baseOffset + cursor.offsetDelta, cursor.timestamp, key, cursor.isTombstone]);
@@ -66,8 +66,8 @@ function errorOf(failure: unknown): string {
 }
 
 describe('a record cursor', () => {
-  it('returns the fields of all records', () => {
-    fc.assert(
+  it('returns the fields of all records', async () => {
+    await fc.assert(
       fc.property(newRecords, fc.nat({ max: 2 ** 50 }), (sent, baseOffset) => {
         const batch = new BatchView(buildBatch(sent, { baseOffset }));
         expect(byCursor(batch)).toEqual(byRecords(batch));
@@ -77,13 +77,13 @@ describe('a record cursor', () => {
     );
   });
 
-  it('rejects exactly the same batches as the records() function', () => {
+  it('rejects exactly the same batches as the records() function', async () => {
     const change = fc.record({
       at: fc.nat(),
       to: fc.oneof(fc.nat({ max: 255 }), fc.constantFrom(0, 1, 0x7f, 0x80, 0xff)),
     });
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(newRecords, fc.array(change, { minLength: 1, maxLength: 3 }), (sent, changes) => {
         const batch = new BatchView(buildBatch(sent));
         for (const { at, to } of changes) {

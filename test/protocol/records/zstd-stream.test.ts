@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import nodeZlib from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { nodeZstd } from '../../../protocol/records/compression/zstd.ts';
@@ -80,14 +80,14 @@ describe.runIf('createZstdDecompress' in nodeZlib)('the reused zstd stream', () 
     expect(results.map(String)).toEqual(['one', 'two']);
   });
 
-  it('treats a damaged frame as a new stream does, and keeps nothing of it for the next frame', () => {
+  it('treats a damaged frame as a new stream does, and keeps nothing of it for the next frame', async () => {
     const zstd = nodeZstd()!;
     const wasm = wasmZstd();
     const content = text.subarray(0, 300);
     const small = zstd.compress(content, 3);
     const changes = fc.array(fc.record({ at: fc.oneof(fc.nat(16), fc.nat()), byte: fc.nat(255) }), { maxLength: 3 });
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(small, zstdStream), changes, fc.nat(1000), (frame, changed, maxBytes) => {
         const damaged = Buffer.from(frame);
         for (const { at, byte } of changed) damaged[at % damaged.length] = byte;

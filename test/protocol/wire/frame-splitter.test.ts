@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { type FrameMemory, FrameSplitter } from '../../../protocol/wire/frame-splitter.ts';
@@ -40,10 +40,10 @@ function readOnce(splitter: FrameSplitter, waiting: Buffer, landingBytes: number
 }
 
 describe('frame splitter', () => {
-  test('returns the same frames however the input is split into chunks', () => {
+  test('returns the same frames however the input is split into chunks', async () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 });
     const cuts = fc.array(fc.nat(4000));
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, cuts, (frames, at) => {
         const stream = Buffer.concat(frames.map(framed));
         const edges = [0, ...at.filter((cut) => cut < stream.length).sort((a, b) => a - b), stream.length];
@@ -94,13 +94,13 @@ describe('frame splitter', () => {
     expect(frame.buffer.byteLength).toBe(300_000);
   });
 
-  test('returns the same frames when large frames are written directly into its buffer', { tags: 'long' }, () => {
+  test('returns the same frames when large frames are written directly into its buffer', { tags: 'long' }, async () => {
     const bodies = fc.array(
       fc.integer({ min: 0, max: 80_000 }).map((size) => Buffer.alloc(size, size)),
       { maxLength: 8 },
     );
     const reads = fc.array(fc.integer({ min: 1, max: 300_000 }), { minLength: 1, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, reads, (frames, sizes) => {
         const stream = Buffer.concat(frames.map(framed));
         const splitter = new FrameSplitter(MAX);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   readInt8,
@@ -14,8 +14,8 @@ import {
 // Node's `Buffer` methods are the reference implementation.
 const bytes = fc.uint8Array({ minLength: 9, maxLength: 9 }).map((array) => Buffer.from(array));
 
-test('reads integers like Node’s Buffer methods', () => {
-  fc.assert(
+test('reads integers like Node’s Buffer methods', async () => {
+  await fc.assert(
     fc.property(bytes, (buffer) => {
       expect(readInt8(buffer, 1)).toBe(buffer.readInt8(1));
       expect(readInt16(buffer, 1)).toBe(buffer.readInt16BE(1));
@@ -26,9 +26,9 @@ test('reads integers like Node’s Buffer methods', () => {
   );
 });
 
-test('writes integers like Node’s Buffer methods', () => {
+test('writes integers like Node’s Buffer methods', async () => {
   const within = (bits: number) => fc.integer({ min: -(2 ** (bits - 1)), max: 2 ** (bits - 1) - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(within(16), within(32), fc.maxSafeInteger(), (short, int, long) => {
       const ours = Buffer.alloc(18, 0x55);
       writeInt16(ours, short, 1);

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NameCache } from '../../../protocol/wire/name-cache.ts';
 
 describe('NameCache', () => {
-  test('returns the correct string regardless of how many names are cached', () => {
+  test('returns the correct string regardless of how many names are cached', async () => {
     const names = new NameCache();
     const words = fc.oneof(fc.string({ maxLength: 20 }), fc.string({ unit: 'grapheme', maxLength: 10 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(words, { maxLength: 50 }), (all) => {
         for (const word of [...all, ...all]) {
           const bytes = Buffer.from(`<${word}>`);
@@ -18,9 +18,9 @@ describe('NameCache', () => {
     );
   });
 
-  test('formats UUIDs as Kafka does', () => {
+  test('formats UUIDs as Kafka does', async () => {
     const names = new NameCache();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (array) => {
         const bytes = Buffer.from([0, ...array]);
         for (let i = 0; i < 2; i++) expect(names.uuid(bytes, 1)).toBe(bytes.toString('base64url', 1));

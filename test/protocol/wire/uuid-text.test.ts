@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { writeUuid } from '../../../protocol/wire/uuid-text.ts';
 
 describe('writeUuid', () => {
-  test('round-trips any 16 bytes', () => {
-    fc.assert(
+  test('round-trips any 16 bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (array) => {
         const uuid = Buffer.from(array);
         const written = Buffer.alloc(20, 0x55);

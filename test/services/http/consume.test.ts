@@ -1,5 +1,5 @@
 /** Advanced `/consume` features: newest-first order, time ranges and search. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { filterOf } from '../../../src/services/http/search/filter.ts';
@@ -248,7 +248,7 @@ test('a search finds the same messages as a plain scan, in both orders', async (
     .map(([prefix, word]) => `${prefix}"${word.replace(/["\\]/g, '\\$&')}"`);
   const searches = fc.array(fc.array(term, { minLength: 1, maxLength: 2 }), { minLength: 8 });
   let topics = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(fc.array(record, { minLength: 1 }), { minLength: 1 }),
     searches,
     async (batches, all) => {
@@ -262,7 +262,7 @@ test('a search finds the same messages as a plain scan, in both orders', async (
           .flatMap(({ key, value, headers }, at) => (matches([key, value, null, null, 'h', headers.h]) ? at : []));
         for (const order of ['oldest', 'newest']) {
           const found: number[] = [];
-          for (let page = { more: true, next: {}, messages: [] }; page.more; ) {
+          for (let page = { more: true, next: {}, messages: [] }; page.more;) {
             const query = new URLSearchParams({ topic, search, order, max: '7', decode: 'true', ...page.next });
             page = (await http.call('GET', `/consume?${query}`)).body;
             found.push(...page.messages.map(({ offset }: Shown) => offset));

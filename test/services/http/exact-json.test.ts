@@ -1,6 +1,6 @@
 /** Checks that every interface stores and returns JSON in keys, values and headers verbatim (ADR 0074). */
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseTime } from '../../../src/client/consume/offset-spec.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
@@ -21,7 +21,7 @@ async function send(path: string, body?: string | Buffer, headers: Record<string
   const response = await fetch(broker.httpUrl + path, {
     headers: { 'content-type': 'application/json', ...headers },
     // Send the body chunked, so that invalid bytes cannot be rejected merely because of a Content-Length mismatch.
-    ...(body !== undefined && { method: 'POST', body: new Blob([body]).stream(), duplex: 'half' }),
+    ...(body !== undefined && { method: 'POST', body: new Blob([Buffer.from(body)]).stream(), duplex: 'half' }),
   });
   return { status: response.status, text: await response.text() };
 }
@@ -147,7 +147,7 @@ test('parseTime rejects 30 February', () => {
   expect([parseTime('2024-02-29', 0), parseTime('2024-02-30', 0)]).toEqual([1_709_164_800_000, undefined]);
 });
 
-test('parseKeepingText finds the source text of each JSON value, using the last occurrence of a duplicate property', () => {
+test('parseKeepingText finds the source text of each JSON value, using the last occurrence of a duplicate property', async () => {
   const values = fc.jsonValue({ stringUnit: fc.constantFrom(...'"\\[]{},: a') });
   const property = fc.property(values, values, fc.nat(2), (earlier, value, indent) => {
     const [first, last] = [earlier, value].map((each) => JSON.stringify(each, null, indent));
@@ -155,5 +155,5 @@ test('parseKeepingText finds the source text of each JSON value, using the last 
     const kept = runToEnd(parseKeepingText(json, (path) => path.join() === 'a,v'));
     expect(stringify(kept)).toBe(JSON.stringify({ a: { v: value }, b: [earlier] }));
   });
-  fc.assert(property, { numRuns: 300, seed: 57 });
+  await fc.assert(property, { numRuns: 300, seed: 57 });
 });

@@ -301,7 +301,7 @@ describe('hostile input', () => {
     const { call, httpPort } = await startHttp();
     const socket = connect(httpPort, '127.0.0.1');
     const chunks: Buffer[] = [];
-    socket.on('data', (chunk) => chunks.push(chunk));
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     // The server may close the connection before the write completes.
     socket.on('error', () => {});
     socket.write(bytes, 'latin1');

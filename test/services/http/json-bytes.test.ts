@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { jsonBytes, jsonLines } from '../../../src/services/http/json/json-bytes.ts';
 import { JsonText } from '../../../src/services/http/json/json-text.ts';
 
 const expectedBytes = fc.nat(400);
 
-test('plain data has the bytes of JSON.stringify, whatever size was expected', () => {
+test('plain data has the bytes of JSON.stringify, whatever size was expected', async () => {
   const value = fc.oneof(
     fc.jsonValue(),
     fc.jsonValue({ stringUnit: 'binary-ascii' }),
@@ -14,15 +14,15 @@ test('plain data has the bytes of JSON.stringify, whatever size was expected', (
   const property = fc.property(value, expectedBytes, (data, bytes) => {
     expect(jsonBytes(data, bytes).toString()).toBe(JSON.stringify(data));
   });
-  fc.assert(property, { numRuns: 2000, seed: 1 });
+  await fc.assert(property, { numRuns: 2000, seed: 1 });
 });
 
-test('a buffer becomes the string that it encodes', () => {
+test('a buffer becomes the string that it encodes', async () => {
   const unit = fc.oneof(fc.string({ unit: 'binary-ascii' }), fc.string({ unit: 'binary' }));
   const property = fc.property(fc.string({ unit }), expectedBytes, (text, bytes) => {
     expect(jsonBytes({ value: Buffer.from(text) }, bytes).toString()).toBe(JSON.stringify({ value: text }));
   });
-  fc.assert(property, { numRuns: 2000, seed: 1 });
+  await fc.assert(property, { numRuns: 2000, seed: 1 });
 });
 
 test('values that JSON lacks are treated as in JSON.stringify', () => {

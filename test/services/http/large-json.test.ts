@@ -2,7 +2,7 @@
  * Large JSON must not be passed to `JSON.parse` in one piece. These tests check the amount of work done; the
  * `hostile-input` suite measures elapsed time.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
@@ -26,7 +26,7 @@ function succeeds(work: () => unknown): boolean {
   }
 }
 
-test('parseKeepingText accepts the same texts as JSON.parse', () => {
+test('parseKeepingText accepts the same texts as JSON.parse', async () => {
   const piece = fc.constantFrom(...'{}[]",:\\ \t\n\r\f\u00a0\0-+.01eEux', '', 'true', 'null', '"a"', '\\u00e', '"a":');
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(2), piece), { maxLength: 2 });
   const property = fc.property(fc.jsonValue({ maxDepth: 3 }), fc.nat(1), damage, (value, indent, edits) => {
@@ -41,7 +41,7 @@ test('parseKeepingText accepts the same texts as JSON.parse', () => {
     }
     if (isJson) expect(JSON.parse(stringify(runToEnd(parseKeepingText(text, () => true))))).toEqual(JSON.parse(text));
   });
-  fc.assert(property, { numRuns: 5000, seed: 58 });
+  await fc.assert(property, { numRuns: 5000, seed: 58 });
 });
 
 test.each([

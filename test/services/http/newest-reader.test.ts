@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FetchedPartition, FetchOptions } from '../../../src/client/consume/fetch.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
@@ -147,7 +147,7 @@ const somePartitions = fc
 describe('the newest messages', () => {
   test('are merged across partitions by timestamp and without duplicates, regardless of offset gaps and batch boundaries', () =>
     fc.assert(
-      fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
+      fc.property(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const pages = await new Broker(partitions).pages(max, Number.MAX_SAFE_INTEGER);
         expect(places(pages.flat())).toEqual(places(merged(partitions)));
         for (const page of pages.slice(0, -1)) expect(page).toHaveLength(max);
@@ -157,7 +157,7 @@ describe('the newest messages', () => {
 
   test('are returned exactly once and in order within each partition, even when memory is low', () =>
     fc.assert(
-      fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
+      fc.property(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const memory = { grow: () => false, shrink: () => {} };
         const found = (await new Broker(partitions).pages(max, 50_000, memory)).flat();
         for (const [partition, { messages }] of partitions.entries()) {

@@ -27,7 +27,7 @@ test('a Kafka client that connects to the HTTP port is disconnected without an H
   for (let attempt = 1; attempt <= 2; attempt++) {
     const socket = connect(httpPort, '127.0.0.1').on('error', () => {});
     const received: Buffer[] = [];
-    socket.on('data', (bytes) => received.push(bytes));
+    socket.on('data', (bytes: Buffer) => received.push(bytes));
     // An ApiVersions v3 request from client "kaf".
     socket.write(Buffer.from('00000014001200030000000100036b61660004726177023100', 'hex'));
     await new Promise((resolve) => socket.once('close', resolve));

@@ -1,5 +1,5 @@
 /** Tests the search query language that is described in docs/guides/developing/http.md. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { batchFilterOf, filterOf } from '../../../src/services/http/search/filter.ts';
 import { contentOf } from '../../../src/services/http/search/searched-message.ts';
@@ -143,7 +143,7 @@ test.each<[search: string, stored: string, isMatch: boolean]>([
   expect(filterOf(search)([null, stored]) && batchFilterOf(search)(Buffer.from(stored))).toBe(isMatch);
 });
 
-test('a phrase is found in a JSON string exactly if the parsed string contains it', () => {
+test('a phrase is found in a JSON string exactly if the parsed string contains it', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'nu09eé"\\/\n\t'), maxLength: 8 });
   const phrase = fc.string({ unit: fc.constantFrom(...'nu09eé\\/'), minLength: 1, maxLength: 3 });
   const property = fc.property(text, phrase, fc.boolean(), (value, wanted, escapesAll) => {
@@ -151,7 +151,7 @@ test('a phrase is found in a JSON string exactly if the parsed string contains i
     const stored = escapesAll ? json.replaceAll('é', String.raw`\u00e9`).replaceAll('/', String.raw`\/`) : json;
     expect(filterOf(JSON.stringify(wanted))([null, stored])).toBe(value.includes(wanted));
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 test('an invalid search query is rejected with an error that explains the problem', () => {

@@ -185,7 +185,7 @@ describe('server-sent events', () => {
     reader.response.pause();
     // The server keeps reading from the topic until the socket buffers are full, and then stops. On Linux, the receive
     // buffer holds at most 6 MB and the send buffer at most 4 MB.
-    for (let before = -1; before !== readBytes; ) {
+    for (let before = -1; before !== readBytes;) {
       before = readBytes;
       for (let i = 0; i < 50; i++) await call('GET', '/health');
     }

@@ -1,7 +1,7 @@
 /** With the ACLs that the HTTP guide recommends, the transactions of `/transaction` belong to their sender alone. */
 import { once } from 'node:events';
 import { request } from 'node:http';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -114,9 +114,9 @@ test('a user without the ACL is told which prefix it needs', async () => {
   expect(body.detail).toContain('Write on the transactional ID prefix "samsa-http-ann:"');
 });
 
-test("no user's prefix starts with another's, whatever characters the names have", () => {
+test("no user's prefix starts with another's, whatever characters the names have", async () => {
   const part = fc.string({ unit: fc.constantFrom('a', ':', '%', '%3A', '%25', '-', '1'), maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(part, part, part, (common, first, second) => {
       fc.pre(first !== second);
       const prefix = transactionalIdPrefix(common + first, '127.0.0.1');

@@ -242,7 +242,7 @@ describe('a WebSocket consumer', () => {
     client.send({ type: 'permit', count: total });
     // Wait until the socket buffers are full. On Linux, the receive buffer holds at most 6 MB and the send buffer at
     // most 4 MB.
-    for (let before = -1; before !== readBytes || readBytes === 0; ) {
+    for (let before = -1; before !== readBytes || readBytes === 0;) {
       before = readBytes;
       for (let i = 0; i < 50; i++) await call('GET', '/health');
     }

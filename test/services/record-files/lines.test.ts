@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type LineOptions, LONG_LINE_BYTES, splitLines, TOO_LONG } from '../../../src/services/record-files/lines.ts';
 
@@ -14,7 +14,7 @@ async function split(chunks: readonly string[], options: Partial<LineOptions> = 
 
 test('the lines do not depend on where the chunks end', () =>
   fc.assert(
-    fc.asyncProperty(fc.array(fc.string({ unit: fc.constantFrom('a', '<', '>', '\r') })), async (chunks) => {
+    fc.property(fc.array(fc.string({ unit: fc.constantFrom('a', '<', '>', '\r') })), async (chunks) => {
       const lines = chunks.join('').split('<<>');
       if (lines.at(-1) === '') lines.pop();
       expect(await split(chunks, { delimiter: Buffer.from('<<>') })).toEqual(

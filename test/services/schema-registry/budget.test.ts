@@ -36,7 +36,7 @@ function setUp(maxKib = 256) {
     add,
     /** Adds subjects until one is refused, and returns their names. */
     async fill(prefix: string, length: number) {
-      for (const subjects: string[] = []; ; ) {
+      for (const subjects: string[] = []; ;) {
         const subject = `${prefix}${subjects.length}`;
         const failure = await add(subject, length).catch((error: unknown) => error);
         if (failure === undefined) subjects.push(subject);

@@ -2,7 +2,7 @@
  * Checks that a value is either encoded without loss or rejected, and that decoded JSON re-encodes to the same bytes
  * (ADR 0074). `compat-tests/features/schemas/values.py` compares the results with those of the reference libraries.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { parseAvro } from '../../../src/services/schema-registry/formats/avro/avro.ts';
@@ -111,7 +111,7 @@ describe('Avro', () => {
     expect(() => shown(avro(schema), hex)).toThrow();
   });
 
-  test('decoding and re-encoding yields the same bytes', () => {
+  test('decoding and re-encoding yields the same bytes', async () => {
     // An Avro long is encoded like a Protobuf sint64.
     const write = (work: (writer: protobuf.Writer) => protobuf.Writer) =>
       Buffer.from(work(protobuf.Writer.create()).finish());
@@ -201,7 +201,7 @@ describe('Avro', () => {
         expect(encoded(schema, shown(schema, hex))).toBe(hex);
       }
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 });
 
@@ -311,7 +311,7 @@ describe('Protobuf', () => {
     expect(() => shown(schema, '0008001007')).toThrow('E has no value 7');
   });
 
-  test('decoding and re-encoding yields the same bytes', () => {
+  test('decoding and re-encoding yields the same bytes', async () => {
     const longs = (min?: bigint) => integers(64, min).map(String);
     const ints = (min?: bigint) => integers(32, min).map(Number);
     const scalars = Object.entries<fc.Arbitrary<unknown>>({
@@ -358,7 +358,7 @@ describe('Protobuf', () => {
       const hex = `00${Buffer.from(writer.encode(writer.fromObject({ ...message, next })).finish()).toString('hex')}`;
       expect(encoded(schema, shown(schema, hex))).toBe(hex);
     });
-    fc.assert(property, { ...RUNS, numRuns: 100 });
+    await fc.assert(property, { ...RUNS, numRuns: 100 });
   });
 });
 
@@ -385,7 +385,7 @@ describe('JSON Schema', () => {
     expect(() => shown(schema, '22ff22')).toThrow('not UTF-8');
   });
 
-  test('decoding and re-encoding yields the same bytes', () => {
+  test('decoding and re-encoding yields the same bytes', async () => {
     const property = fc.property(
       fc.jsonValue({ stringUnit: 'binary' }),
       integers(128),
@@ -395,6 +395,6 @@ describe('JSON Schema', () => {
         expect(encoded(schema, shown(schema, hex))).toBe(hex);
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 });

@@ -1,6 +1,6 @@
 /** The codecs read and write JSON as bytes. These tests compare that with JavaScript's own conversions. */
 import { isUtf8 } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { JsonIndex, ROOT } from '../../../src/services/schema-registry/formats/bytes/json-index.ts';
 import {
@@ -34,28 +34,28 @@ function isJson(bytes: Buffer): boolean {
   }
 }
 
-test('the index accepts the texts that JSON.parse accepts, and reads nothing beyond their end', () => {
+test('the index accepts the texts that JSON.parse accepts, and reads nothing beyond their end', async () => {
   const insertions = fc.array(fc.constantFrom(...Buffer.from('{}[],:"\\u0e.-+ \t\n\0é')), { maxLength: 2 });
   const property = fc.property(fc.json(), fc.nat(), fc.nat(1), insertions, (json, position, removed, added) => {
     const whole = [...Buffer.from(json)];
     const bytes = Buffer.from(whole.toSpliced(position % (whole.length + 1), removed, ...added));
     expect(new JsonIndex().read(Buffer.concat([bytes, Buffer.from('1"]}')]), 0, bytes.length)).toBe(isJson(bytes));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a number is read as its text would be', () => {
+test('a number is read as its text would be', async () => {
   const property = fc.property(decimals, kinds, (text, kind) => {
     expect(JsonIndex.of(text).float(ROOT, kind)).toBe(exactFloat(text, kind));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 
   const texts = ['-0', '9007199254740991', '-9007199254740991', '9007199254740993', '1.0', '""', '"-"', '"012"'];
   const expected = [0, 2 ** 53 - 1, 1 - 2 ** 53, Number.NaN, Number.NaN, Number.NaN, Number.NaN, 12];
   expect(texts.map((text) => JsonIndex.of(text).safeInteger(ROOT))).toEqual(expected);
 });
 
-test('strings, numbers and times are written as JavaScript prints them', () => {
+test('strings, numbers and times are written as JavaScript prints them', async () => {
   const texts = fc.oneof(fc.string({ unit: 'binary-ascii' }), fc.string({ unit: 'binary' }));
   const numbers = fc.oneof(decimals.map(Number), fc.double());
   const times = fc.integer({ min: -62_167_219_200, max: 253_402_300_799 });
@@ -81,7 +81,7 @@ test('strings, numbers and times are written as JavaScript prints them', () => {
       ]);
     },
   );
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test.each([3, 40])('a key that is repeated in a map of %d keeps its first position and its last value', (count) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { patternOf } from '../../../src/services/schema-registry/formats/json/patterns.ts';
 
@@ -14,9 +14,9 @@ const { sequence } = fc.letrec<{ part: string; sequence: string }>((tie) => ({
   sequence: fc.array(tie('part'), { maxLength: 3 }).map((parts) => parts.join('')),
 }));
 
-test('patterns with lookarounds match the same strings as RegExp', () => {
+test('patterns with lookarounds match the same strings as RegExp', async () => {
   const texts = fc.array(fc.string({ unit: fc.constantFrom(...'aab1 ]'), maxLength: 6 }), { minLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(sequence, texts, (given, all) => {
       // The empty lookahead forces the use of the fallback matcher, because RE2 does not support lookaheads.
       const source = `(?=)${given}`;

@@ -1,5 +1,5 @@
 /** Tests that a search finds the same records whatever their format, and reports those that it cannot decode. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
@@ -12,7 +12,7 @@ const { broker, ask } = await sharedRegistry();
 async function searchOverHttp(topic: string, search: string, { get = ask, query = '' } = {}) {
   const offsets: number[] = [];
   let undecoded = 0;
-  for (let page = { more: true, next: {} }; page.more; ) {
+  for (let page = { more: true, next: {} }; page.more;) {
     const parameters = new URLSearchParams({ topic, search, decode: 'true', ...page.next });
     const { body } = await get(`GET /consume?${parameters}${query}`);
     offsets.push(...body.messages.map(({ offset }: { offset: number }) => offset));
@@ -40,7 +40,7 @@ function framed(id: number, ...data: Uint8Array[]): Buffer {
   return Buffer.concat([head, ...data]);
 }
 
-describe('the same rows as JSON, Avro and Protobuf', () => {
+describe('the same rows as JSON, Avro and Protobuf', async () => {
   const STATES = ['NEW', 'DONE'];
   const PROTO = `
     message Order {
@@ -164,7 +164,7 @@ describe('the same rows as JSON, Avro and Protobuf', () => {
       ([term, isExcluded]): Term => (isExcluded ? { text: `-${term.text}`, holds: (row) => !term.holds(row) } : term),
     );
 
-  const ROWS = fc.sample(rows, { numRuns: 60, seed: 1 });
+  const ROWS = await fc.sample(rows, { numRuns: 60, seed: 1 });
   const offsetsWhere = (holds: Term['holds']): number[] => ROWS.flatMap((row, offset) => (holds(row) ? offset : []));
 
   async function writeRows(): Promise<void> {
@@ -189,7 +189,7 @@ describe('the same rows as JSON, Avro and Protobuf', () => {
     { where: 'in the CLI', find: searchInCli, numRuns: 6 },
   ])('have the same matches $where', async ({ find, numRuns }) => {
     await writeRows();
-    const property = fc.asyncProperty(fc.array(terms, { minLength: 1, maxLength: 2 }), async (all) => {
+    const property = fc.property(fc.array(terms, { minLength: 1, maxLength: 2 }), async (all) => {
       const search = all.map(({ text }) => text).join(' ');
       const expected = offsetsWhere((row) => all.every(({ holds }) => holds(row)));
       for (const topic of ['json', 'avro', 'protobuf']) {

@@ -38,7 +38,7 @@ async function start(configs: Record<string, string> = {}) {
   const read = async (from = 0) => {
     const found: string[] = [];
     const reader = world.newClient();
-    for (let offset = from; ; ) {
+    for (let offset = from; ;) {
       const partitions = [{ ...ORDERS, offset }];
       const [fetched] = await world.finish(new Fetcher(reader).fetch({ partitions, isolation: 'read_committed' }));
       expect(fetched!.error).toBeNull();

@@ -143,7 +143,7 @@ async function transact(world: TwoClusters, source: Cluster, id: string, isRunni
 
 export async function contentOf(log: Log): Promise<string[]> {
   const lines: string[] = [];
-  for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+  for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
     const read = await log.read(offset, { maxBytes: 2 ** 20, minOneMessage: true, isolation: 'logEnd' });
     for (const batch of allBatches(Buffer.concat(read.records))) {
       for (const { offset: at, timestamp, key, value } of records(batch)) {

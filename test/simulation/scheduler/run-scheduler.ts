@@ -130,7 +130,7 @@ export async function runScheduler(seed: number) {
 
 async function readAll(client: Cluster): Promise<ConsumedMessage[]> {
   const messages: ConsumedMessage[] = [];
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const [found] = await new Fetcher(client).fetch({ partitions: [{ topic: TOPIC, partition: 0, offset }] });
     if (found!.error !== null) throw found!.error;
     messages.push(...found!.messages);

@@ -171,7 +171,7 @@ async function coordinatorOf(client: Cluster, groupId: string, topicId: string, 
 
 async function readDeadLetters(client: Cluster): Promise<DeadLetter[]> {
   const letters: DeadLetter[] = [];
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const [found] = await new Fetcher(client).fetch({ partitions: [{ topic: DEAD_LETTERS, partition: 0, offset }] });
     if (found === undefined) throw new Violation('the dead letters cannot be read');
     if (found.error !== null) throw found.error;

@@ -225,7 +225,7 @@ export class Checker {
     const served: ReadResult = { start, end, offsets: new Map(), corrupt: new Set() };
     const byTimestamp = new Map(place.records.map((record) => [record.timestamp, record]));
     const fetcher = new Fetcher(this.#client);
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       if (this.#excuses.damaged === name) await this.#checkUndamaged(place, offset);
       const [fetched] = await fetcher.fetch({ partitions: [{ topic, partition, offset }], isolation, maxWaitMs: 100 });
       const { error, messages, nextOffset } = fetched!;

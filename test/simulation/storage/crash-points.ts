@@ -338,7 +338,7 @@ async function continueFrom({ seed, state, elapsedMs }: Restart): Promise<Bench>
 /** Runs a workload without faults. Each process gets a new bench, so that a replay can skip the earlier processes. */
 async function recordOperations(seed: number): Promise<{ operations: Operation[]; end: State }> {
   const operations: Operation[] = [];
-  for (let next: Restart = { seed, step: 0, elapsedMs: 0 }; ; ) {
+  for (let next: Restart = { seed, step: 0, elapsedMs: 0 }; ;) {
     const restart = next;
     const bench = await continueFrom(restart);
     let index = 0;

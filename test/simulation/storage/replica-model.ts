@@ -199,7 +199,7 @@ export class ReplicaModel {
   async #read(log: Log, fail: (what: string) => never): Promise<Set<ModelBatch>> {
     const byOffset = new Map(this.batches.map((batch) => [batch.baseOffset, batch]));
     const served = new Set<ModelBatch>();
-    for (let offset = log.localStartOffset; offset < log.logEndOffset; ) {
+    for (let offset = log.localStartOffset; offset < log.logEndOffset;) {
       const fetched = await log.read(offset, { maxBytes: 4096, minOneMessage: true, isolation: 'logEnd' });
       if (fetched.sizeInBytes === 0) break;
       for (const found of batches(Buffer.concat(fetched.records))) {

@@ -139,7 +139,7 @@ class Outage extends BrokerCluster {
     await this.until('there is a leader', () => this.registration.leader >= 0, SOON_MS);
     const fetcher = new Fetcher(this.newClient(CLIENT));
     const read = async (): Promise<void> => {
-      for (let offset = 0; offset < this.values.length; ) {
+      for (let offset = 0; offset < this.values.length;) {
         const [fetched] = await fetcher.fetch({ partitions: [{ ...PLACE, offset }], maxWaitMs: 100 });
         const { error, messages } = fetched!;
         if (error?.error === 'CORRUPT_MESSAGE') throw new Violation(`unreadable: ${error.message}`);

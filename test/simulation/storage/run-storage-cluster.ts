@@ -262,7 +262,7 @@ class StorageCluster extends BrokerCluster {
       if (broker.problems().length > 0) throw new Violation(`unhealthy: broker ${id}: ${broker.problems()}`);
       for (const place of existingPartitions(ledger).filter(({ topic }) => topic === 'plain')) {
         const { log } = broker.replicas.get(place);
-        for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+        for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
           const read = log.read(offset, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
           const [batch] = batches(Buffer.concat((await this.finish(read)).records));
           if (batch === undefined || batch.baseOffset > offset || batch.count === 0 || !batch.isValid()) {

@@ -1,11 +1,6 @@
 /** The states of a transactional ID (Kafka's `TransactionState`). */
 export type TransactionState =
-  | 'EMPTY'
-  | 'ONGOING'
-  | 'PREPARE_COMMIT'
-  | 'PREPARE_ABORT'
-  | 'COMPLETE_COMMIT'
-  | 'COMPLETE_ABORT';
+  'EMPTY' | 'ONGOING' | 'PREPARE_COMMIT' | 'PREPARE_ABORT' | 'COMPLETE_COMMIT' | 'COMPLETE_ABORT';
 
 interface StateRow {
   /** The numeric code that represents the state in __transaction_state records. */

@@ -73,7 +73,7 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
  */
 function correctExactly(batch: BatchView, body: Buffer | undefined): void {
   let max: number | bigint = NO_TIMESTAMP;
-  for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+  for (const cursor = new RecordCursor(batch, body); cursor.next();) {
     const { timestamp } = cursor;
     if (timestamp > max) max = timestamp;
   }

@@ -25,7 +25,7 @@ export const sameRecords = decompression('same-records', (input: { readonly reco
     const original = new RecordCursor(stored!, storedBody);
     let hasOriginal = original.next();
     let result: Comparison = 'same';
-    for (const retry = new RecordCursor(sent!, sentBody); retry.next(); ) {
+    for (const retry = new RecordCursor(sent!, sentBody); retry.next();) {
       if (hasOriginal && original.offsetDelta === retry.offsetDelta) {
         const order = storedBody.compare(
           sentBody,

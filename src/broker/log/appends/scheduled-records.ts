@@ -78,7 +78,7 @@ export function splitScheduled(
   let keptMaxTimestamp: number | bigint = -1;
   let objects = 0;
 
-  for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+  for (const cursor = new RecordCursor(batch, body); cursor.next();) {
     const { start, end, timestamp } = cursor;
     if (!cursor.hasHeader(SCHEDULE_HEADER_KEYS)) {
       if (timestamp > keptMaxTimestamp) keptMaxTimestamp = timestamp;

@@ -64,7 +64,7 @@ function* indexRecords(batch: BatchView, body: Body, options: IndexOptions): Ste
   const { map, obsolete, startOffset, maxKeys } = options;
   const { baseOffset, lastOffset } = batch;
   let count = 0;
-  for (const cursor = cursorOver(batch, body); cursor.next(); ) {
+  for (const cursor = cursorOver(batch, body); cursor.next();) {
     if (++count % RECORDS_PER_STEP === 0) yield;
     const offset = baseOffset + cursor.offsetDelta;
     if (!cursor.hasKey || offset < startOffset) continue;
@@ -139,7 +139,7 @@ function* filterRecords(
   let count = 0;
   let keptCount = 0;
   let hasTombstones = false;
-  for (const cursor = cursorOver(batch, body); cursor.next(); ) {
+  for (const cursor = cursorOver(batch, body); cursor.next();) {
     if (++count % RECORDS_PER_STEP === 0) yield;
     if (!isControl && !shouldRetainRecord(cursor, batch, options)) continue;
     isKept[cursor.index] = 1;

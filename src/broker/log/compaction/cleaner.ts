@@ -321,7 +321,7 @@ class Cleaning {
   async #send(segment: Segment, position: number, isEnough = (): boolean => false): Promise<void> {
     await this.#command({ type: 'offsets', baseOffset: segment.baseOffset, endOffset: this.#log.endOf(segment) });
     const end = segment.sizeInBytes;
-    for (let at = position; at < end && !isEnough(); ) {
+    for (let at = position; at < end && !isEnough();) {
       const room = await settled(this.#toJob.room(Math.min(this.#toJob.maxBytes, end - at)));
       this.#check();
       const bytes = await segment.readInto(room, at);

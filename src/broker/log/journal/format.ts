@@ -147,7 +147,7 @@ export function decodeBlock(file: Buffer, { salt, capacityBytes }: JournalHeader
   const entries: Entry[] = [];
   let end = tableBytes;
   let isComplete = true;
-  for (let at = BLOCK_HEADER_BYTES; at < tableBytes; ) {
+  for (let at = BLOCK_HEADER_BYTES; at < tableBytes;) {
     const keyEnd = at + 2 + block.readUInt16BE(at);
     const key = block.subarray(at + 2, keyEnd);
     const size = block.readUInt32BE(keyEnd + 8);

@@ -70,7 +70,7 @@ export class RegionVerifier {
   async #verify(segment: Segment, start: number, end: number): Promise<boolean> {
     let nextOffset = 0;
     let wantedBytes = PIECE_BYTES;
-    for (let position = start; position < end; ) {
+    for (let position = start; position < end;) {
       const piece = this.#buffers.take(Math.min(wantedBytes, end - position));
       try {
         await segment.fill(piece, position);

@@ -64,7 +64,7 @@ export async function* abortedSlices(segments: IndexedSegments, to: number): Asy
   for (const segment of [...segments]) {
     if (!segment.hasTransactions) continue;
     const index = await segment.transactions();
-    for (let entry = 0; entry < index.count; ) {
+    for (let entry = 0; entry < index.count;) {
       const end = Math.min(index.count, entry + ABORTED_PER_SLICE);
       const slice = new Float64Array((end - entry) * ABORTED_FIELDS);
       let length = 0;
@@ -140,7 +140,7 @@ export class TransactionIndex {
   /** The number of transactions with markers below `offset`. */
   countBelow(offset: number): number {
     let low = 0;
-    for (let high = this.#count; low < high; ) {
+    for (let high = this.#count; low < high;) {
       const middle = (low + high) >>> 1;
       if (readInt64(this.#bytes, middle * ENTRY_BYTES + 18) < offset) low = middle + 1;
       else high = middle;

@@ -23,8 +23,7 @@ import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
  * `controller.quorum.voters` (`static`). Static voters are not stored in the log.
  */
 export type InitialQuorum =
-  | { readonly kind: 'standalone' | 'join' | 'static' }
-  | { readonly kind: 'controllers'; readonly voters: Voters };
+  { readonly kind: 'standalone' | 'join' | 'static' } | { readonly kind: 'controllers'; readonly voters: Voters };
 
 export interface FormatOptions {
   readonly nodeId: number;

@@ -81,7 +81,7 @@ export function readMetadata(
  * final write from a gap in the middle of the log.
  */
 function* validBatches(segment: Buffer): Generator<BatchView> {
-  for (let at = 0; at < segment.length; ) {
+  for (let at = 0; at < segment.length;) {
     const view = validBatchAt(segment, at);
     if (view !== undefined) yield view;
     at += view?.sizeInBytes ?? 1;

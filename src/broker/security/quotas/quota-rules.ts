@@ -3,10 +3,7 @@ import { type ClientQuotas, QuotaEntityType } from '../../metadata/image/client-
 
 /** The kinds of quota that can be set for a user or client ID. The names are the keys used in AlterClientQuotas. */
 export type ClientQuotaKind =
-  | 'producer_byte_rate'
-  | 'consumer_byte_rate'
-  | 'request_percentage'
-  | 'controller_mutation_rate';
+  'producer_byte_rate' | 'consumer_byte_rate' | 'request_percentage' | 'controller_mutation_rate';
 export type QuotaKind = ClientQuotaKind | 'connection_creation_rate';
 
 /**

@@ -133,7 +133,7 @@ export class SegmentStorage {
     const end = Math.min(position + length, segment.sizeBytes);
     const bytes = this.#options.buffers.take(Math.max(end - position, 0));
     const parts: Promise<void>[] = [];
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const block = Math.floor(at / this.#blockBytes);
       const partEnd = Math.min(end, (block + 1) * this.#blockBytes);
       parts.push(

@@ -18,16 +18,7 @@ import type {
 import { MemoryFile } from './memory-file.ts';
 
 export type FileOperation =
-  | 'open'
-  | 'read'
-  | 'write'
-  | 'truncate'
-  | 'sync'
-  | 'rename'
-  | 'remove'
-  | 'list'
-  | 'makeDirectory'
-  | 'syncDirectory';
+  'open' | 'read' | 'write' | 'truncate' | 'sync' | 'rename' | 'remove' | 'list' | 'makeDirectory' | 'syncDirectory';
 
 export interface Fault {
   readonly operation: FileOperation;

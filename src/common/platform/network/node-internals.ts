@@ -1,5 +1,5 @@
 /**
- * The only module that uses undocumented properties of Node's sockets. All of them exist in Node 20 to 26. If one is
+ * The only module that uses undocumented properties of Node's sockets. All of them exist in Node 24 to 26. If one is
  * missing, the broker still works, with the fallback that docs/maintainers/dependencies.md lists.
  */
 import * as net from 'node:net';
@@ -26,7 +26,7 @@ export function reopen(accepted: WithHandle<Socket>, onread: net.OnReadOpts): ne
   if (typeof handle?.useUserBuffer !== 'function') return undefined;
   accepted._handle = null;
   const options = { handle, allowHalfOpen: true, onread };
-  const socket = new net.Socket(options);
+  const socket = new net.Socket(options as object as net.SocketConstructorOpts);
   // Destroy the original socket when the new one closes, because the server's connection count is based on the
   // original.
   socket.once('close', () => accepted.destroy());

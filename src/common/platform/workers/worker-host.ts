@@ -42,7 +42,7 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec, dropCache
 }
 
 async function runJob(job: AnyJob, input: unknown, garbage: GarbageLimit): Promise<unknown> {
-  for (const steps = job.run(input); ; ) {
+  for (const steps = job.run(input); ;) {
     const collecting = garbage.check();
     if (collecting !== undefined) await collecting;
     const step = steps.next();

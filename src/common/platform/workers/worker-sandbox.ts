@@ -146,7 +146,7 @@ export class WorkerSandbox implements Sandbox {
  * Watches a running task and calls `terminate` if it exceeds its time or memory limit. Returns a function that stops
  * watching.
  *
- * Node 20 cannot measure another thread, so both measurements cover the whole process. Time is measured as CPU time,
+ * Both measurements cover the whole process. Time is measured as CPU time,
  * and each check adds at most one check interval, so that time during which the process is stalled does not count.
  * Memory is measured as the growth of the process's memory outside the main thread.
  */

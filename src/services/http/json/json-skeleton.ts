@@ -96,7 +96,7 @@ function* skeletonOf(
     return scanner.next();
   };
 
-  for (let token = scanner.next(); ; ) {
+  for (let token = scanner.next(); ;) {
     if (scanner.end >= stepEnd) {
       yield;
       stepEnd = scanner.end + CHARS_PER_STEP;

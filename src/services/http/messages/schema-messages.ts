@@ -89,7 +89,7 @@ export function decoding(
  */
 function hasSchemas(bytes: Buffer): boolean {
   for (const batch of batches(bytes)) {
-    for (const cursor = new RecordCursor(batch); !batch.isControl && cursor.next(); ) {
+    for (const cursor = new RecordCursor(batch); !batch.isControl && cursor.next();) {
       if (cursor.hasDataStartingWith(MAGIC_BYTES) || cursor.hasHeader(SCHEMA_HEADERS)) return true;
     }
   }

@@ -118,7 +118,7 @@ export async function search(
     heldBytes = piece.reduce((sum, each) => sum + keptBytes(each), foundKeptBytes);
     if (!memory.grow(heldBytes)) throw new NoMemory();
 
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const first = at;
       const { matches, tooLarge, seen } = await examine(piece.slice(first));
       resultHints.markSeen(seen);
@@ -152,7 +152,7 @@ export async function search(
  */
 function firstContents(messages: readonly ConsumedMessage[]): Content[] {
   const contents: Content[] = [];
-  for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length; ) {
+  for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length;) {
     const message = messages[contents.length]!;
     contents.push(contentOf(message));
     strings += 2 * (1 + message.headers.length);

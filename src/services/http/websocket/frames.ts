@@ -43,8 +43,7 @@ export interface Delivery {
 }
 
 type JsonConsumerFrame =
-  | { readonly type: 'permit'; readonly count: number }
-  | { readonly type: 'ack' | 'nack'; readonly id: string };
+  { readonly type: 'permit'; readonly count: number } | { readonly type: 'ack' | 'nack'; readonly id: string };
 
 const readRecord = frameReader<JsonRecord & { readonly id?: string | number }>({
   ...record,

@@ -46,7 +46,7 @@ export function parseJson(text: string, isValue = false): JsonTree {
     invalidSchema(`invalid JSON at position ${start}: ${text.slice(start, start + 20) || 'unexpected end of input'}`);
 
   const next = (): string => {
-    for (SPACE.lastIndex = scanner.end; SPACE.test(text); ) scanner.end = SPACE.lastIndex;
+    for (SPACE.lastIndex = scanner.end; SPACE.test(text);) scanner.end = SPACE.lastIndex;
     scanner.next();
     return scanner.text;
   };

@@ -155,7 +155,7 @@ export class RegistryState {
 
   continueDeleting(): void {
     if (this.#deletion !== undefined) this.#appliedRecords++;
-    for (let work = 0; this.#deletion !== undefined && work < DELETION_STEP; ) {
+    for (let work = 0; this.#deletion !== undefined && work < DELETION_STEP;) {
       const step = this.#deletion.next();
       if (step.done === true) this.#deletion = undefined;
       else work += step.value;

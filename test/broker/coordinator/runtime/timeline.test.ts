@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SnapshotRegistry, TimelineMap, TimelineValue } from '../../../../src/broker/coordinator/runtime/timeline.ts';
 
@@ -53,7 +53,7 @@ describe('timeline', () => {
     expect(() => registry.revertTo(4)).toThrow(RangeError);
   });
 
-  it('behaves like a map that is copied at each snapshot, for any sequence of operations', () => {
+  it('behaves like a map that is copied at each snapshot, for any sequence of operations', async () => {
     const key = fc.constantFrom('a', 'b', 'c');
     const step = fc.oneof(
       fc.record({ kind: fc.constant('set' as const), key, value: fc.integer() }),
@@ -61,7 +61,7 @@ describe('timeline', () => {
       fc.record({ kind: fc.constant('snapshot' as const) }),
       fc.record({ kind: fc.constantFrom('revert' as const, 'forget' as const), at: fc.nat() }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const registry = new SnapshotRegistry();
         const map = new TimelineMap<string, number>(registry);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { StateBatch } from '../../../../src/broker/coordinator/share/persister.ts';
 import { combineBatches } from '../../../../src/broker/coordinator/share/state-batches.ts';
@@ -27,8 +27,8 @@ function offsetByOffset(batches: readonly StateBatch[], startOffset: number): St
   return result;
 }
 
-it('where state batches overlap, the one with the highest delivery count wins, then the one with the highest state; adjacent batches with equal values are merged', () => {
-  fc.assert(
+it('where state batches overlap, the one with the highest delivery count wins, then the one with the highest state; adjacent batches with equal values are merged', async () => {
+  await fc.assert(
     fc.property(fc.array(batch, { maxLength: 10 }), fc.integer({ min: -1, max: 20 }), (batches, startOffset) => {
       expect(combineBatches(batches, startOffset)).toEqual(offsetByOffset(batches, startOffset));
     }),

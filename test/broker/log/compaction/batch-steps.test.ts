@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BatchView, recordBytes, records } from '../../../../protocol/records/batch.ts';
 import { buildBatch, sealed } from '../../../../protocol/records/builder.ts';
@@ -86,7 +86,7 @@ function indexed(log: readonly BatchView[], { startOffset = 0, maxKeys = 100, bi
   return { map, obsolete };
 }
 
-it('knowing the obsolete offsets does not change the result', () => {
+it('knowing the obsolete offsets does not change the result', async () => {
   const rows = fc.array(
     fc.record({
       key: fc.option(
@@ -105,7 +105,7 @@ it('knowing the obsolete offsets does not change the result', () => {
   });
   let skipped = 0;
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(rows, { minLength: 5 }), bounds, (batches, options) => {
       let baseOffset = 0;
       const log = batches.map((each) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OffsetMap } from '../../../../src/broker/log/compaction/offset-map.ts';
 import { keyOf } from './keys.ts';
@@ -9,12 +9,12 @@ function put(map: OffsetMap, key: Buffer, offset: number): number {
 }
 
 describe('OffsetMap', () => {
-  it('behaves like a Map, even when it is almost full', { tags: 'long' }, () => {
+  it('behaves like a Map, even when it is almost full', { tags: 'long' }, async () => {
     const operations = fc.array(fc.record({ key: fc.nat(2000), offset: fc.nat(2 ** 40) }), {
       minLength: 500,
       maxLength: 4000,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(operations, fc.integer({ min: 2001, max: 5000 }), (puts, slots) => {
         const map = new OffsetMap(slots * 24);
         const model = new Map<string, number>();

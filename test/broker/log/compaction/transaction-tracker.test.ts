@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BatchView } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { AbortedQueue } from '../../../../src/broker/log/compaction/aborted-queue.ts';
 import { TransactionTracker } from '../../../../src/broker/log/compaction/transaction-tracker.ts';
 
-it('takes aborted transactions in the order of their first offsets, across slices', () => {
+it('takes aborted transactions in the order of their first offsets, across slices', async () => {
   const slices = fc.array(fc.array(fc.nat(1000), { maxLength: 40, size: 'max' }));
-  fc.assert(
+  await fc.assert(
     fc.property(slices, fc.nat(1000), fc.nat(1000), (starts, from, to) => {
       const queue = new AbortedQueue();
       for (const slice of starts) queue.add(Float64Array.from(slice.flatMap((at) => [7, at, at + 1, at + 2])), from);

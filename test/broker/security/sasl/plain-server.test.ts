@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { PlainServer } from '../../../../src/broker/security/sasl/plain-server.ts';
 import { SaslFailure } from '../../../../src/common/security/sasl-mechanism.ts';
@@ -40,8 +40,8 @@ describe('PLAIN server', () => {
     );
   });
 
-  test('rejects arbitrary bytes', () => {
-    fc.assert(
+  test('rejects arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(() => say(Buffer.from(bytes))).toThrow(SaslFailure);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type ScramMechanism,
@@ -139,7 +139,7 @@ describe('SCRAM server', () => {
     expect(() => say(exchange, message.replace('NONCE', nonce))).toThrow(reason);
   });
 
-  test('never authenticates a client that sends random messages', () => {
+  test('never authenticates a client that sends random messages', async () => {
     const piece = fc.constantFrom(
       'n,',
       ',',
@@ -158,7 +158,7 @@ describe('SCRAM server', () => {
       fc.string({ unit: 'binary' }),
       fc.array(fc.oneof(piece, fc.string())).map((all) => all.join('')),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 3 }), (messages) => {
         const exchange = server();
         for (const each of ['n,,n=user,r=n', ...messages]) {

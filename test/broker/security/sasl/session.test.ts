@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import { type AuthenticationResult, SaslSession } from '../../../../src/broker/security/sasl/session.ts';
@@ -183,7 +183,7 @@ describe('the SASL state table', () => {
       fc.record({ waitMs: fc.constantFrom(1, 999, 1000, 6000) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(action, { maxLength: 12 }), async (actions) => {
+      fc.property(fc.array(action, { maxLength: 12 }), async (actions) => {
         const { session, clock, known, authenticate } = begin(5000);
         let isFailed = false;
         const right: string[] = [];

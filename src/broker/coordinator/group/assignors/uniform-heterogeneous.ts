@@ -4,7 +4,6 @@
  * improved. Kafka's `UniformHeterogeneousAssignmentBuilder`.
  */
 
-import { groupBy } from '../../../../common/collections/get-or-insert.ts';
 import type { GroupAssignment, GroupSpec } from './assignor.ts';
 
 /** The maximum number of balancing passes over each topic. */
@@ -111,7 +110,7 @@ function balance({ owners, subscribers }: Topic, loads: Int32Array): boolean {
     maxLoad = Math.max(maxLoad, loads[member]!);
   }
   if (maxLoad - minLoad <= 1) return false;
-  const partitionsOf = groupBy(owners.keys(), (partition) => owners[partition]!);
+  const partitionsOf = Map.groupBy(owners.keys(), (partition) => owners[partition]!);
   const order = new SubscriberLoads(subscribers, loads);
   let hasMoved = false;
   for (;;) {

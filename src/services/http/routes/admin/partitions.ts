@@ -6,7 +6,6 @@ import { partitionName } from '../../../../../protocol/topic-partition.ts';
 import { addPartitions, deleteRecordsOfEach, type RecordDeletion } from '../../../../admin/partitions.ts';
 import { type Cluster, isTransientFailure, type TopicMetadata } from '../../../../client/cluster.ts';
 import { requestError } from '../../../../client/errors.ts';
-import { groupBy } from '../../../../common/collections/get-or-insert.ts';
 import { someOf } from '../../../../common/text/wording.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
@@ -93,7 +92,7 @@ function deletionResponse(topic: string, results: readonly RecordDeletion[]): Fr
     throw new ProblemError({ ...problem, partitions }, { cause });
   }
 
-  const summary = [...groupBy(partitions, ({ outcome }) => outcome)].map(([outcome, group]) => {
+  const summary = [...Map.groupBy(partitions, ({ outcome }) => outcome)].map(([outcome, group]) => {
     const names = group.map(({ partition }) => partitionName({ topic, partition }));
     return `${SUMMARIES[outcome]} ${someOf(names)}`;
   });

@@ -59,7 +59,7 @@ export class Decoder {
   #fields({ fields, names, required, withoutPresence }: MessagePlan, known: readonly WireField[], depth: number): void {
     const firstName = this.#usesDeclaredNames ? fields.length : 0;
     let requiredCount = 0;
-    for (let at = 0, implicit = 0; at < known.length || implicit < withoutPresence.length; ) {
+    for (let at = 0, implicit = 0; at < known.length || implicit < withoutPresence.length;) {
       const isFirst = at + implicit === 0;
       let field = at < known.length ? known[at]!.field! : withoutPresence[implicit]!;
       if (implicit < withoutPresence.length && withoutPresence[implicit]!.index <= field.index) {
@@ -90,7 +90,7 @@ export class Decoder {
     for (let at = from; at < to; at++) {
       // Parsers must accept both packed and unpacked encoding, regardless of what the schema declares.
       if (all[at]!.wireType === WireType.LEN && isPackable(value)) {
-        for (const reader = aimed(this.#reader, all[at]!); reader.pos < reader.len; ) {
+        for (const reader = aimed(this.#reader, all[at]!); reader.pos < reader.len;) {
           if (output.length > start) output.byte(Token.COMMA);
           this.#number(value, reader);
         }

@@ -1,4 +1,4 @@
-/** Runs the codec tests on the Node version that we ship. It has a zstd implementation that Node 20 lacks. */
+/** Runs the codec tests on the Node version that we ship. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'vitest';
@@ -16,6 +16,6 @@ const FILES = [
 
 test('the codec tests pass', async () => {
   const script = join(root, 'scripts', 'test.mjs');
-  const output = await outputOf([installNode('lts'), script, ...FILES, '--reporter=verbose'], { cwd: root });
+  const output = await outputOf([installNode('shipped'), script, ...FILES, '--reporter=verbose'], { cwd: root });
   assert.match(output, /zstd in Node.*decodes the same whatever came before it/);
 });
