@@ -1,6 +1,6 @@
 /**
  * Compiles RE2 regular expressions, which match in linear time. Kafka uses RE2 for client-supplied patterns.
- * Compilation can take minutes, so client patterns must be compiled in the sandbox (ADR 0076).
+ * Compilation can take seconds, so client patterns must be compiled in the sandbox (ADR 0076).
  */
 import { createRequire } from 'node:module';
 import type { RE2JS } from 're2js';

@@ -13,18 +13,15 @@ import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../../services/htt
 import { startHttp } from '../../services/http/support.ts';
 import * as api from '../../support/apis.ts';
 
-/**
- * Builds a pattern that is slow to compile: RE2 case-folds each of the 125,000 code points in every range, which takes
- * 11 s for 1,000 ranges.
- */
-const wideRanges = (count: number): string => `(?i)[${'B-\u{1e942}'.repeat(count)}]`;
-/** Slow to compile in Java's syntax too, where `(?i)` folds only ASCII: RE2 merges 600 copies of the Unicode letters. */
-const MANY_CLASSES = `[${'\\pL'.repeat(600)}]`;
+/** Builds a pattern that is slow to compile: RE2 merges the copies of the Unicode letters, at 60 ms per 1,000. */
+const manyClasses = (count: number): string => `[${'\\pL'.repeat(count)}]`;
 /**
  * This pattern compiles to 1.4 million RE2 instructions. Its quoted parenthesis could make a naive size estimate far
  * too low.
  */
 const QUOTED_PARENTHESIS = `(?:${'a'.repeat(1390)}\\Q(\\E){1000}`;
+/** Fits the length limit of a search, and compiles to a million instructions. */
+const SHORT_AND_LARGE = `(?:${'a'.repeat(980)}){1000}`;
 
 /** Starts a broker whose sandbox tasks time out long before these patterns could finish on any machine. */
 async function startWithShortTimeout() {
@@ -37,7 +34,7 @@ async function startWithShortTimeout() {
 }
 
 test.each([
-  ['wide character ranges', wideRanges(1000)],
+  ['many character classes', manyClasses(5000)],
   ['a quoted parenthesis', QUOTED_PARENTHESIS],
 ])('a subscription pattern with %s is rejected', async (_, subscribedTopicRegex) => {
   const client = await (await startWithShortTimeout()).connect();
@@ -52,7 +49,7 @@ test.each([
 test('ListTransactions, client metrics, searches and the REST Proxy reject an expensive pattern', async () => {
   const { call, connect } = await startWithShortTimeout();
   const client = await connect();
-  const pattern = MANY_CLASSES;
+  const pattern = manyClasses(5000);
   const listed = await client.request(api.listTransactions, 2, { transactionalIdPattern: pattern });
   expect(listed.errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
 
@@ -65,7 +62,7 @@ test('ListTransactions, client metrics, searches and the REST Proxy reject an ex
     expect(altered.responses).toMatchObject([{ errorCode: ErrorCode.INVALID_CONFIG }]);
   }
 
-  const searched = await call('GET', `/consume?topic=t&search=${encodeURIComponent(`/${wideRanges(200)}/`)}`);
+  const searched = await call('GET', `/consume?topic=t&search=${encodeURIComponent(`/${SHORT_AND_LARGE}/`)}`);
   expect([searched.status, JSON.stringify(searched.body)]).toEqual([400, expect.stringContaining('more than 1 ms')]);
 
   await call('POST', '/consumers/g', { name: 'i' });
