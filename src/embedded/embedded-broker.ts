@@ -65,7 +65,6 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   readonly faults: FaultInjector;
   readonly #parts: Omit<EmbeddedParts, 'launched'>;
   #launched: LaunchedBroker;
-  // A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined.
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('broker');
 

@@ -62,7 +62,6 @@ export class Queue<T = unknown> implements AsyncDisposable {
   #sender: Sender | undefined;
   #closed: Promise<void> | undefined;
   #isEnded = false;
-  // A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined.
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
 
   /** @internal Use `queue()` or `broker.queue()`. Throws a `TypeError` for invalid options. */

@@ -72,6 +72,9 @@ export interface WorkerEvents<T = unknown> {
   closed: [];
 }
 
+type Listener<T, Event extends keyof WorkerEvents<T>> = (...args: WorkerEvents<T>[Event]) => void;
+type AnyListener = Parameters<EventEmitter['on']>[1];
+
 /** The dependencies that a queue passes to its workers. */
 export interface WorkerParts {
   readonly cluster: Cluster;
@@ -103,7 +106,6 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   #isForced = false;
   #awaitsReady = false;
   #closed: Promise<void> | undefined;
-  // A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined.
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
 
   /** @internal */
@@ -132,6 +134,20 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
       onTrouble: (failure) => this.#warn(explained(failure, cluster.config)),
     });
     this.resume();
+  }
+
+  /** Adds a listener. Unlike Node's own signature, this one rejects a misspelled event. */
+  override on<Event extends keyof WorkerEvents<T>>(event: Event, listener: Listener<T, Event>): this;
+  override on(event: symbol | 'newListener' | 'removeListener', listener: AnyListener): this;
+  override on(event: string | symbol, listener: AnyListener): this {
+    return super.on(event, listener);
+  }
+
+  /** Like `on`, for the next event only. */
+  override once<Event extends keyof WorkerEvents<T>>(event: Event, listener: Listener<T, Event>): this;
+  override once(event: symbol | 'newListener' | 'removeListener', listener: AnyListener): this;
+  override once(event: string | symbol, listener: AnyListener): this {
+    return super.once(event, listener);
   }
 
   /** The number of handlers currently running. */

@@ -75,7 +75,6 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly #link: ClusterLink;
   readonly #isolated = new Set<ClusterNode>();
   #wasIsolatedSinceReset = false;
-  // A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined.
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('cluster');
 
