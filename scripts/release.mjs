@@ -66,6 +66,12 @@ writeSums();
 
 function buildPackage() {
   npm(['pack', '--pack-destination', out], root);
+  // Pack it again without the scripts. They work only in a clone, and npm would warn users about `prepare`.
+  const unpacked = join(out, 'package');
+  execFileSync('tar', ['-xzf', `samsa-kafka-${version}.tgz`], { cwd: out });
+  npm(['pkg', 'delete', 'scripts'], unpacked);
+  npm(['pack', '--pack-destination', out], unpacked);
+  rmSync(unpacked, { recursive: true });
   writeSbom(`samsa-kafka-${version}.tgz`, componentsOfPackage());
 }
 
