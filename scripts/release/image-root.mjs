@@ -14,6 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { createRequire } from 'node:module';
+import { machine } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { packagesOf } from '../build/packages.mjs';
 import { root } from '../common/bootstrap.mjs';
@@ -232,11 +233,13 @@ function addSystem(to, binaries) {
 }
 
 /**
- * Returns the paths of the shared libraries that these programs need, including the dynamic loader.
+ * Returns the paths of the shared libraries that these programs need, including the dynamic loader. It prefers
+ * Debian's own, because an image would not search the directory of a separately installed compiler.
  * @param {string[]} binaries
  */
-function librariesOf(binaries) {
-  return [...new Set([...output('ldd', binaries).matchAll(/(\/\S+) \(0x/g)].flatMap(([, path]) => path ?? []))];
+export function librariesOf(binaries) {
+  const listed = output('env', [`LD_LIBRARY_PATH=/lib/${machine()}-linux-gnu`, 'ldd', ...binaries]);
+  return [...new Set([...listed.matchAll(/(\/\S+) \(0x/g)].flatMap(([, path]) => path ?? []))];
 }
 
 /**

@@ -1,5 +1,6 @@
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { librariesOf } from '../../../scripts/release/image-root.mjs';
 import { containerSetup } from '../../harness/containers.ts';
 import { aptInstall, folder, pythonWith, run } from '../../harness/install.ts';
 import { installProgram } from '../../harness/programs.ts';
@@ -13,7 +14,7 @@ export default containerSetup(({ home }) => {
   // The images hold the kafkajs billing service with this machine's Node, so that no registry is needed.
   const root = join(home, 'billing');
   const copy = (from: string, to = from) => cpSync(from, join(root, to), { recursive: true, dereference: true });
-  for (const library of run('ldd', [process.execPath]).match(/\/\S+/g) ?? []) copy(library);
+  for (const library of librariesOf([process.execPath])) copy(library);
   copy(process.execPath, 'node');
   copy(folder(HERE, 'billing.mjs'), 'billing.mjs');
   copy(folder('../node_modules/kafkajs'), 'node_modules/kafkajs');
