@@ -135,7 +135,7 @@ export function startToolbox({
       const err = decoded(parts[2]!);
       if (!isPrivate) {
         const output = [
-          ...lines(out),
+          ...lines(out).filter((text) => !dependsOnJdk(text)),
           ...lines(err)
             .filter(isSteady)
             .map((text) => `! ${text}`),
@@ -184,6 +184,11 @@ function decoded(base64: string): string {
 function lines(text: string): string[] {
   const all = text.split('\n').map((line) => line.trimEnd());
   return all.filter((line) => line !== '');
+}
+
+/** Some tools print stack traces to standard output. The JDK's frames, and their number, change between JDK builds. */
+function dependsOnJdk(line: string): boolean {
+  return /^\s+(at java\.base\/|\.\.\. \d+ more)/.test(line);
 }
 
 /**
