@@ -62,8 +62,7 @@ export const scenarios = {
     await one.ask(`send zombie ${name} zombie 10`);
     await other.ask(`init p ${name}`);
     await transaction(other, name, 'a', 10);
-    // Also match the numeric code, because sarama does not know error 90 by its name, PRODUCER_FENCED.
-    await assert.rejects(one.ask('commit zombie'), /fenced|epoch|code = 90/i);
+    await assert.rejects(one.ask('commit zombie'), /fenced|epoch|fences the current one/i);
     await assert.rejects(
       one.ask('begin zombie').then(() => one.ask(`send zombie ${name} late 10`)),
       'the zombie can write',

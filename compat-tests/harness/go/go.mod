@@ -1,3 +1,3 @@
 module samsa/compat
 
-go 1.24
+go 1.27.0
