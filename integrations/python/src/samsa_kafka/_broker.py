@@ -5,8 +5,8 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
-from typing import Any, Literal, TypeVar
+from datetime import UTC, datetime
+from typing import Any, Literal, Self
 
 from ._diagnostics import Client, Finding, TracedRequest, decode, decode_finding
 from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
@@ -17,7 +17,6 @@ from ._records import Data, Headers, NewRecord, Record, RecordMetadata, decode_m
 Configs = Mapping[str, str | int | float | bool]
 Offsets = dict[tuple[str, int], int]
 """Offsets by topic and partition."""
-_Self = TypeVar("_Self", bound="Broker")
 
 DEFAULT_TIMEOUT_S = 10.0
 
@@ -29,7 +28,7 @@ def start_broker(
     kafka_version: str | None = None,
     storage: Literal["memory", "temporary"] = "memory",
     timeout: Duration = DEFAULT_TIMEOUT_S,
-) -> "Broker":
+) -> Broker:
     """Starts a broker on free ports. It stops at the end of a `with` block, on `close()`, or when this process exits.
 
     Args:
@@ -50,7 +49,7 @@ def start_cluster(
     kafka_version: str | None = None,
     loses_writes: bool = False,
     timeout: Duration = DEFAULT_TIMEOUT_S,
-) -> "Cluster":
+) -> Cluster:
     """Like `start_broker`, for a cluster. With `loses_writes`, a killed broker loses some of its unflushed writes."""
     arguments = [*_arguments(configs, init, kafka_version), "--brokers", str(brokers)]
     return Cluster(Process([*arguments, *(["--loses-writes"] if loses_writes else [])], timeout))
@@ -112,7 +111,7 @@ class Clock:
         self._process = process
 
     def now(self) -> datetime:
-        return datetime.fromtimestamp(self._process.call("GET", "clock")["now"] / 1000, timezone.utc)
+        return datetime.fromtimestamp(self._process.call("GET", "clock")["now"] / 1000, UTC)
 
     def advance(self, duration: Duration) -> None:
         """Moves time forward, and fires the timers that become due. Running consumers stay in their groups."""
@@ -407,7 +406,7 @@ class Broker:
         node_id = None if node is None else _node_id(node)
         return self._call("POST", "requests", api=api, version=version, body=body, nodeId=node_id)
 
-    def __enter__(self: _Self) -> _Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *exception: object) -> None:

@@ -2,9 +2,7 @@
 
 import re
 from dataclasses import dataclass, field, fields
-from typing import Any, Literal, TypeVar
-
-_T = TypeVar("_T")
+from typing import Any, Literal
 
 
 @dataclass(frozen=True)
@@ -98,7 +96,7 @@ class TracedRequest:
     response: dict[str, Any] | None = field(repr=False)
 
 
-def decode(kind: type[_T], values: dict[str, Any]) -> _T:
+def decode[T](kind: type[T], values: dict[str, Any]) -> T:
     """Builds one of these dataclasses from JSON, whose names are in camel case. Ignores other fields."""
     names = [each.name for each in fields(kind)]  # type: ignore[arg-type]
     return kind(*(values[re.sub(r"_(.)", lambda match: match[1].upper(), name)] for name in names))

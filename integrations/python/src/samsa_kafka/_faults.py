@@ -49,7 +49,7 @@ class Fault:
                             self._process.callback_failures.append(failure)
                     self.release()
 
-    def __enter__(self) -> "Fault":
+    def __enter__(self) -> Fault:
         return self
 
     def __exit__(self, *exception: object) -> None:

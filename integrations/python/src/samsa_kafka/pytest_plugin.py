@@ -50,7 +50,7 @@ def samsa_cluster_session(pytestconfig: pytest.Config) -> Iterator[Cluster]:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any]:
     """Fails a test whose faults never fired, and adds the broker's findings and log to the report of a failed test."""
     report = (yield).get_result()
     if report.when == "setup" and report.passed:
