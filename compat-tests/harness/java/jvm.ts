@@ -3,6 +3,7 @@
  * the brokers and the tests, and that mostly run for only a few seconds.
  */
 import { spawn } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { TYPESCRIPT } from '../commands.ts';
 import { cache, folder, kafkaRelease, once, run } from '../install.ts';
@@ -15,7 +16,12 @@ const KAFKA_POM = 'harness/java/pom.xml';
  * A class data sharing archive of the classes that Apache Kafka loads. It is optional, and only speeds up JVM startup.
  */
 const archive = join(cache, `kafka-${kafkaRelease}.jsa`);
-const small = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'];
+/**
+ * Apache Kafka unmaps its indexes with `sun.misc.Unsafe`, and its codecs load native libraries. Without these options,
+ * the JVM prints warnings about both among the output that the suites check.
+ */
+const allowed = ['--sun-misc-unsafe-memory-access=allow', '--enable-native-access=ALL-UNNAMED'];
+const small = [...allowed, '-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'];
 
 /**
  * JVM options for fast startup; not for benchmarks. Pass them first, so that later options override them. With the
@@ -55,9 +61,11 @@ export function jarsOf(pom: string, release = kafkaRelease): string {
   const name = cacheName('jars', pom, release);
   const jars = join(cache, name);
   const properties = [`-Dkafka.version=${release}`, `-DoutputDirectory=${jars}`];
-  once(name, [folder(pom)], jars, () =>
-    run('mvn', ['-B', '-q', '-f', folder(pom), ...properties, 'dependency:copy-dependencies']),
-  );
+  once(name, [folder(pom)], jars, () => {
+    // Maven only adds files, so after an upgrade both versions of a jar would be on the class path.
+    rmSync(jars, { recursive: true, force: true });
+    run('mvn', ['-B', '-q', '-f', folder(pom), ...properties, 'dependency:copy-dependencies']);
+  });
   return join(jars, '*');
 }
 
