@@ -29,13 +29,13 @@
   </scm>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
-    <!-- The versions of Spring Boot 3.5. The jvm-spring suite also runs the jar with 3.2, the oldest supported. -->
-    <junit.version>5.12.2</junit.version>
-    <spring.version>6.2.19</spring.version>
-    <spring-kafka.version>3.3.16</spring-kafka.version>
+    <!-- The jar must also link against Spring Boot 3.2, the oldest supported. The jvm-spring suite checks that. -->
+    <junit.version>6.1.3</junit.version>
+    <spring.version>7.1.1</spring.version>
+    <spring-kafka.version>4.2.1</spring-kafka.version>
   </properties>
 
   <!-- Nothing here is transitive: the project under test brings its own JUnit, and Spring if it uses it. -->
@@ -79,13 +79,34 @@
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-launcher</artifactId>
-      <version>1.12.2</version>
+      <version>${junit.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
 
   <build>
     <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.8.0</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireJavaVersion>
+                  <version>${maven.compiler.release}</version>
+                </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>3.10</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
         <version>3.5.0</version>
@@ -96,7 +117,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.7.0</version>
         <!-- spring-kafka-test changes the defaults. The jvm suite runs the spring package separately, with it. -->
         <configuration>
           <excludes>
@@ -118,7 +139,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-source-plugin</artifactId>
-        <version>3.4.0</version>
+        <version>3.5.0</version>
         <executions>
           <execution>
             <goals>

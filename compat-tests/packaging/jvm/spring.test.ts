@@ -80,6 +80,8 @@ function copyRecipe(name: string, changePom: (pom: string) => string, boot = opt
   if (boot !== undefined && Number.parseInt(boot, 10) < 4) {
     const kafka = '<groupId>org.springframework.kafka</groupId><artifactId>spring-kafka';
     edit(pom, (text) => text.replace('starter-kafka', `starter</artifactId></dependency><dependency>${kafka}`));
+    // Old versions of Spring cannot scan Java 25 class files, so compile for the default target of that Spring Boot.
+    edit(pom, (text) => text.replace(/<java\.version>.*<\/java\.version>/, ''));
   }
   return [directory, join(directory, 'src', 'test', 'java', 'shop')];
 }
@@ -176,7 +178,7 @@ test(`Spring Boot ${OLDEST_BOOT}, the oldest supported version, passes`, () => {
   addReplacementTests(directory, tests);
   if (!isShort) cpSync(folder('packaging/jvm', 'spring'), tests, { recursive: true });
   // This Boot's own Surefire reports all repetitions of a test under one name, so they could not be counted.
-  return passes(directory, isShort ? 8 : 19, '-Dmaven-surefire-plugin.version=3.6.1');
+  return passes(directory, isShort ? 8 : 19, '-Dmaven-surefire-plugin.version=3.7.0');
 });
 
 test.each(isShort ? ['3.0.13'] : ['3.0.13', '2.7.18'])('Spring Boot %s fails with advice that works', async (boot) => {
