@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Kafka Connect with its file connectors, and MirrorMaker. 4.3.1 is the last release with these two on Maven Central. -->
+  <!-- Kafka Connect with its file connectors, and MirrorMaker, as published. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>samsa</groupId>
   <artifactId>compat-connect</artifactId>
@@ -8,17 +8,17 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-file</artifactId>
-      <version>4.3.1</version>
+      <version>${kafka.version}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-mirror</artifactId>
-      <version>4.3.1</version>
+      <version>${kafka.version}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j-impl</artifactId>
-      <version>2.25.1</version>
+      <version>2.26.1</version>
     </dependency>
   </dependencies>
 </project>

@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Flink with its Kafka connector and its format for Confluent's Avro, as published. -->
+  <!-- Flink with its Kafka connector and its format for Confluent's Avro, as published. The Flink release is that of ../transactions/flink.pom.xml. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>samsa</groupId>
   <artifactId>compat-flink-avro</artifactId>
@@ -23,7 +23,7 @@
     <dependency>
       <groupId>org.apache.flink</groupId>
       <artifactId>flink-sql-avro-confluent-registry</artifactId>
-      <version>2.1.0</version>
+      <version>2.3.0</version>
       <exclusions>
         <exclusion>
           <groupId>*</groupId>

@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Flink and its Kafka connector, as published. -->
+  <!-- Flink and its Kafka connector, as published. The suffix of the connector version names the Flink release to use. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>samsa</groupId>
   <artifactId>compat-flink</artifactId>
@@ -28,7 +28,7 @@
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j-impl</artifactId>
-      <version>2.25.1</version>
+      <version>2.26.1</version>
     </dependency>
   </dependencies>
 </project>
