@@ -1,9 +1,9 @@
 module greetings
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/testcontainers/testcontainers-go v0.40.0
-	github.com/testcontainers/testcontainers-go/modules/kafka v0.40.0
-	github.com/twmb/franz-go v1.22.2
+	github.com/testcontainers/testcontainers-go v0.45.0
+	github.com/testcontainers/testcontainers-go/modules/kafka v0.45.0
+	github.com/twmb/franz-go v1.22.6
 )
