@@ -86,7 +86,7 @@ jobs:
       - uses: ./.github/actions/rehearse
         with: { version: '${{ inputs.version }}' }
       - uses: actions/setup-python@v6
-        with: { python-version: '3.13' }
+        with: { python-version: '3.15' }
       - if: contains(matrix.parts, 'image')
         run: sudo apt-get update && sudo apt-get install --yes buildah
       - run: npm run release -- ${{ matrix.parts }}
@@ -118,13 +118,11 @@ jobs:
         with: { node-version: 26 }
       - uses: ./.github/actions/rehearse
         with: { version: '${{ inputs.version }}' }
-      - uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: 17 }
+      - uses: ./.github/actions/setup-java
       - uses: actions/download-artifact@v8
         with: { path: release, merge-multiple: true }
       - uses: actions/setup-python@v6
-        with: { python-version: '3.13' }
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends maven
+        with: { python-version: '3.15' }
       - run: npm run release -- jvm python-any
       - uses: actions/upload-artifact@v7
         with:

@@ -151,10 +151,10 @@ ${shell(
  */
 export function optionalRegistryEdits(repository, { pypi, maven }) {
   const { url, name } = namesOf(repository);
-  const python = `You need Python 3.10 or later. In a new directory, run:
+  const python = `You need Python 3.15 or later. In a new directory, run:
 
 ${shell('python3 -m venv .venv', 'source .venv/bin/activate', 'pip install samsa-kafka pytest confluent-kafka')}`;
-  const java = `You need Java 17 or later and Maven. The extension downloads the broker on first use. To get the example, run:
+  const java = `You need Java 25 or later and Maven 3.10 or later. The extension downloads the broker on first use. To get the example, run:
 
 ${shell(`git clone --depth 1 ${url}`, `cd ${name}`)}`;
   /** @type {Edit[]} */
