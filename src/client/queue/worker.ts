@@ -72,9 +72,6 @@ export interface WorkerEvents<T = unknown> {
   closed: [];
 }
 
-type Listener<T, Event extends keyof WorkerEvents<T>> = (...args: WorkerEvents<T>[Event]) => void;
-type AnyListener = Parameters<EventEmitter['on']>[1];
-
 /** The dependencies that a queue passes to its workers. */
 export interface WorkerParts {
   readonly cluster: Cluster;
@@ -136,18 +133,11 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     this.resume();
   }
 
-  /** Adds a listener. Unlike Node's own signature, this one rejects a misspelled event. */
-  override on<Event extends keyof WorkerEvents<T>>(event: Event, listener: Listener<T, Event>): this;
-  override on(event: symbol | 'newListener' | 'removeListener', listener: AnyListener): this;
-  override on(event: string | symbol, listener: AnyListener): this {
+  // Node's own signature would accept a misspelled event.
+  override on<E extends keyof WorkerEvents<T>>(event: E, listener: (...args: WorkerEvents<T>[E]) => void): this;
+  override on(event: symbol, listener: () => void): this;
+  override on(event: string | symbol, listener: Parameters<EventEmitter['on']>[1]): this {
     return super.on(event, listener);
-  }
-
-  /** Like `on`, for the next event only. */
-  override once<Event extends keyof WorkerEvents<T>>(event: Event, listener: Listener<T, Event>): this;
-  override once(event: symbol | 'newListener' | 'removeListener', listener: AnyListener): this;
-  override once(event: string | symbol, listener: AnyListener): this {
-    return super.once(event, listener);
   }
 
   /** The number of handlers currently running. */
