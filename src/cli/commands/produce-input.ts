@@ -3,6 +3,7 @@ import { addAbortSignal, PassThrough, pipeline, Readable } from 'node:stream';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { requestError } from '../../client/errors.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
+import { joinedChunks } from '../../common/async/joined-chunks.ts';
 import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { utf8Chunks } from '../../common/platform/decode-text.ts';
@@ -125,7 +126,8 @@ async function* chunksOf(stdin: NodeJS.ReadableStream, clock: Clock, signal: Abo
   if (stdin instanceof Readable) addAbortSignal(signal, stdin);
 
   // A failure of standard input also fails the iteration, so the callback has nothing to do.
-  for await (const chunk of pipeline(stdin, new PassThrough({ readableHighWaterMark: READ_AHEAD_BYTES }), () => {})) {
+  const ahead = pipeline(stdin, new PassThrough({ readableHighWaterMark: READ_AHEAD_BYTES }), () => {});
+  for await (const chunk of joinedChunks(ahead)) {
     signal.throwIfAborted();
     yield chunk;
     if (chunk.length < READ_AHEAD_BYTES) await sleep(clock, LINGER_MS);

@@ -9,6 +9,7 @@ import { KafkaError } from '../../../../../protocol/errors.ts';
 import { parseInstant } from '../../../../client/consume/iso-time.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
 import type { ProduceOutcome } from '../../../../client/produce/delivery.ts';
+import { joinedChunks } from '../../../../common/async/joined-chunks.ts';
 import type { Login } from '../../../../common/security/sasl-mechanism.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser } from '../../json/json-bodies.ts';
@@ -158,7 +159,7 @@ async function* reportsOf(
 
   let heldBytes = 0;
   try {
-    for await (const chunk of body) {
+    for await (const chunk of joinedChunks(body)) {
       if (!target.login.holds()) {
         yield failed(restV3Error(loginEnded()));
         return;
