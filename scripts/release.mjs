@@ -8,7 +8,8 @@
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SEPARATOR } from './build/packages.mjs';
@@ -65,13 +66,16 @@ for (const name of positionals.length > 0 ? positionals : defaultParts) {
 writeSums();
 
 function buildPackage() {
-  npm(['pack', '--pack-destination', out], root);
-  // Pack it again without the scripts. They work only in a clone, and npm would warn users about `prepare`.
-  const unpacked = join(out, 'package');
-  execFileSync('tar', ['-xzf', `samsa-kafka-${version}.tgz`], { cwd: out });
-  npm(['pkg', 'delete', 'scripts'], unpacked);
-  npm(['pack', '--pack-destination', out], unpacked);
-  rmSync(unpacked, { recursive: true });
+  const work = mkdtempSync(join(tmpdir(), 'samsa-package-'));
+  try {
+    npm(['pack', '--pack-destination', work], root);
+    // Pack it again without the scripts. They work only in a clone, and npm would warn users about `prepare`.
+    execFileSync('tar', ['-xzf', `samsa-kafka-${version}.tgz`], { cwd: work });
+    npm(['pkg', 'delete', 'scripts'], join(work, 'package'));
+    npm(['pack', '--pack-destination', out], join(work, 'package'));
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
   writeSbom(`samsa-kafka-${version}.tgz`, componentsOfPackage());
 }
 
