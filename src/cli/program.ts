@@ -33,7 +33,7 @@ const PLAIN_OR_START =
   'Plain `samsa` starts a broker with the HTTP API and the console on port 8082; `samsa start` serves them only if ' +
   'you pass --http-port or set http.listeners.';
 
-const DURABLE = 'log.flush.interval.messages=1';
+const DURABLE = 'samsa.durable=true';
 const NOT_DURABLE = 'samsa.durable=false';
 
 const FILE_HELP = "a configuration file in Kafka's format";
@@ -132,7 +132,7 @@ function addStartCommand(program: CommandType): void {
     .option(...FROM_ENV)
     .option('--init <file>', 'create the topics, schemas, users, ACLs and records of a YAML or JSON file, if missing')
     .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
-    .option('--durable', `flush before acknowledging, whatever else the broker is configured with (${DURABLE})`)
+    .option('--durable', `flush records before acknowledging them, which is the default (${DURABLE})`)
     .option('--no-durable', `acknowledge records before they are flushed, as Apache Kafka does (${NOT_DURABLE})`)
     .optionsGroup('Cluster options:')
     .addOption(new Option('--brokers <n>', 'run a cluster of n brokers on this machine').argParser(brokerCount))

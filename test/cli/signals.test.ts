@@ -47,7 +47,7 @@ async function startedBy(run: (command: string[], home: string) => ChildProcess)
 
 test.each([
   [[], 'broker 1 flushes records before it acknowledges them'],
-  [['--durable', '--set', 'log.flush.interval.ms=1000'], 'broker 1 flushes records before it acknowledges them'],
+  [['--durable', '--set', 'samsa.durable=false'], 'broker 1 flushes records before it acknowledges them'],
   [['--no-durable'], 'restart it without samsa.durable=false'],
 ])('the options %j decide whether a broker flushes, even without a subcommand', async (options, expected) => {
   const { port } = await startedBy(([node, main, _start, ...args]) =>

@@ -77,6 +77,19 @@ describe('a broker with default settings', () => {
     });
   });
 
+  it.each([
+    [{}, { 'flush.ms': '0' }],
+    [{}, { 'flush.messages': '1000' }],
+    [{ 'log.flush.interval.ms': '1000' }, {}],
+  ])('keeps acknowledged records in a power failure, with the flush configs %j and %j', async (settings, configs) => {
+    const world = await World.start([1], { 'samsa.durable': 'true', ...settings });
+    await world.create('orders', 1, configs);
+    await world.write('orders', 20);
+    world.crash(world.machines[0]!, true);
+    await world.until('it is back', () => world.nodes[0]?.broker.replicas.find('orders', 0) !== undefined, SOON_MS);
+    expect(world.nodes[0]!.broker.replicas.get(ORDERS).log.logEndOffset).toBe(20);
+  });
+
   it('gives a topic with three replicas min.insync.replicas=2, and one with two replicas 1', async () => {
     const world = await World.start([1, 2, 3]);
     await world.create('three', 3);

@@ -7,14 +7,14 @@ import { ConfigSource } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { configsOfBrokers, isSamsaCluster } from '../../client/samsa/reports.ts';
-import { BROKER_FLUSH_KEYS, DURABLE, isDurableBroker } from '../../common/config/durability.ts';
+import { DURABLE, FLUSH_MESSAGES, isDurableBroker } from '../../common/config/durability.ts';
 
 /**
  * Returns the durability findings for a single-broker cluster. Returns none if the user is not authorized to describe
  * broker configs.
  */
 export async function durabilityFindings(cluster: Cluster, brokerId: number, timeoutMs: number): Promise<Finding[]> {
-  const [configs = []] = await configsOfBrokers(cluster, [brokerId], [DURABLE, ...BROKER_FLUSH_KEYS], timeoutMs);
+  const [configs = []] = await configsOfBrokers(cluster, [brokerId], [DURABLE, FLUSH_MESSAGES], timeoutMs);
   if (configs.length === 0) return [];
 
   const explicit = new Map<string, string>();
@@ -31,8 +31,8 @@ export async function durabilityFindings(cluster: Cluster, brokerId: number, tim
       status: 'warning',
       text: `broker ${brokerId} is the only broker and does not flush records before it acknowledges them, so a power failure can lose them`,
       advice: isSamsa
-        ? `In production, restart it without ${[...explicit].map((entry) => entry.join('=')).join(' and ')}, or with --durable.`
-        : 'In production, set log.flush.interval.messages=1.',
+        ? `In production, restart it without ${DURABLE}=false, or with --durable.`
+        : `In production, set ${FLUSH_MESSAGES}=1.`,
     },
   ];
 }

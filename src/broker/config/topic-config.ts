@@ -5,7 +5,6 @@ import type { ImplementedTopicKey } from '../../common/config/catalogue/implemen
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { topicKeys } from '../../common/config/catalogue/topic.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
-import { isDurableBroker, TOPIC_FLUSH_KEYS } from '../../common/config/durability.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { findTopicKey, inMilliseconds } from '../../common/config/topic-keys.ts';
@@ -61,8 +60,6 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
   const policies = text('cleanup.policy')
     .split(',')
     .filter((policy) => tiering === null || policy !== 'compact');
-  // The default is not a value of `flush.messages`, because tools would copy that to Kafka clusters (ADR 0090).
-  const isDurable = isDurableBroker(settings.originals) && !TOPIC_FLUSH_KEYS.some((name) => overrides.has(name));
 
   return {
     segmentBytes: internalSegmentBytes === null ? number('segment.bytes') : Number(internalSegmentBytes),
@@ -90,7 +87,8 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
     messageTimestampType: text('message.timestamp.type') === 'LogAppendTime' ? 'LogAppendTime' : 'CreateTime',
     messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
     messageTimestampAfterMaxMs: number('message.timestamp.after.max.ms'),
-    flushMessages: isDurable ? 1 : number('flush.messages'),
+    // Durability is not a value of `flush.messages`, because tools would copy that to Kafka clusters (ADR 0090).
+    flushMessages: broker.samsaDurable ? 1 : number('flush.messages'),
     flushMs: number('flush.ms'),
     fileDeleteDelayMs: number('file.delete.delay.ms'),
     preallocate: topicValue(settings, overrides, 'preallocate').value === true,

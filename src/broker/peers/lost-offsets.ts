@@ -141,7 +141,7 @@ function findingOf({ groupId, topic, partition, committedOffset, endOffset }: Re
       `a power failure or an unclean election has lost at least ${records} (offsets ${endOffset} to ${committedOffset - 1}); ` +
       `group ${groupId} had read them, and now continues at offset ${endOffset}`,
     advice:
-      'Produce them again if other readers need them. To keep acknowledged records, remove --no-durable, samsa.durable and the flush configs.',
+      'Produce them again if other readers need them. To keep acknowledged records, remove --no-durable or samsa.durable=false.',
     topics: [topic],
   };
 }

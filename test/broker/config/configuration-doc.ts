@@ -107,7 +107,7 @@ KAFKA_NUM_PARTITIONS=3 samsa start --from-env
 \`--set\` takes precedence, followed by the environment, the file and \`--default\`. An invalid value prevents startup, and the error lists the valid values. An
 unknown key logs a warning that suggests the closest match.
 
-In a listener, port 0 picks a free port and advertises it. \`--durable\` is short for \`--set log.flush.interval.messages=1\`, and \`--no-durable\` for \`--set samsa.durable=false\`.
+In a listener, port 0 picks a free port and advertises it. \`--durable\` is short for \`--set samsa.durable=true\`, and \`--no-durable\` for \`--set samsa.durable=false\`.
 
 ## Environment variables
 

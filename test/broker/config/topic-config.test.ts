@@ -17,15 +17,17 @@ describe('logConfigFor', () => {
   });
 
   test.each([
-    [['log.flush.interval.messages=500'], {}, 500],
-    [['log.flush.interval.ms=1000'], {}, 2 ** 63],
-    [['log.flush.offset.checkpoint.interval.ms=1000'], {}, 1],
+    [['log.flush.interval.messages=500'], {}, 1],
+    [['log.flush.interval.ms=1000'], {}, 1],
+    [['log.flush.scheduler.interval.ms=1000'], {}, 1],
+    [[], { 'flush.messages': '7' }, 1],
+    [[], { 'flush.ms': '0' }, 1],
     [['samsa.durable=false', 'log.flush.interval.messages=1'], {}, 1],
-    [[], { 'flush.messages': '7' }, 7],
-    [[], { 'flush.ms': '1000' }, 2 ** 63],
-    [['log.flush.interval.messages=1'], { 'flush.ms': '1000' }, 1],
+    [['samsa.durable=false', 'log.flush.interval.messages=500'], {}, 500],
+    [['samsa.durable=false', 'log.flush.interval.messages=1'], { 'flush.ms': '1000' }, 1],
     [['samsa.durable=false'], { 'flush.messages': '1' }, 1],
-  ])("gives the explicit flush configs %j and %j Kafka's meaning", (set, overrides, expected) => {
+    [['samsa.durable=false'], { 'flush.ms': '1000' }, 2 ** 63],
+  ])('lets the flush configs %j and %j only add flushes', (set, overrides, expected) => {
     expect(logConfigFor(broker(...set), new Map(Object.entries(overrides))).flushMessages).toBe(expected);
   });
 

@@ -59,8 +59,13 @@ describe('samsa doctor', () => {
   test.each([
     [{}, 'ok', /^broker 1 flushes records before it acknowledges them/],
     [{ 'samsa.durable': 'false' }, 'warning', /^broker 1 is the only broker and does not flush .* power failure/],
-    [{ 'log.flush.interval.ms': '1000' }, 'warning', /^broker 1 is the only broker and does not flush/],
-    [{ 'log.flush.interval.messages': '1' }, 'ok', /^broker 1 flushes records before it acknowledges them/],
+    [{ 'log.flush.interval.ms': '1000' }, 'ok', /^broker 1 flushes records before it acknowledges them/],
+    [{ 'samsa.durable': 'false', 'log.flush.interval.ms': '0' }, 'warning', /^broker 1 .* does not flush/],
+    [
+      { 'samsa.durable': 'false', 'log.flush.interval.messages': '1' },
+      'ok',
+      /^broker 1 flushes records before it acknowledges them/,
+    ],
   ])(
     'reports whether a single broker with the settings %o protects its records against a power failure',
     async (settings, status, text) => {

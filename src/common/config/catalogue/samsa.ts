@@ -276,7 +276,7 @@ export const samsaKeys = {
     default: 'true',
     importance: 'HIGH',
     description:
-      'Whether records are flushed to disk before they are acknowledged. An explicit `flush.messages` or `flush.ms`, of the topic or the broker, applies instead. Test brokers turn it off.',
+      'Whether records are flushed to disk before they are acknowledged. `flush.messages` and `flush.ms` can only add flushes. Test brokers turn it off.',
   },
   'samsa.fetch.max.in.flight.bytes': {
     type: 'INT',

@@ -69,14 +69,14 @@ export const topicKeys = {
     valid: '[1,...]',
     brokerKeys: ['log.flush.interval.messages'],
     description:
-      'Flushes the log to disk after this many messages. If set to 1, acknowledged messages survive a power failure.',
+      'Flushes the log to disk after this many messages. Matters only with `samsa.durable=false`, where 1 makes acknowledged messages survive a power failure.',
   },
   'flush.ms': {
     type: 'LONG',
     default: '9223372036854775807',
     valid: '[0,...]',
     brokerKeys: ['log.flush.interval.ms', 'log.flush.scheduler.interval.ms'],
-    description: 'Flushes the log to disk at this interval. Replication is usually a cheaper way to get durability.',
+    description: 'Flushes the log to disk at this interval, in addition to the flushes of `samsa.durable`.',
   },
   'follower.replication.throttled.replicas': {
     type: 'LIST',
