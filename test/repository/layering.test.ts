@@ -203,7 +203,7 @@ const decompressors = [
   'protocol',
   'common/records',
   // Jobs of `common/records/decompression.ts`, and compaction: one batch at a time, in a worker thread.
-  ...['appends/prepare.ts', 'appends/same-records.ts', 'time-lookup.ts', 'compaction/batch-steps.ts'].map(
+  ...['appends/prepare.ts', 'admission/same-records.ts', 'time-lookup.ts', 'compaction/batch-steps.ts'].map(
     (file) => `broker/log/${file}`,
   ),
   // Logs that only brokers write.
@@ -315,7 +315,7 @@ const CHOSEN_KEY = new RegExp(
 /** The collections that need no `integerKey`, by folder or file. `''` stands for the result of a call. */
 const mayHavePlainKeys: Readonly<Record<string, readonly string[]>> = {
   // `ProducerState` converts the keys itself.
-  'broker/handlers/shared/rejected-batches.ts': ['producers'],
+  'broker/log/admission/admission.ts': ['producers'],
   // Declared in another file as an `OrderedMap` or `IntegerSet`, or not a map at all.
   'broker/log': ['segments', 'snapshots'],
   'broker/coordinator/runtime/append-pipeline.ts': ['#deferred'],
@@ -323,7 +323,7 @@ const mayHavePlainKeys: Readonly<Record<string, readonly string[]>> = {
   'protocol/samsa/mirror.ts': ['known'],
   // The keys are constants, have 16 bits, or are this cluster's own leader epochs.
   'broker/handlers/02-list-offsets.ts': ['FIRST_VERSION'],
-  'broker/log/appends/verification.ts': ['byEpoch', ''],
+  'broker/log/admission/verification.ts': ['byEpoch', ''],
   'broker/tier/partitions/lineage.ts': ['#epochEnds'],
   // At most 2,000 transactional producers, or 500 dead letters.
   'broker/diagnostics/collectors/writes.ts': ['#writers'],

@@ -2,9 +2,9 @@ import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
+import type { TransactionalWrite, TransactionalWrites } from '../log/admission/transactional-writes.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { TransactionalWrite, TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
 import type { PartitionWriter } from './runtime/partition-writer.ts';
 
 /** Gives coordinators access to the partitions that store their records. */

@@ -1,7 +1,7 @@
 /** Recognizes client libraries, and holds what each one calls the settings that findings recommend. */
 
+import { LIBRDKAFKA } from '../../../protocol/client-software.ts';
 import type { LibraryFamily } from '../../../protocol/samsa/diagnostics.ts';
-import { LIBRDKAFKA } from '../handlers/request-context.ts';
 
 export type Family = LibraryFamily;
 

@@ -4,6 +4,7 @@ import { type Connection, isLocal, type ResponseSlot } from '../../common/net/co
 import { type Principal, principalName } from '../../common/security/principal.ts';
 import { CloseConnection } from '../handlers/handler.ts';
 import { type ClientSession, poolClientOf, type RequestContext } from '../handlers/request-context.ts';
+import { RejectedBatches } from '../log/admission/rejected-batches.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
 import type { RequestStats } from './request-stats.ts';
 
@@ -58,6 +59,7 @@ export function introduce(connection: Connection, principal: Principal, sasl: Cl
       sasl,
       isLocal: isLocal(connection),
       connectionNumber: connections++,
+      rejectedBatches: new RejectedBatches(),
     },
   };
   peers.set(connection, peer);

@@ -10,6 +10,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
+import type { Sender } from '../log/admission/admission.ts';
 import type { BrokerContext } from './context.ts';
 import { CloseConnection, handler } from './handler.ts';
 import { authorizeExtension, ExtendedProduce, identifySender } from './produce-extensions/extensions.ts';
@@ -21,7 +22,6 @@ import {
   type PartitionResponse,
   type ProduceCall,
   type ProduceRequest,
-  type Sender,
 } from './shared/partition-produce.ts';
 import { checkTransaction } from './shared/transactional-produce.ts';
 

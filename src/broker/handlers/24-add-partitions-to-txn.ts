@@ -13,12 +13,13 @@ import {
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { isInternalTopic } from '../../common/config/system-topics.ts';
 import type { PartitionsRequest } from '../coordinator/transaction/requests.ts';
+import type { ConnectionUse } from '../log/admission/producer-connections.ts';
 import { checkTransactionalIdAccess, mayActAsNode, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
+import { checkConnection } from './shared/check-connection.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
-import type { ConnectionUse } from './shared/producer-connections.ts';
 
 type Topics = Decoded<typeof addPartitionsToTxnRequest>['v3AndBelowTopics'];
 
@@ -42,7 +43,7 @@ export const addPartitionsToTxn = handler({
         verifyOnly: false,
         topics: request.v3AndBelowTopics,
       };
-      const use = broker.producerConnections.use('coordinator', transaction, context.session);
+      const use = checkConnection('coordinator', transaction, context, broker);
       return { resultsByTopicV3AndBelow: await response(transaction, context, broker, use) };
     }
     if (!mayActAsNode(broker, context)) throw clusterForbidden();

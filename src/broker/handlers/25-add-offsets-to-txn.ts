@@ -9,6 +9,7 @@ import { ADD_OFFSETS_TO_TXN } from '../../../protocol/schema/25-add-offsets-to-t
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import { checkTransactionalIdAccess, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
+import { checkConnection } from './shared/check-connection.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
 
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
@@ -20,7 +21,7 @@ export const addOffsetsToTxn = handler({
   async handle({ groupId, ...producer }, context, broker) {
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, producer.transactionalId);
     if (!mayDoToGroup(broker, context, AclOperation.READ, groupId)) throw groupForbidden(groupId);
-    const use = broker.producerConnections.use('coordinator', producer, context.session);
+    const use = checkConnection('coordinator', producer, context, broker);
     const partitions = [{ topic: GROUP_METADATA_TOPIC, partition: broker.groups.partitionFor(groupId) }];
     use.transactionStartMs = await broker.transactions.addPartitions({
       ...producer,

@@ -7,6 +7,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import { checkTransactionalIdAccess } from './access/access.ts';
 import { handler } from './handler.ts';
+import { checkConnection } from './shared/check-connection.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
 
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
@@ -23,7 +24,7 @@ export const endTxn = handler({
   async handle(request, context, broker) {
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, request.transactionalId);
     const transactionVersion = context.apiVersion < FIRST_VERSION_WITH_EPOCH_BUMP ? 0 : 2;
-    const use = transactionVersion === 0 ? broker.producerConnections.use('coordinator', request, context.session) : {};
+    const use = transactionVersion === 0 ? checkConnection('coordinator', request, context, broker) : {};
     const expectedStartMs = use.transactionStartMs;
     use.transactionStartMs = undefined;
     const producer = await broker.transactions.endTransaction({ ...request, transactionVersion, expectedStartMs });

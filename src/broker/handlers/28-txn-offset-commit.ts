@@ -9,6 +9,7 @@ import { TXN_OFFSET_COMMIT } from '../../../protocol/schema/28-txn-offset-commit
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { checkTransactionalIdAccess, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
+import { checkConnection } from './shared/check-connection.ts';
 import { failedCommits, respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
@@ -33,7 +34,7 @@ export const txnOffsetCommit = handler({
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
     if (!mayDoToGroup(broker, context, AclOperation.READ, groupId)) throw groupForbidden(groupId);
     const addsPartition = context.apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS;
-    if (!addsPartition) broker.producerConnections.use('offsets', request, context.session);
+    if (!addsPartition) checkConnection('offsets', request, context, broker);
     const commit = (offsets: CommitRequest['offsets']) =>
       broker.groups.commitTransactionalOffsets({
         transactionalId,

@@ -23,6 +23,8 @@ import type { Coordinators } from '../coordinator/coordinators.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
+import type { ProducerConnections } from '../log/admission/producer-connections.ts';
+import type { TransactionalWrites } from '../log/admission/transactional-writes.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { Controller } from '../metadata/controller.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
@@ -34,7 +36,6 @@ import type { FetchSessionCache } from '../replication/fetch-session.ts';
 import type { LogDirMoves } from '../replication/log-dir-moves.ts';
 import type { ParkedRequests } from '../replication/parked-requests.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
 import type { MessageScheduler } from '../scheduler/message-scheduler.ts';
 import type { SchedulerClient } from '../scheduler/scheduler-client.ts';
 import type { Authorizer } from '../security/authorizer.ts';
@@ -42,7 +43,6 @@ import type { Quotas } from '../security/quotas/quotas.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 import type { RequestContext } from './request-context.ts';
 import type { clientDescription } from './shared/client-description.ts';
-import type { ProducerConnections } from './shared/producer-connections.ts';
 
 export interface ServedApi {
   readonly apiKey: number;

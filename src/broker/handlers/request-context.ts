@@ -3,6 +3,7 @@ import { poolClient } from '../../common/collections/fair-pool.ts';
 import type { SecurityProtocol } from '../../common/config/listeners.ts';
 import { networkOf } from '../../common/platform/network/ip-address.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
+import type { RejectedBatches } from '../log/admission/rejected-batches.ts';
 import type { AccessDecision } from '../security/authorizer.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
 import type { SaslSession } from '../security/sasl/session.ts';
@@ -18,10 +19,8 @@ export interface ClientSession {
   readonly isLocal: boolean;
   /** Higher for a connection whose first request arrived later. */
   readonly connectionNumber: number;
+  readonly rejectedBatches: RejectedBatches;
 }
-
-/** Matches the software names of librdkafka and its wrappers. */
-export const LIBRDKAFKA = /rdkafka|^confluent-kafka/;
 
 /** The client that sent a request, and the state of its connection. */
 export interface RequestContext {

@@ -3,9 +3,9 @@ import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { ErrorCodec } from '../../common/platform/workers/worker-messages.ts';
 import { compressionJob } from '../../common/records/compression.ts';
 import { excerpt } from '../../common/records/excerpt.ts';
+import { sameRecords } from './admission/same-records.ts';
 import { InvalidRecordError, type RecordError } from './appends/invalid-record-error.ts';
 import { preparation } from './appends/preparation.ts';
-import { sameRecords } from './appends/same-records.ts';
 import { compactionJob } from './compaction/compaction-job.ts';
 import { timeLookup } from './time-lookup.ts';
 

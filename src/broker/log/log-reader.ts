@@ -8,7 +8,7 @@ import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { type Decompression, isCheapToWalk, runInWorker, tryOnEventLoop } from '../../common/records/decompression.ts';
 import { AbortedSearch, LONG_READ_BYTES } from './aborted-list.ts';
-import { type Comparison, hasSameBytes, sameRecords } from './appends/same-records.ts';
+import { type Comparison, hasSameBytes, sameRecords } from './admission/same-records.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';

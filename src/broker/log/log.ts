@@ -5,6 +5,7 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import type { Requester } from '../../common/platform/workers/executor.ts';
+import type { Comparison } from './admission/same-records.ts';
 import {
   Appender,
   type AppendInfo,
@@ -16,7 +17,6 @@ import {
 import { DiskWrites } from './appends/disk-writes.ts';
 import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
 import type { ProducerState } from './appends/producer-state.ts';
-import type { Comparison } from './appends/same-records.ts';
 import { BackgroundFlush } from './background-flush.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
 import type { EpochEntry } from './directories/checkpoint-file.ts';
@@ -36,9 +36,9 @@ import type { Segment } from './segments/segment.ts';
 import { type SealedSegment, TieredLog } from './tiered-log.ts';
 import { type Exclusive, WorkQueue } from './work-queue.ts';
 
+export type { AppendRules } from './admission/admission.ts';
+export type { TransactionRules } from './admission/producer-checks.ts';
 export type { AppendInfo, AppendListener, AppendOrigin } from './appends/appender.ts';
-export type { TransactionRules } from './appends/producer-checks.ts';
-export type { TransactionalBatch, Verification, VerificationListener } from './appends/verification.ts';
 export type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 export type { LogOptions } from './log-options.ts';
 export type { OffsetAtTimestamp } from './log-reader.ts';

@@ -13,8 +13,9 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { ConfigView } from '../effective-config/config-view.ts';
 import type { BrokerContext, ControllerContext, SharePositions, TopicCreation } from '../handlers/context.ts';
-import { ProducerConnections } from '../handlers/shared/producer-connections.ts';
 import { featuresFor } from '../handlers/shared/supported-features.ts';
+import { ProducerConnections } from '../log/admission/producer-connections.ts';
+import type { TransactionalWrites } from '../log/admission/transactional-writes.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { emptyImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -28,7 +29,6 @@ import type { FetchSessionCache } from '../replication/fetch-session.ts';
 import type { LogDirMoves } from '../replication/log-dir-moves.ts';
 import type { ParkedRequests } from '../replication/parked-requests.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
 import type { MessageScheduler } from '../scheduler/message-scheduler.ts';
 import type { SchedulerClient } from '../scheduler/scheduler-client.ts';
 import type { Authorizer } from '../security/authorizer.ts';

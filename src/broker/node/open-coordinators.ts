@@ -23,6 +23,7 @@ import {
   transactionTopic,
 } from '../effective-config/coordinator-topics.ts';
 import type { SharePositions } from '../handlers/context.ts';
+import type { TransactionalWrites } from '../log/admission/transactional-writes.ts';
 import { TRANSACTION_VERSION } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -33,7 +34,6 @@ import { sharePositions } from '../peers/share-positions.ts';
 import { openTransactionalWrites, VerificationStats } from '../peers/transaction-checks.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
 import { openScheduler } from './open-scheduler.ts';
 
 export interface OpenCoordinators extends ReturnType<typeof openScheduler> {

@@ -5,10 +5,10 @@ import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
+import { TransactionVerifier, type VerificationRequest } from '../log/admission/transaction-verifier.ts';
+import { TransactionalWrites } from '../log/admission/transactional-writes.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
-import { TransactionVerifier, type VerificationRequest } from '../replication/transactions/transaction-verifier.ts';
-import { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
 import type { BrokerClient } from './broker-client.ts';
 
 /** Statistics on verification requests, for Kafka's `AddPartitionsToTxnManager` metrics. */

@@ -2,6 +2,7 @@ import assert from 'node:assert';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { UnknownProducers } from '../log/admission/unknown-producers.ts';
 import type { Log } from '../log/log.ts';
 import { type BrokerRegistration, hasOnlineDirectory, type PartitionRegistration } from '../metadata/image/image.ts';
 import { type FollowerFetch, FollowerProgress } from './follower-progress.ts';
@@ -78,6 +79,7 @@ const NOT_APPLIED: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPL
  * Corresponds to Kafka's `Partition` on a leader.
  */
 export class Leader {
+  readonly unknownProducers = new UnknownProducers();
   readonly #replica: LeadingReplica;
   readonly #ports: LeaderPorts;
   readonly #onIsr: (altered: AlteredIsr) => void;

@@ -6,6 +6,7 @@ import type {
   AppendInfo,
   AppendListener,
   AppendOrigin,
+  AppendRules,
   FetchData,
   Isolation,
   Log,
@@ -383,7 +384,7 @@ export class Partition {
    * Appends batches as the leader. When the write completes or fails, notifies the partition's watchers and then
    * `listener`. Throws the same errors as `checkLeader`.
    */
-  startAppend(records: Buffer, origin: AppendOrigin, listener: AppendListener, rules?: TransactionRules): void {
+  startAppend(records: Buffer, origin: AppendOrigin, listener: AppendListener, rules?: AppendRules): void {
     this.checkLeader(-1);
     this.#log.startAppend(records, { leaderEpoch: this.leaderEpoch, origin, ...rules }, listener);
   }

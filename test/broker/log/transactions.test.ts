@@ -4,7 +4,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { Log, TransactionRules, Verification } from '../../../src/broker/log/log.ts';
+import type { Verification } from '../../../src/broker/log/admission/verification.ts';
+import type { Log, TransactionRules } from '../../../src/broker/log/log.ts';
 import { append, batch, marker, openLog, produced } from './fixture.ts';
 import { HeldFileSystem } from './held-writes.ts';
 

@@ -18,6 +18,7 @@ import { ErrorCode, KafkaError, toKafkaError } from '../../../../protocol/errors
 import { mirrorOperationOf } from '../../../../protocol/samsa/mirror.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../../common/config/system-topics.ts';
+import type { Sender } from '../../log/admission/admission.ts';
 import type { AppendInfo } from '../../log/appends/appender.ts';
 import { fenceMirrorCoordinator } from '../../metadata/control/mirror-control.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -25,7 +26,7 @@ import { mayDoToCluster } from '../access/access.ts';
 import { isProvenBroker } from '../access/broker-identity.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
-import { PartitionProduce, type ProduceCall, type ProduceRequest, type Sender } from '../shared/partition-produce.ts';
+import { PartitionProduce, type ProduceCall, type ProduceRequest } from '../shared/partition-produce.ts';
 import { isSchedulerRequest, ScheduledRecords, serveBroker, serveClient, serveCopies } from './scheduling.ts';
 
 const CLIENT: Sender = { isBroker: false, isUrgent: false };

@@ -1,8 +1,7 @@
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { BATCH_HEADER_BYTES, BatchView, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../../protocol/records/layout.ts';
-import { isAllocatedProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { produceRequest, produceResponse } from '../../../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
 import {
@@ -10,24 +9,17 @@ import {
   SCHEDULED_MESSAGES_TOPIC,
   SHARE_GROUP_STATE_TOPIC,
 } from '../../../common/config/system-topics.ts';
+import { Admission, type AdmissionListener, holdsConnection, type Sender } from '../../log/admission/admission.ts';
+import type { Target } from '../../log/admission/rejected-batches.ts';
 import { InvalidRecordError } from '../../log/appends/invalid-record-error.ts';
-import type { AppendInfo, AppendListener, TransactionRules } from '../../log/log.ts';
+import type { AppendInfo, AppendListener, AppendRules } from '../../log/log.ts';
 import type { Leader, UncommittedAppend } from '../../replication/leader.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { checkTopicAccess, checkTopicAccessById } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { CloseConnection } from '../handler.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
-import { checkRetry } from './duplicate-batches.ts';
 import { leaderHint } from './leader-hint.ts';
-import {
-  type Attempt,
-  attemptOf,
-  checkFirstBatch,
-  checkRetryOrder,
-  rejectBatch,
-  type Target,
-} from './rejected-batches.ts';
 import { isTransactional, producerError, transactionalWrite } from './transactional-produce.ts';
 
 const ALL_IN_SYNC = -1;
@@ -64,13 +56,6 @@ export type PartitionResponse = NonNullable<
   NonNullable<Encodable<typeof produceResponse>['responses']>[number]['partitionResponses']
 >[number] & { readonly errorCode: number };
 
-export interface Sender {
-  /** Whether a broker writes scheduled messages or dead letters, which were authorized and counted for their client. */
-  readonly isBroker: boolean;
-  /** See `AppendListener.isUrgent`. */
-  readonly isUrgent: boolean;
-}
-
 /** The request that a `PartitionProduce` belongs to. */
 export interface ProduceCall {
   readonly request: ProduceRequest;
@@ -86,17 +71,17 @@ export interface ProduceCall {
 }
 
 /** The part of a Produce request that targets one partition. Corresponds to Kafka's `ReplicaManager.appendRecords`. */
-export class PartitionProduce implements AppendListener, UncommittedAppend, Target {
+export class PartitionProduce implements AdmissionListener, AppendListener, UncommittedAppend, Target {
   response: PartitionResponse | undefined;
   readonly produce: ProduceCall;
   readonly index: number;
   readonly #topic: Topic;
   #partition: Partition | undefined;
   #reachedLog = false;
-  /** The batch that was passed to the log. Its memory belongs to the request. */
+  /** The batch to append. Its memory belongs to the request. */
   #records: Buffer | undefined;
-  /** Set only for an idempotent producer's batches, unless they are urgent and thus have no order. */
-  #attempt: Attempt | undefined;
+  /** Undefined if an extension serves the records. */
+  #admission: Admission | undefined;
   /** The partition leader, which notifies this object when the append is committed (acks=all). */
   #leader: Leader | undefined;
   protected appendInfo: AppendInfo | undefined;
@@ -133,14 +118,18 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
 
   /** @param topic undefined if the request names an unknown topic ID */
   protected write(topic: string | undefined, records: Buffer | null): void {
-    if (!this.isUrgent) this.#attempt = attemptOf(records);
+    const { request, context, broker, sender } = this.produce;
+    this.#admission = new Admission(context.session, sender, this, records);
     if (topic === undefined) {
       throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${this.#topic.topicId}`);
     }
     const partition = this.authorize(topic);
-    const batch = this.checkBatch(partition, records);
-    if (isTransactional(records)) this.#appendInTransaction(partition, batch);
-    else this.#append(partition, batch);
+    this.#records = this.checkBatch(partition, records);
+
+    const write = isTransactional(records)
+      ? transactionalWrite(records, request.transactionalId!, context.apiVersion)
+      : undefined;
+    this.#admission.start(write, broker.transactionalWrites, this);
   }
 
   /** Checks that the client may write to the topic, and returns the partition. */
@@ -165,32 +154,21 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
     const { context, sender } = this.produce;
     if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
     checkFormat(records, context.apiVersion);
-    // Apache Kafka's duplicate detection relies on the previous leader handling one request at a time (ADR 0112).
-    // A broker has only one batch in flight per producer ID, and unrelated partitions share its connection.
-    const needsHold = partition.mayFailOverToKafka && !sender.isBroker;
-    if (needsHold && attemptOf(records) !== undefined) context.holdNextRequest();
+    if (holdsConnection(partition, records, sender)) context.holdNextRequest();
     return records;
   }
 
-  /** Appends once the coordinator has confirmed that the partition is part of the transaction. */
-  #appendInTransaction(partition: Partition, records: Buffer): void {
-    const { request, context, broker } = this.produce;
-    const { apiVersion } = context;
-    const writes = broker.transactionalWrites;
-    writes.admit(partition, transactionalWrite(records, request.transactionalId!, apiVersion), {
-      verified: () => this.#append(partition, records, writes.rules),
-      refused: (error) => this.refused(producerError(error, apiVersion)),
-    });
-  }
-
-  #append(partition: Partition, records: Buffer, rules?: TransactionRules): void {
+  admitted(rules: AppendRules): void {
     try {
-      this.beginAppend(partition);
-      this.#records = records;
-      partition.startAppend(records, 'client', this, rules);
+      this.beginAppend(this.#partition!);
+      this.#partition!.startAppend(this.#records!, 'client', this, rules);
     } catch (thrown) {
       this.refused(thrown);
     }
+  }
+
+  unverified(error: KafkaError): void {
+    this.refused(producerError(error, this.produce.context.apiVersion));
   }
 
   /** Applies the request's `acks` to the append that follows. */
@@ -202,22 +180,13 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
     this.#leader.checkEnoughInSync();
   }
 
-  checkOrder(): void {
-    if (this.#attempt === undefined) return;
-    const { session } = this.produce.context;
-    checkRetryOrder(session, this, this.#attempt);
-    checkFirstBatch(session, this.#partition!, this.#attempt);
-  }
-
   appended(info: AppendInfo): void {
-    const { context, sender } = this.produce;
-    // Brokers and conditional appends rely on the sequence numbers alone.
-    if (!info.isDuplicate || sender.isBroker || !isAllocatedProducerId(this.#attempt!.producerId)) {
+    if (!info.isDuplicate || this.#admission?.comparesDuplicate !== true) {
       this.#awaitCommit(info);
       return;
     }
-    const requester = { client: this.client, signal: context.discardSignal() };
-    checkRetry(this.#partition!, new BatchView(this.#records!), info, requester).then(
+    const requester = { client: this.client, signal: this.produce.context.discardSignal() };
+    this.#admission.checkDuplicate(this.#records!, info, requester).then(
       () => this.#awaitCommit(info),
       (thrown) => this.refused(thrown),
     );
@@ -254,7 +223,7 @@ export class PartitionProduce implements AppendListener, UncommittedAppend, Targ
   refused(thrown: unknown, closing?: CloseConnection): void {
     const { context, broker } = this.produce;
     const error = toKafkaError(thrown);
-    if (this.#attempt !== undefined) rejectBatch(context.session, this, this.#attempt, error);
+    this.#admission?.rejected(error);
     if (this.#reachedLog) this.#partition!.traffic.failedProduces++;
     if (error.error === 'UNKNOWN_SERVER_ERROR') {
       broker.logger.error({ err: thrown, topic: this.#topicName(), partition: this.index }, 'append failed');

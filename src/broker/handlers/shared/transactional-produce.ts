@@ -6,10 +6,11 @@ import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batc
 import { ATTRIBUTES, MAGIC, TRANSACTIONAL_FLAG } from '../../../../protocol/records/layout.ts';
 import type { produceRequest } from '../../../../protocol/schema/00-produce.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
-import type { TransactionalWrite } from '../../replication/transactions/transactional-writes.ts';
+import type { TransactionalWrite } from '../../log/admission/transactional-writes.ts';
 import { checkTransactionalIdAccess } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
+import { checkConnection } from './check-connection.ts';
 
 const FIRST_VERSION_WITH_ABORTABLE = 11;
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12;
@@ -53,7 +54,7 @@ export function checkTransaction(
         first = batch;
         if (context.apiVersion < FIRST_VERSION_THAT_ADDS_PARTITIONS) {
           const { producerId, producerEpoch } = batch;
-          broker.producerConnections.use('records', { transactionalId, producerId, producerEpoch }, context.session);
+          checkConnection('records', { transactionalId, producerId, producerEpoch }, context, broker);
         }
       } else if (batch.producerId !== first.producerId || batch.producerEpoch !== first.producerEpoch) {
         throw new KafkaError(

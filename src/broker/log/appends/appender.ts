@@ -1,12 +1,14 @@
 import assert from 'node:assert';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { allBatches, BatchView } from '../../../../protocol/records/batch.ts';
-import { BATCH_HEADER_BYTES, PRODUCER_ID } from '../../../../protocol/records/layout.ts';
+import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import type { MirrorOperation } from '../../../../protocol/samsa/mirror.ts';
-import { readInt64 } from '../../../../protocol/wire/integers.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
 import { nextIteration } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
+import type { AppendRules } from '../admission/admission.ts';
+import { findOriginal } from '../admission/duplicate-batches.ts';
+import { checkNotOvertaken, markIfEnded, markOvertaken, type Overtakable } from '../admission/overtaken-batches.ts';
+import { recallBatches } from '../admission/recall-batches.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
 import type { LogState } from '../log-state.ts';
 import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
@@ -16,9 +18,6 @@ import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, checkNotMirror, mirrorBatches } from './mirror-batches.ts';
 import type { Preparation } from './preparation.ts';
 import { checkInPlace, type PreparedBatches, type PrepareRules, prepare } from './prepare.ts';
-import type { TransactionRules } from './producer-checks.ts';
-import type { ProducedBatch } from './producer-entry.ts';
-import { mayRecall, recallBatches } from './recall-batches.ts';
 import { WaitingAppends } from './waiting-appends.ts';
 
 export type AppendOrigin = 'client' | 'coordinator' | 'raft';
@@ -45,8 +44,6 @@ export interface AppendListener {
    * hold connections and permits that all users share. They must not depend on each other's order (ADR 0008).
    */
   readonly isUrgent?: boolean;
-  /** Called, possibly more than once, when all earlier appends have been staged or rejected. It may throw to reject. */
-  checkOrder?(): void;
   /**
    * Receives the scheduled records that were removed from a client's batch. It is called before the remaining records
    * are appended, and the listener must store the scheduled ones. It may throw to reject the batch, unless the batch is
@@ -57,7 +54,7 @@ export interface AppendListener {
   refused(error: unknown): void;
 }
 
-export interface LeaderAppend extends TransactionRules {
+export interface LeaderAppend extends AppendRules {
   readonly leaderEpoch: number;
   readonly origin: AppendOrigin;
 }
@@ -75,18 +72,11 @@ interface MirrorAppend {
   readonly operation: MirrorOperation;
 }
 
-export interface PendingAppend {
-  readonly records: Buffer;
+export interface PendingAppend extends Overtakable {
   readonly source: LeaderAppend | FollowerAppend | MirrorAppend;
   /** Work that must finish before the append is staged; `undefined` if the batches need none. */
   preparation: Preparation | undefined;
   readonly listener: AppendListener;
-  /** See `Appender.#rejectOvertaken`. */
-  isOvertaken: boolean;
-}
-
-function producerIdOf({ records }: PendingAppend): number | undefined {
-  return records.length < BATCH_HEADER_BYTES ? undefined : readInt64(records, PRODUCER_ID);
 }
 
 /** Starts preparing batches that have turned out to need it. Returns `undefined` if the log has no executor. */
@@ -205,7 +195,7 @@ export class Appender {
     while (from < appends.length) {
       const pending = appends[from]!;
       if (pending.source.origin === 'client' && this.waiting.hold(pending)) {
-        pending.isOvertaken ||= this.#hasLostTransaction(pending);
+        markIfEnded(pending, pending.source, this.#log.producers);
         // A log can fail or be abandoned outside its queue. The listener is added only once.
         this.#log.closeSignal.addEventListener('abort', this.waiting.wake);
         from++;
@@ -287,7 +277,7 @@ export class Appender {
 
   /** Follows the steps of Kafka's `UnifiedLog.append`: validate, deduplicate, roll, assign offsets. */
   #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | Roll | 'wait' | 'recall' {
-    const validated = this.#validate(pending, leader.origin, nowMs);
+    const validated = this.#validate(pending, leader, nowMs);
     if (validated === 'wait') return 'wait';
     const { records, scheduled, found, isStamped } = validated;
 
@@ -302,22 +292,20 @@ export class Appender {
     if (roll !== undefined) return roll;
 
     const info = this.#assignOffsets(validated, leader, nowMs);
-    if (leader.origin === 'coordinator' && found[0]?.isControl === true) this.#rejectOvertaken(pending);
+    if (leader.origin === 'coordinator' && found[0]?.isControl === true) markOvertaken(this.waiting, pending.records);
     return { pending, info, bytes: records };
   }
 
   /** Throws unless the log can accept the batches. Returns `wait` if their preparation must finish first. */
-  #validate(pending: PendingAppend, origin: AppendOrigin, nowMs: number): ValidatedAppend | 'wait' {
+  #validate(pending: PendingAppend, { origin, admission }: LeaderAppend, nowMs: number): ValidatedAppend | 'wait' {
     const { name } = this.#log;
     checkNotMirror(this.#log);
-    if (pending.isOvertaken) {
-      throw new KafkaError('REQUEST_TIMED_OUT', `the producer's transaction ended in ${name} while the batch waited`);
-    }
+    checkNotOvertaken(pending, name);
     if (pending.preparation?.done !== undefined) return 'wait';
 
     const config = pending.preparation?.config ?? this.#log.config;
     const sent = validateForLeader(pending.records, origin, config, name);
-    pending.listener.checkOrder?.();
+    admission?.checkOrder();
 
     const prepared = this.#prepare(pending, sent, { origin, config, nowMs, name });
     if (prepared === 'wait') return 'wait';
@@ -342,29 +330,18 @@ export class Appender {
     return pending.preparation?.outcome(sent, rules) ?? prepare(records, sent, rules);
   }
 
-  /** Checks the producers' epochs, sequences and transactions. For a duplicate, returns the original append's result. */
+  /** Applies `findOriginal`. For a duplicate, returns the original append's result. */
   #findDuplicate(sent: readonly BatchView[], leader: LeaderAppend): AppendInfo | 'recall' | undefined {
-    const { producers, nextOffset } = this.#log;
-    for (const batch of sent) {
-      let original: ProducedBatch | undefined;
-      try {
-        original = producers.check(batch, leader, nextOffset);
-      } catch (rejection) {
-        if (leader.origin === 'client' && mayRecall(producers, batch)) return 'recall';
-        throw rejection;
-      }
-      if (original === undefined) continue;
-      assert(sent.length === 1, 'a duplicate batch would drop the other batches of its append');
-      const { lastOffset, offsetDelta, timestamp } = original;
-      return {
-        baseOffset: lastOffset - offsetDelta,
-        lastOffset,
-        logAppendTimeMs: timestamp,
-        logStartOffset: this.#log.logStartOffset,
-        isDuplicate: true,
-      };
-    }
-    return undefined;
+    const original = findOriginal(this.#log.producers, sent, leader, this.#log.nextOffset);
+    if (original === undefined || original === 'recall') return original;
+    const { lastOffset, offsetDelta, timestamp } = original;
+    return {
+      baseOffset: lastOffset - offsetDelta,
+      lastOffset,
+      logAppendTimeMs: timestamp,
+      logStartOffset: this.#log.logStartOffset,
+      isDuplicate: true,
+    };
   }
 
   /** Writes the offsets, the leader epoch and any append time into the batches, and stages them. */
@@ -391,25 +368,6 @@ export class Appender {
       logStartOffset: this.#log.logStartOffset,
       isDuplicate: false,
     };
-  }
-
-  /**
-   * Marks for rejection the waiting batches of a producer whose marker is written ahead of them. Such a batch was
-   * admitted to the transaction that now ends, and could otherwise pass the checks as a part of the next one. If its
-   * producer still wants it, the retry is verified again.
-   */
-  #rejectOvertaken(marker: PendingAppend): void {
-    const producerId = producerIdOf(marker);
-    for (const each of this.waiting) each.isOvertaken ||= producerIdOf(each) === producerId;
-  }
-
-  /** Whether the transaction that admitted a batch has ended, because its marker was ahead of it in the work queue. */
-  #hasLostTransaction({ records, source }: PendingAppend): boolean {
-    if (source.origin !== 'client' || source.mustBeVerified !== true || records.length < BATCH_HEADER_BYTES) {
-      return false;
-    }
-    const batch = new BatchView(records);
-    return batch.isTransactional && batch.producerId >= 0 && !this.#log.producers.isVerified(batch);
   }
 
   #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | Roll {

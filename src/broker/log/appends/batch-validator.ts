@@ -6,8 +6,8 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, BATCH_HEADER_BYTES, type BatchView, batches } from '../../../../protocol/records/batch.ts';
 import { WRONG_OFFSETS } from '../../../../protocol/samsa/diagnostics.ts';
+import type { BatchOrigin } from '../admission/producer-checks.ts';
 import type { LogConfig } from '../log-config.ts';
-import type { BatchOrigin } from './producer-checks.ts';
 
 /**
  * Validates and returns the batches in `buffer`.

@@ -5,9 +5,9 @@ import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
 import { MAX_APPEND_OFFSETS, type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/samsa/mirror.ts';
 import { mirroredProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import { shellCommand } from '../../../common/text/wording.ts';
+import { readMarker } from '../admission/producer-checks.ts';
 import type { LogState } from '../log-state.ts';
 import { validateForFollower } from './batch-validator.ts';
-import { readMarker } from './producer-checks.ts';
 import type { ProducerState } from './producer-state.ts';
 
 /** Building this many markers takes about 5 ms, so a promotion aborts many open transactions in several steps. */

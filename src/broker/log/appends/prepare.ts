@@ -8,9 +8,9 @@ import { withCodec } from '../../../../protocol/records/builder.ts';
 import { type CompressionType, compress, DecompressedTooLargeError } from '../../../../protocol/records/compression.ts';
 import { expansionError, SHARED_THREAD_BYTES } from '../../../common/records/decompression.ts';
 import { withRecordBytes } from '../../../common/records/temporary-records.ts';
+import type { BatchOrigin } from '../admission/producer-checks.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
-import type { BatchOrigin } from './producer-checks.ts';
 import { checkRecords, type RecordRules } from './record-check.ts';
 import { splitScheduled } from './scheduled-records.ts';
 

@@ -23,7 +23,7 @@ export interface ProducerEntry {
   readonly previousLeaderBatches?: readonly ProducedBatch[] | undefined;
   /**
    * Defined if the entry was restored from a file, which may lack batches that the producer can still retry. Empty until
-   * such a retry makes the log read them again (see `recall-batches.ts`).
+   * such a retry makes the log read them again (see `admission/recall-batches.ts`).
    */
   readonly recalledBatches?: readonly ProducedBatch[] | undefined;
 }

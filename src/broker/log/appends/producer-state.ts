@@ -7,10 +7,16 @@ import {
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
+import {
+  type BatchSource,
+  isInTransaction,
+  mayHaveForgotten,
+  ProducerChecks,
+  readMarker,
+} from '../admission/producer-checks.ts';
+import type { TransactionalBatch, Verification } from '../admission/verification.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
-import { type BatchSource, isInTransaction, mayHaveForgotten, ProducerChecks, readMarker } from './producer-checks.ts';
 import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
-import type { TransactionalBatch, Verification } from './verification.ts';
 
 /**
  * The number of batches remembered per producer for duplicate detection. An idempotent producer can have 5 batches in

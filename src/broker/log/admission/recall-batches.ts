@@ -6,8 +6,8 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
+import type { ProducerState } from '../appends/producer-state.ts';
 import type { Segment } from '../segments/segment.ts';
-import type { ProducerState } from './producer-state.ts';
 
 /**
  * Each search reads four times as much as the previous one, up to the limit. All producers share the result, so the cost

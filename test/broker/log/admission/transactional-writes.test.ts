@@ -1,10 +1,10 @@
 import { createHash, type Hash } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ErrorName, KafkaError } from '../../../../protocol/errors.ts';
-import type { VerificationRequest } from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
-import { TransactionalWrites } from '../../../../src/broker/replication/transactions/transactional-writes.ts';
+import type { VerificationRequest } from '../../../../src/broker/log/admission/transaction-verifier.ts';
+import { TransactionalWrites } from '../../../../src/broker/log/admission/transactional-writes.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
-import { marker, openLog, produced } from '../../log/fixture.ts';
+import { marker, openLog, produced } from '../fixture.ts';
 
 interface Asked extends VerificationRequest {
   response(...errors: ErrorName[]): void;

@@ -4,7 +4,7 @@ import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import { bufferOf } from '../../../common/collections/kept-copy.ts';
 import { decompression } from '../../../common/records/decompression.ts';
 import { withRecordBytes } from '../../../common/records/temporary-records.ts';
-import { SCHEDULE_HEADER_KEYS } from './scheduled-records.ts';
+import { SCHEDULE_HEADER_KEYS } from '../appends/scheduled-records.ts';
 
 /** The result is `unknown` if the log no longer has all records of the stored batch, and the others are the same. */
 export type Comparison = 'same' | 'different' | 'unknown';

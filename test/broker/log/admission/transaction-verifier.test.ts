@@ -3,7 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import {
   TransactionVerifier,
   type TransactionVerifierOptions,
-} from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
+} from '../../../../src/broker/log/admission/transaction-verifier.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 
 const COORDINATOR = 5;

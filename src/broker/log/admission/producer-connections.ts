@@ -4,11 +4,10 @@
  * is old: a client that gives up on a request continues on a new connection.
  */
 import { textKey } from '../../../common/collections/safe-keys.ts';
-import type { TransactionalProducer } from '../../coordinator/transaction/requests.ts';
-import { type ClientSession, CloseConnection } from '../request-context.ts';
+import type { TransactionalProducer } from './transaction-verifier.ts';
 
 /** What a producer uses a connection for. Some clients keep one connection to the same broker for each purpose. */
-type Purpose = 'coordinator' | 'offsets' | 'records';
+export type Purpose = 'coordinator' | 'offsets' | 'records';
 
 export interface ConnectionUse {
   /** The start time of the transaction that the producer has added to on this connection, until it sends EndTxn there. */
@@ -30,10 +29,9 @@ export class ProducerConnections {
 
   /**
    * Notes that a producer uses this connection. The client must have been authorized for the transactional ID.
-   * @throws `CloseConnection` if the producer has already used a newer connection for this purpose
+   * @returns `undefined` if the producer has already used a newer connection for this purpose
    */
-  use(purpose: Purpose, producer: TransactionalProducer, { connectionNumber, isLocal }: ClientSession): ConnectionUse {
-    if (isLocal) return {};
+  use(purpose: Purpose, producer: TransactionalProducer, connectionNumber: number): ConnectionUse | undefined {
     const { transactionalId, producerId, producerEpoch } = producer;
     const key = `${purpose} ${textKey(transactionalId)}`;
     const latest = this.#recent.get(key) ?? this.#older.get(key);
@@ -41,9 +39,7 @@ export class ProducerConnections {
     if (latest?.producerId === producerId && producerEpoch < latest.producerEpoch) return {};
 
     const isKnown = latest?.producerId === producerId && latest.producerEpoch === producerEpoch;
-    if (isKnown && connectionNumber < latest.connectionNumber) {
-      throw new CloseConnection(`the request was delayed: producer ${producerId} has since used a newer connection`);
-    }
+    if (isKnown && connectionNumber < latest.connectionNumber) return undefined;
 
     const isSame = isKnown && connectionNumber === latest.connectionNumber;
     const use = isSame ? latest : { producerId, producerEpoch, connectionNumber };

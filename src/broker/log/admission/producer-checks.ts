@@ -4,7 +4,7 @@ import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/record
 import { NO_SEQUENCE } from '../../../../protocol/records/record.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';
-import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
+import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from '../appends/producer-entry.ts';
 import { fencedBy, staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
 
 /**

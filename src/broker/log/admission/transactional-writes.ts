@@ -1,9 +1,10 @@
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { TransactionalBatch, TransactionRules, Verification, VerificationListener } from '../../log/log.ts';
-import type { Partition } from '../partition.ts';
+import type { TransactionRules } from './producer-checks.ts';
+import type { TargetPartition } from './target-partition.ts';
 import type { TransactionalProducer, TransactionVerifier } from './transaction-verifier.ts';
+import type { TransactionalBatch, Verification, VerificationListener } from './verification.ts';
 
 export interface TransactionalWritesOptions {
   readonly clock: Clock;
@@ -19,7 +20,7 @@ export interface TransactionalWrite extends TransactionalProducer, Transactional
   readonly isOngoing?: boolean;
 }
 
-type WrittenPartition = Pick<Partition, 'name' | 'topicPartition' | 'log' | 'checkLeader'>;
+type WrittenPartition = Pick<TargetPartition, 'name' | 'topicPartition' | 'log' | 'checkLeader'>;
 
 /** A partition that has no records from the transaction yet. */
 interface Candidate {
