@@ -43,8 +43,10 @@ export function requestsTo(controller: Controller) {
     alterClientQuotas: alone(alterClientQuotas),
     alterScramCredentials: alone(alterScramCredentials),
     electLeaders: withConfig(electLeaders),
-    alterReassignments: withConfig(alterReassignments),
-    alterPartitions: withConfig(alterPartitions),
+    alterReassignments: (request: Parameters<typeof alterReassignments>[2]) =>
+      controller.write((state, { config }) => alterReassignments(state, config, request, () => true)),
+    alterPartitions: (request: Parameters<typeof alterPartitions>[2]) =>
+      controller.write((state, { config }) => alterPartitions(state, config, request, () => true)),
     createAcls: (acls: Parameters<typeof createAcls>[2]) =>
       controller.write((state, { random }) => createAcls(state, random, acls)),
     deleteAcls: alone(deleteAcls),

@@ -53,7 +53,7 @@ export function alterPartitions(
   state: MetadataImage,
   config: ControllerConfig,
   { brokerId, brokerEpoch, topics }: PartitionAlterations,
-  mayRemove: RemovalCheck = () => true,
+  mayRemove: RemovalCheck,
 ): Decision<AlteredTopic[]> {
   if (topics.length > 0) checkBrokerEpoch(state, brokerId, brokerEpoch);
 

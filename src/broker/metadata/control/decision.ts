@@ -25,7 +25,7 @@ export interface DecisionPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly chooseUncleanLeader?: UncleanLeaderChoice;
-  readonly mayRemove?: RemovalCheck;
+  readonly mayRemove: RemovalCheck;
 }
 
 /** Returns the live replica with the most complete log, or undefined if the logs cannot be compared. */

@@ -51,6 +51,7 @@ export function leaderAndIsrChanges(
       minIsr,
       elrEnabled,
       metadataVersion: writer.metadataVersion,
+      mayRemove: () => false,
     });
     if (change !== undefined) records.push(writer.write('PartitionChangeRecord', change));
   }

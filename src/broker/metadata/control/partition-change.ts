@@ -46,8 +46,8 @@ export interface PartitionSituation {
   readonly metadataVersion: number;
   /** The target assignment. Defaults to the current replicas. */
   readonly assignment?: Assignment;
-  /** If omitted, a reassignment that removes replicas does not complete with this change. */
-  readonly mayRemove?: RemovalCheck;
+  /** Whether a reassignment that removes replicas may complete with this change. */
+  readonly mayRemove: RemovalCheck;
   /** Returns the log directory in which to place a new replica of the partition. */
   readonly defaultDirectory?: (replica: number) => string;
   /** The leader recovery state that the leader reports. If omitted, the state is left unchanged. */
@@ -117,7 +117,7 @@ function completion(situation: PartitionSituation, wanted: Assignment): ReturnTy
   const completed = completedReassignment(wanted, targetIsr);
   if (completed === undefined || wanted.removingReplicas.length === 0) return completed;
   const place = { topicId, partition: partition.partition };
-  return mayRemove?.(place, wanted.removingReplicas, completed.isr) === true ? completed : undefined;
+  return mayRemove(place, wanted.removingReplicas, completed.isr) ? completed : undefined;
 }
 
 function isLost({ replicas, directories }: PartitionRegistration, replica: number): boolean {

@@ -30,6 +30,8 @@ export function partitionSituation(
     minIsr: effectiveMinIsr(state, config, topic.name),
     elrEnabled: isElrEnabled(state),
     metadataVersion: state.features.get(METADATA_VERSION) ?? 0,
+    // Only a caller that knows which records the replicas hold may complete a removal.
+    mayRemove: () => false,
     defaultDirectory: (replica) => placement.place(replica),
   };
 }

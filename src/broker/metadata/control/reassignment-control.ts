@@ -31,7 +31,7 @@ export function alterReassignments(
   state: MetadataImage,
   config: ControllerConfig,
   { topics, allowReplicationFactorChange }: Reassignments,
-  mayRemove: RemovalCheck = () => true,
+  mayRemove: RemovalCheck,
 ): Decision<ReassignedTopic[]> {
   const records: MetadataRecord[] = [];
   const placement = new DirectoryPlacement(state);

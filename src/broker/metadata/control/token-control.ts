@@ -10,6 +10,8 @@ import { type DelegationToken, securityRecords } from '../image/security-records
 import { needsMetadataVersion } from '../releases.ts';
 import { type Decision, type DecisionPorts, RecordWriter } from './decision.ts';
 
+type TokenControlPorts = Pick<DecisionPorts, 'config' | 'clock' | 'random'>;
+
 const RENEWER_PREFIX = 'User:';
 
 /** A request to create a delegation token. Principals are written in the form `User:alice`. */
@@ -34,7 +36,7 @@ export interface CreatedToken {
 
 export function createToken(
   state: MetadataImage,
-  { config: { tokens: config }, random, clock }: DecisionPorts,
+  { config: { tokens: config }, random, clock }: TokenControlPorts,
   { owner, requester, renewers, maxLifetimeMs }: TokenCreation,
 ): Decision<CreatedToken> {
   const secret = secretOf(state, config);
@@ -62,7 +64,7 @@ export function createToken(
 /** Renews a delegation token and returns its new expiry time. */
 export function renewToken(
   state: MetadataImage,
-  { config: { tokens: config }, clock }: DecisionPorts,
+  { config: { tokens: config }, clock }: TokenControlPorts,
   change: TokenChange,
 ): Decision<number> {
   const nowMs = clock.now();
@@ -76,7 +78,7 @@ export function renewToken(
 /** Changes a token's expiry time. If the requested expiry period is negative, the token is deleted immediately. */
 export function expireToken(
   state: MetadataImage,
-  { config: { tokens: config }, clock }: DecisionPorts,
+  { config: { tokens: config }, clock }: TokenControlPorts,
   change: TokenChange,
 ): Decision<number> {
   const nowMs = clock.now();

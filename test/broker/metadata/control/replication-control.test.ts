@@ -304,7 +304,7 @@ describe('preferred leaders', () => {
       newIsr,
     }));
     const request = { brokerId: 1, brokerEpoch: 101, topics: [{ topicId, partitions: alterations }] };
-    test.apply(alterPartitions(test.state, test.config, request));
+    test.apply(alterPartitions(test.state, test.config, request, () => true));
     expect(test.apply(electPreferredLeaders(test.state, test.config))).toBe(true);
     expect(led()).toHaveLength(1000);
     expect(test.apply(electPreferredLeaders(test.state, test.config))).toBe(false);

@@ -155,7 +155,7 @@ export class TestCluster {
     const partitions = [{ partitionIndex, leaderEpoch, partitionEpoch, leaderRecoveryState, newIsr }];
     const topics = [{ topicId: this.state.topicsByName.get(topic)!.id, partitions }];
     const [response] = this.apply(
-      alterPartitions(this.state, this.config, { brokerId, brokerEpoch: 100 + brokerId, topics }),
+      alterPartitions(this.state, this.config, { brokerId, brokerEpoch: 100 + brokerId, topics }, () => true),
     );
     return response!.partitions[0]!.error;
   }
@@ -167,7 +167,7 @@ export class TestCluster {
   reassign(topic: string, partitionIndex: number, replicas: readonly number[] | null): string | null {
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas }] }];
     const [response] = this.apply(
-      alterReassignments(this.state, this.config, { topics, allowReplicationFactorChange: true }),
+      alterReassignments(this.state, this.config, { topics, allowReplicationFactorChange: true }, () => true),
     );
     return response!.partitions[0]!.error?.error ?? null;
   }
