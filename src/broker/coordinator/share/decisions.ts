@@ -2,12 +2,14 @@
  * The share coordinator's operations on a single share partition. Checks run in the same order as in Kafka's
  * `ShareCoordinatorShard`.
  */
+import assert from 'node:assert';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Decision } from '../runtime/decision.ts';
 import {
   type ReadState,
   type SharePartitionKey,
+  type StateBatch,
   type StateSummary,
   type StateWrite,
   UNINITIALIZED,
@@ -26,6 +28,9 @@ export interface Situation {
   readonly updatesPerSnapshot: number;
 }
 
+/** See `StateBatch.deliveryState`. */
+const LAST_DELIVERY_STATE = 4;
+
 const NO_STATE: StateSummary = {
   stateEpoch: 0,
   leaderEpoch: 0,
@@ -38,6 +43,10 @@ export function initializeState(situation: Situation, stateEpoch: number, startO
   checkNotNegative('state epoch', stateEpoch);
   if (stored !== undefined) checkStateEpoch(stored, stateEpoch);
   checkExists(situation);
+  // A repeated request must not undo what the group has consumed since. Without such progress the request is applied,
+  // because the group coordinator of Kafka 4.4.0 alters the offsets of an empty group without bumping its epoch.
+  if (stored?.state.stateEpoch === stateEpoch && stored.hasProgress) return { records: [], response: undefined };
+
   const value = {
     snapshotEpoch: stored === undefined ? 0 : stored.state.snapshotEpoch + 1,
     stateEpoch,
@@ -69,6 +78,7 @@ export function readState(situation: Situation, leaderEpoch: number): ShareDecis
 export function writeState(situation: Situation, write: StateWrite): ShareDecision<void> {
   checkNotNegative('leader epoch', write.leaderEpoch);
   checkNotNegative('state epoch', write.stateEpoch);
+  for (const batch of write.stateBatches) checkBatch(batch);
   const stored = stateForLeader(situation, write.leaderEpoch);
   checkStateEpoch(stored, write.stateEpoch);
   checkExists(situation);
@@ -97,6 +107,7 @@ function recordOf(
   stored: StoredState,
   update: ShareUpdate,
 ): ShareRecord {
+  assert(update.startOffset >= stored.state.startOffset, 'only an initialization moves the start offset back');
   if (stored.numUpdates < updatesPerSnapshot) return { kind: 'update', key, value: update };
   const times = { createTimestamp: nowMs, writeTimestamp: nowMs };
   const value = { ...updated(stored.state, update), snapshotEpoch: update.snapshotEpoch + 1, ...times };
@@ -118,6 +129,15 @@ function stateForLeader({ key, stored }: Situation, leaderEpoch: number): Stored
 function checkStateEpoch({ state }: StoredState, stateEpoch: number): void {
   if (stateEpoch >= state.stateEpoch) return;
   throw new KafkaError('FENCED_STATE_EPOCH', `The state epoch ${stateEpoch} is older than ${state.stateEpoch}.`);
+}
+
+function checkBatch({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch): void {
+  const isKnownState = deliveryState >= 0 && deliveryState <= LAST_DELIVERY_STATE;
+  if (firstOffset >= 0 && firstOffset <= lastOffset && deliveryCount >= 0 && isKnownState) return;
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `invalid state batch: offsets ${firstOffset} to ${lastOffset}, state ${deliveryState}, delivery count ${deliveryCount}`,
+  );
 }
 
 function checkExists({ key: { topicId, partition }, image }: Situation): void {

@@ -233,7 +233,9 @@ function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: n
   const all = [...states.values()];
   // As in Kafka, skip rewriting the snapshots if every share partition has been idle since its snapshot was last
   // rewritten.
-  const isIdle = all.every(({ state }) => state.writeTimestamp !== state.createTimestamp);
+  const isIdle = all.every(
+    ({ state, numUpdates }) => numUpdates === 0 && state.writeTimestamp !== state.createTimestamp,
+  );
   const cold = isIdle ? [] : all.filter(({ state }) => nowMs - state.writeTimestamp >= intervalMs);
   const records = cold.map(({ key, state }): ShareRecord => {
     return {

@@ -14,7 +14,13 @@ export interface StoredState {
    * the share partition is reinitialized.
    */
   readonly highestLeaderEpoch: number;
+  /** The number of updates since the latest snapshot. */
   readonly numUpdates: number;
+  /**
+   * Whether an update has recorded deliveries in this state epoch. A new coordinator no longer knows of updates that
+   * have been pruned, which happens minutes after a request could still be repeated.
+   */
+  readonly hasProgress: boolean;
   /** The log offset of the latest snapshot. The state does not depend on any record before this offset. */
   readonly snapshotOffset: Offset;
 }
@@ -54,15 +60,24 @@ export class ShareShard implements Shard<ShareRecord> {
     const before = this.states.get(name);
     const highestLeaderEpoch = Math.max(before?.highestLeaderEpoch ?? -1, value.leaderEpoch);
     if (kind === 'snapshot') {
-      this.states.set(name, { key, state: value, highestLeaderEpoch, numUpdates: 0, snapshotOffset: offset });
+      const hasProgress = before?.state.stateEpoch === value.stateEpoch && before.hasProgress;
+      this.states.set(name, {
+        key,
+        state: value,
+        highestLeaderEpoch,
+        numUpdates: 0,
+        hasProgress,
+        snapshotOffset: offset,
+      });
       return;
     }
-    const { state = PRUNED, numUpdates = 0, snapshotOffset = offset } = before ?? {};
+    const { state = PRUNED, numUpdates = 0, hasProgress = false, snapshotOffset = offset } = before ?? {};
     const after = {
       key,
       state: updated(state, value),
       highestLeaderEpoch,
       numUpdates: numUpdates + 1,
+      hasProgress: hasProgress || value.startOffset > state.startOffset || value.stateBatches.length > 0,
       snapshotOffset,
     };
     this.states.set(name, after);

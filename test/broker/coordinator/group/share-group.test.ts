@@ -207,7 +207,14 @@ it('altering offsets waits for a pending initialization and uses a higher state 
   await settled();
   expect(calls()).toEqual(['initialize jobs-0 in 2 at -1']);
   await release();
-  expect([await alteration, calls()]).toEqual([new Map(), ['initialize jobs-0 in 3 at 5']]);
+  expect([await alteration, calls()]).toEqual([new Map(), ['initialize jobs-0 in 4 at 5']]);
+});
+
+it('each alteration of offsets has a state epoch of its own', async () => {
+  const { share, calls } = await start(1);
+  for (const offset of [5, 0]) await share.alterOffsets(GROUP, new Map([[JOBS, new Map([[0, offset]])]]));
+  expect(calls()).toEqual(['initialize jobs-0 in 2 at 5', 'initialize jobs-0 in 3 at 0']);
+  expect(await share.describe(GROUP)).toMatchObject({ groupEpoch: 3, groupState: 'Empty' });
 });
 
 it('a waiting change of offsets is dropped as soon as its client has gone', async () => {

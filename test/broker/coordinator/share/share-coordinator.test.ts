@@ -157,3 +157,52 @@ it('the share state of a deleted topic is removed even if no coordinator was not
   await next.clock.advance(MINUTE_MS);
   expect(await next.coordinator.summary()).toEqual([{ partition: 0, states: [], logStartOffset: 4 }]);
 });
+
+it('updates to a share partition that was idle lead to a new snapshot, so that they can be pruned', async () => {
+  const { writer, clock, coordinator, acknowledge } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  await clock.advance(20 * MINUTE_MS);
+  await acknowledge(1);
+  expect(writer.kinds).toBe('Su');
+  await clock.advance(7 * MINUTE_MS);
+  expect(writer.kinds).toBe('S');
+});
+
+it.each([1, 4])('a repeated initialization keeps the progress of %i writes, also after a failover', async (writes) => {
+  const { writer, coordinator, acknowledge } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  for (let offset = 1; offset <= writes; offset++) await acknowledge(offset);
+  await coordinator.initialize(busy, 1, 0);
+  const next = (await start(writer)).coordinator;
+  await next.initialize(busy, 1, -1);
+  expect(await next.read(busy, 0)).toEqual(acknowledgedUpTo(writes));
+
+  await next.initialize(busy, 2, 0);
+  expect(await next.read(busy, 0)).toEqual({ stateEpoch: 2, startOffset: 0, stateBatches: [] });
+});
+
+it('offsets can be altered twice in one state epoch, as the group coordinator of Kafka 4.4.0 does', async () => {
+  const { coordinator, acknowledge } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  await acknowledge(1);
+  for (const startOffset of [5, 9, 2]) {
+    await coordinator.initialize(busy, 2, startOffset);
+    expect(await coordinator.read(busy, startOffset === 5 ? 1 : 2)).toMatchObject({ startOffset });
+  }
+});
+
+it.each([
+  [{}, 'NONE'],
+  [{ deliveryState: 4 }, 'NONE'],
+  [{ firstOffset: -1 }, 'INVALID_REQUEST'],
+  [{ firstOffset: 1 }, 'INVALID_REQUEST'],
+  [{ deliveryCount: -1 }, 'INVALID_REQUEST'],
+  [{ deliveryState: -1 }, 'INVALID_REQUEST'],
+  [{ deliveryState: 5 }, 'INVALID_REQUEST'],
+])('a state batch of zeros with %j gets %s', async (fields, error) => {
+  const { coordinator } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  const stateBatches = [{ firstOffset: 0, lastOffset: 0, deliveryState: 0, deliveryCount: 0, ...fields }];
+  const write = { stateEpoch: 1, leaderEpoch: 0, startOffset: 0, deliveryCompleteCount: 0, stateBatches };
+  expect(await errorOf(coordinator.write(busy, write))).toBe(error);
+});

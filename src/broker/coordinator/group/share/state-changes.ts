@@ -25,8 +25,8 @@ export type StartOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 export interface Initialization {
   /**
-   * The epoch of the new share state, which is set to the group epoch. The group epoch is bumped when the last member
-   * leaves, so this fences any writes from partition leaders that were still serving the former members.
+   * The epoch of the new share state, which is set to the group epoch. Altering offsets bumps the group epoch, which
+   * fences partition leaders that still serve the old state, and delayed requests of an earlier initialization.
    */
   readonly stateEpoch: number;
   readonly startOffsets: StartOffsets;
@@ -91,9 +91,12 @@ export function beginAlteration(
   const partitions = new Map(Array.from(startOffsets, ([topicId, offsets]) => [topicId, [...offsets.keys()]]));
   state.checkGroupLimit(groupId);
   const after = startInitializing(group.statePartitions.get(), partitions);
+  const { epoch, metadataHash } = group.epochs();
+  const stateEpoch = epoch + 1;
+  const records = [epochRecord(groupId, { epoch: stateEpoch, metadataHash }), ...changed(state, group, after)];
   return {
-    records: partitions.size === 0 ? [] : changed(state, group, after),
-    response: { stateEpoch: group.epochs().epoch, startOffsets },
+    records: partitions.size === 0 ? [] : records,
+    response: { stateEpoch, startOffsets },
   };
 }
 
