@@ -76,6 +76,7 @@ export const simulations = {
     short: '--seeds 10',
   },
   queues: { does: 'a share group whose workers and brokers fail', seeds: 1000, short: '--seeds 20' },
+  fairness: { does: 'share group members that fall behind on several partitions', seeds: 1000, short: '--seeds 50' },
   topics: { does: 'topics are created while nodes crash', seeds: 1000, short: '--seeds 20' },
   producers: { does: 'idempotent producers, and partitions with one replica', seeds: 1000, short: '--seeds 20' },
   quorum: { does: 'three controllers with their own files and connections', seeds: 1000, short: '--seeds 20' },

@@ -19,6 +19,7 @@ import { catchBug, type PlantedBugs } from './planted-bug.ts';
 import { runQuorum } from './quorum.ts';
 import { plantedSchedulerBugs, runScheduler } from './scheduler/run-scheduler.ts';
 import { plantedShareBugs } from './share/planted-bugs.ts';
+import { plantedFairnessBugs, runFairness } from './share/run-fairness.ts';
 import { runShareGroup } from './share/run-share-group.ts';
 import {
   type FaultCounts,
@@ -57,6 +58,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   tiered: runTieredCluster,
   transactions: runTransactions,
   queues: runShareGroup,
+  fairness: runFairness,
   scheduler: runScheduler,
   mirror: runMirror,
   copies: runQueueCopies,
@@ -75,6 +77,7 @@ if (kind === 'planted') {
   await catchBugs({
     ...plantedBugs,
     ...plantedShareBugs,
+    ...plantedFairnessBugs,
     ...plantedSchedulerBugs,
     ...plantedTierBugs,
     ...plantedMirrorBugs,

@@ -24,6 +24,7 @@ import { nodeEndpointsOf } from './shared/leader-hint.ts';
 import {
   type AcknowledgeResult,
   acknowledgeAll,
+  connectionOf,
   errorFields,
   ledPartition,
   memberOf,
@@ -102,6 +103,7 @@ function checkLimits({ isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs, sh
       'MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0 when IsRenewAck is set',
     );
   }
+  if (maxRecords < 0) throw new KafkaError('INVALID_REQUEST', `MaxRecords is ${maxRecords}, but must be 0 or more`);
   if (shareAcquireMode !== ShareAcquireMode.BATCH_OPTIMIZED && shareAcquireMode !== ShareAcquireMode.RECORD_LIMIT) {
     throw new KafkaError('INVALID_REQUEST', `unknown acquire mode ${shareAcquireMode}`);
   }
@@ -114,12 +116,15 @@ function sessionOf(
   context: RequestContext,
   { shares: { sessions } }: BrokerContext,
 ): ShareSession {
+  const connection = connectionOf(context);
   if (epoch === INITIAL_EPOCH) {
-    const opened = sessions.open(member, poolClientOf(context), (callback) => context.onDisconnect(callback));
+    const opened = sessions.open(member, poolClientOf(context), connection, (callback) =>
+      context.onDisconnect(callback),
+    );
     sessions.update(opened, requested, []);
     return opened;
   }
-  const session = sessions.resume(member, epoch);
+  const session = sessions.resume(member, connection, epoch);
   const forgotten = forgottenTopicsData.flatMap(({ topicId, partitions }) =>
     partitions.map((partition) => ({ topicId, partition })),
   );
@@ -149,13 +154,13 @@ async function fetchAll(
   context: RequestContext,
   broker: BrokerContext,
 ): Promise<Fetched> {
-  const { maxRecords, maxBytes, minBytes, batchSize, shareSessionEpoch, nextEpoch } = request;
+  const { maxRecords, maxBytes, minBytes, batchSize, nextEpoch } = request;
   const fetched: Fetched = new Map();
   const wanted = new Map<SharePartition, SessionPartition>();
 
   // If a later request has arrived on the session, do not wait for records, since that would block the later request.
   let deadlineMs = session.epoch === nextEpoch ? request.deadlineMs : 0;
-  for (const each of [...session.partitions.values()]) {
+  for (const each of broker.shares.sessions.readOrder(session)) {
     try {
       const topic = readableTopic(each, context, broker);
       if (maxRecords <= 0 || maxBytes <= 0) continue;
@@ -175,9 +180,6 @@ async function fetchAll(
   }
   if (wanted.size === 0) return fetched;
 
-  // Start with a different partition on each request, so that no partition is starved.
-  const shares = [...wanted.keys()];
-  const first = shareSessionEpoch % shares.length;
   const options = {
     client: session.client,
     memberId: session.memberId,
@@ -191,17 +193,13 @@ async function fetchAll(
     mayAcquire: () => session.isOpen,
   };
 
-  const running = new ShareFetch(
-    [...shares.slice(first), ...shares.slice(0, first)],
-    options,
-    context,
-    broker.shares.ports,
-  );
+  const running = new ShareFetch([...wanted.keys()], options, context, broker.shares.ports);
   const endWait = (): void => running.endWait();
   session.endWait = endWait;
   const result = await running.start();
   // Clear the `endWait` callback, because its closure would otherwise keep the fetched records in memory.
   if (session.endWait === endWait) session.endWait = undefined;
+  if (running.readFirst !== undefined) wanted.get(running.readFirst)!.lastReadFirst = ++session.fetches;
 
   for (const [share, each] of wanted) {
     const { traffic } = share.partition;

@@ -5,7 +5,7 @@ import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge
 import { byTopicId } from '../../../protocol/topic-partition.ts';
 import { handler } from './handler.ts';
 import { nodeEndpointsOf } from './shared/leader-hint.ts';
-import { acknowledgeAll, errorFields, memberOf, requestedPartitions } from './shared/share-requests.ts';
+import { acknowledgeAll, connectionOf, errorFields, memberOf, requestedPartitions } from './shared/share-requests.ts';
 
 export const shareAcknowledge = handler({
   api: SHARE_ACKNOWLEDGE,
@@ -18,7 +18,7 @@ export const shareAcknowledge = handler({
     if (epoch === INITIAL_EPOCH) {
       throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', 'ShareAcknowledge cannot open a share session');
     }
-    const session = shares.sessions.resume(member, epoch);
+    const session = shares.sessions.resume(member, connectionOf(context), epoch);
     const results = await acknowledgeAll(requestedPartitions(request), { isRenewAck, ...member }, context, broker);
     if (epoch === FINAL_EPOCH) shares.sessions.close(session, true);
     const responses = byTopicId(

@@ -53,6 +53,8 @@ interface Planned {
  * Corresponds to Kafka's `DelayedShareFetch`.
  */
 export class ShareFetch extends SyncPromise<ShareFetchResult> {
+  /** The share partition that this fetch read first, whatever came of it. */
+  readFirst: SharePartition | undefined;
   readonly #shares: readonly SharePartition[];
   readonly #options: ShareFetchOptions;
   readonly #response: FetchOutcome;
@@ -143,6 +145,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       return;
     }
 
+    this.readFirst ??= plan[0]!.share;
     const wanted = plan.map(({ share: { partition }, next }) => ({
       partition,
       fetchOffset: next.fetchOffset,

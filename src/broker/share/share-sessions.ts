@@ -12,6 +12,8 @@ export interface SessionPartition extends PartitionId {
    * was just added to the session or previously had an error.
    */
   mustRespond: boolean;
+  /** The session's `fetches` when a fetch last started with this partition, or 0 if none has. */
+  lastReadFirst: number;
 }
 
 export interface ShareMember {
@@ -22,7 +24,11 @@ export interface ShareMember {
 export interface ShareSession extends ShareMember {
   /** The `poolClient` that opened the session. */
   readonly client: string;
+  /** The only connection that may use the session; see `connectionOf`. */
+  readonly connection: number;
   readonly partitions: Map<string, SessionPartition>;
+  /** The number of fetches that have read from a log. */
+  fetches: number;
   /** The epoch expected in the next request. */
   epoch: number;
   isOpen: boolean;
@@ -84,6 +90,7 @@ export class ShareSessions {
   open(
     { groupId, memberId }: ShareMember,
     client: string,
+    connection: number,
     onDisconnect: (callback: () => void) => () => void,
   ): ShareSession {
     const earlier = this.#byGroup.get(groupId)?.get(memberId);
@@ -98,7 +105,9 @@ export class ShareSessions {
       groupId,
       memberId,
       client,
+      connection,
       partitions: new Map(),
+      fetches: 0,
       epoch: 1,
       isOpen: true,
       endWait: undefined,
@@ -114,10 +123,10 @@ export class ShareSessions {
    * now, because this request's response could otherwise be stuck behind it.
    * @throws SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH
    */
-  resume({ groupId, memberId }: ShareMember, epoch: number): ShareSession {
+  resume({ groupId, memberId }: ShareMember, connection: number, epoch: number): ShareSession {
     const session = this.#byGroup.get(groupId)?.get(memberId);
-    if (session === undefined) {
-      throw new KafkaError('SHARE_SESSION_NOT_FOUND', `member ${memberId} has no share session on this broker`);
+    if (session?.connection !== connection) {
+      throw new KafkaError('SHARE_SESSION_NOT_FOUND', `member ${memberId} has no share session on this connection`);
     }
     if (epoch !== FINAL_EPOCH) {
       if (epoch !== session.epoch) {
@@ -142,7 +151,7 @@ export class ShareSessions {
     for (const each of added) {
       const key = partitionKey(each);
       if (!partitions.has(key)) {
-        partitions.set(key, { topicId: each.topicId, partition: each.partition, mustRespond: true });
+        partitions.set(key, { topicId: each.topicId, partition: each.partition, mustRespond: true, lastReadFirst: 0 });
       }
     }
     for (const each of forgotten) partitions.delete(partitionKey(each));
@@ -151,6 +160,15 @@ export class ShareSessions {
     this.close(session, true);
     const message = `a share session is limited to ${MAX_SESSION_PARTITIONS} partitions`;
     throw new KafkaError('SHARE_SESSION_LIMIT_REACHED', message);
+  }
+
+  /**
+   * The session's partitions in the order in which the next fetch reads them. The first one that has records may use up
+   * the fetch's limits, so it then moves to the end. The session epoch cannot drive this rotation, because
+   * acknowledgements advance it too.
+   */
+  readOrder(session: ShareSession): SessionPartition[] {
+    return [...session.partitions.values()].sort((a, b) => a.lastReadFirst - b.lastReadFirst);
   }
 
   /** Closes a session. Does nothing if the session has already ended or been replaced. */

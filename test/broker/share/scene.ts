@@ -36,18 +36,24 @@ export interface SceneOptions {
   readonly topic?: Configs;
   readonly broker?: Configs;
   readonly partitions?: number;
+  readonly seed?: number;
 }
 
 export class Scene {
-  readonly world = new OneBroker(1);
-  readonly client: Cluster = this.world.newClient();
+  readonly world: OneBroker;
+  readonly client: Cluster;
   topicId = '';
   #partitions: number[] = [];
   #members = 0;
 
+  constructor(seed = 1) {
+    this.world = new OneBroker(seed);
+    this.client = this.world.newClient();
+  }
+
   /** Runs `play` in virtual time. The group starts at the earliest offset unless `options` specifies otherwise. */
   static async of(options: SceneOptions, play: (scene: Scene) => Promise<void>): Promise<void> {
-    const scene = new Scene();
+    const scene = new Scene(options.seed);
     await scene.world.boot(options.broker === undefined ? usual : brokerConfig({ ...SETTINGS, ...options.broker }));
     const playing = async (): Promise<void> => {
       scene.#partitions = Array.from({ length: options.partitions ?? 1 }, (_, i) => i);

@@ -170,7 +170,7 @@ describe('record acquisition', () => {
       await a.fetch();
       for (const partition of [0, 0, 1, 1]) await scene.send([{ partition, value: 'job' }]);
       const next = async () => deliveredBy(await a.fetch({ maxRecords: 1 })).map(({ partition }) => partition);
-      expect([await next(), await next(), await next(), await next()].flat()).toEqual([1, 0, 1, 0]);
+      expect([await next(), await next(), await next(), await next()].flat()).toEqual([0, 1, 0, 1]);
     }));
 
   it('waits for MinBytes, and returns whatever is available at the deadline', () =>

@@ -28,6 +28,27 @@ describe('share sessions', () => {
       expect(await b.take()).toBe('1-1#2');
     }));
 
+  it('cannot be used or closed from another connection', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(1);
+      const owner = await scene.member('a');
+      const other = await scene.member('a');
+      await owner.take();
+      for (const shareSessionEpoch of [1, -1]) {
+        expect((await other.fetch({ shareSessionEpoch })).errorCode).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+        expect((await other.acknowledge({}, { shareSessionEpoch })).errorCode).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+      }
+      expect(await owner.say([0, 0, ACCEPT])).toBe('NONE');
+    }));
+
+  it('are opened by a fetch for no records, but not by one for a negative number', () =>
+    Scene.of({}, async (scene) => {
+      const a = await scene.member();
+      expect((await a.fetch({ shareSessionEpoch: 0, maxRecords: -1 })).errorCode).toBe(ErrorCode.INVALID_REQUEST);
+      expect((await a.fetch({ shareSessionEpoch: 1 })).errorCode).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+      expect((await a.fetch({ maxRecords: 0 })).errorCode).toBe(ErrorCode.NONE);
+    }));
+
   it('keep the locks of a member that opens a new session, even when the old connection closes', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(1);

@@ -51,6 +51,11 @@ export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerCont
   return { groupId, memberId };
 }
 
+/** Identifies a share session's connection. In-process clients count as one, because they open one per request. */
+export function connectionOf({ session }: RequestContext): number {
+  return session.isLocal ? -1 : session.connectionNumber;
+}
+
 /**
  * Removes duplicates from the requested partitions. As in Kafka, the last entry for a partition takes precedence.
  * @throws SHARE_SESSION_LIMIT_REACHED if there are more than a session can have
