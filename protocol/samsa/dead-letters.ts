@@ -7,13 +7,9 @@ import { RETRY_TOPIC_PREFIX } from './scheduling.ts';
  */
 export const DLQ_HEADER_PREFIX = '__dlq.errors.';
 
-/**
- * Samsa extension (ADR 0099): the header that holds the error reported by the worker. If a dead letter has this header
- * and includes a copy of the original record, it also carries that record's headers and `TIMESTAMP_HEADER`. With an
- * authorizer, every copy carries them.
- */
+/** Samsa extension (ADR 0099): the header that holds the error reported by the worker. */
 export const ERROR_HEADER = 'samsa-dlq-error';
-/** The header that holds the timestamp of the original record. */
+/** The header that holds the timestamp of the original record, if the letter also has its key, value and headers. */
 export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
 
 /** Appended to a dead-letter topic's name, for the topic that tracks which letters were retried or discarded. */

@@ -5,6 +5,7 @@
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
+import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
@@ -127,12 +128,13 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
     }
   }
 
-  if (configs.get(DEAD_LETTERS)?.trim().startsWith('__')) {
+  const deadLetters = configs.get(DEAD_LETTERS)?.trim() ?? '';
+  if (deadLetters.startsWith('__')) {
     throw invalid(
       `${DEAD_LETTERS}: names that start with '__' are reserved for internal topics. Choose another dead-letter topic.`,
     );
   }
-  const problem = reservedNameProblem(configs.get(DEAD_LETTERS)?.trim() ?? '');
+  const problem = deadLetters === '' ? undefined : (invalidTopicName(deadLetters) ?? reservedNameProblem(deadLetters));
   if (problem !== undefined) throw invalid(`${DEAD_LETTERS}: ${problem}`);
 }
 

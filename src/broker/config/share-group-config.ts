@@ -1,5 +1,6 @@
 /** The share group configs that partition leaders apply. */
 
+import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { groupDefault, groupNumber } from './group-config.ts';
@@ -26,6 +27,11 @@ export interface ShareGroupSettings {
   readonly backoff: { readonly firstMs: number; readonly maxMs: number; readonly grows: boolean } | undefined;
   /** The group's dead-letter settings, or undefined if the group has no dead-letter topic (KIP-1191). */
   readonly deadLetters: { readonly topic: string; readonly copiesRecords: boolean } | undefined;
+  /**
+   * Why the stored name of the dead-letter topic is ignored. Kafka 4.4.0 accepts names that no topic can have, and
+   * waiting for such a topic would stop the group for ever.
+   */
+  readonly deadLetterNameProblem: string | undefined;
 }
 
 /**
@@ -44,6 +50,8 @@ export function shareGroupSettings(
   const reset = text('share.auto.offset.reset');
   const mode = text('share.release.backoff.mode');
   const topic = hasDeadLetters ? text('errors.deadletterqueue.topic.name') : '';
+  const deadLetterNameProblem = topic === '' ? undefined : invalidTopicName(topic);
+  const deadLetters = { topic, copiesRecords: isOn('errors.deadletterqueue.copy.record.enable') };
   const backoff = {
     firstMs: number('share.release.backoff.ms'),
     maxMs: number('share.release.backoff.max.ms'),
@@ -57,7 +65,8 @@ export function shareGroupSettings(
     mayRenew: isOn('share.renew.acknowledge.enable'),
     offsetReset: reset === 'earliest' || reset === 'latest' ? reset : durationMs(reset),
     backoff: mode === 'off' ? undefined : backoff,
-    deadLetters: topic === '' ? undefined : { topic, copiesRecords: isOn('errors.deadletterqueue.copy.record.enable') },
+    deadLetters: topic === '' || deadLetterNameProblem !== undefined ? undefined : deadLetters,
+    deadLetterNameProblem,
   };
 }
 

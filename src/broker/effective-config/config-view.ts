@@ -1,5 +1,6 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
@@ -37,7 +38,6 @@ import type { ListenerConfigChanges } from '../handlers/context.ts';
 import type { CleanerConfig } from '../log/compaction/log-cleaner.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import { replicasByDefault } from '../metadata/control/replica-placement.ts';
-import { invalidTopicName } from '../metadata/control/topic-names.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
 import { type Configs, type MetadataImage, storedConfigs } from '../metadata/image/image.ts';
 import { cleanerConfig } from './component-options.ts';

@@ -3,9 +3,9 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_PRODUCERS } from '../../../protocol/schema/61-describe-producers.ts';
+import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Log } from '../log/log.ts';
-import { invalidTopicName } from '../metadata/control/topic-names.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

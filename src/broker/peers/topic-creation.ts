@@ -1,4 +1,5 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -7,7 +8,6 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Coordinators, CoordinatorTopic } from '../coordinator/coordinators.ts';
 import type { AutoCreation, TopicCreation as TopicCreationPort } from '../handlers/context.ts';
-import { invalidTopicName } from '../metadata/control/topic-names.ts';
 import type { CreatableTopic } from '../metadata/controller-requests.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { ControllerChannel } from './controller-channel.ts';

@@ -7,25 +7,32 @@ import type { ServedGroup } from './share-partitions.ts';
 
 const MAX_FINDINGS = 50;
 
-/** A health finding for each share group whose failed records are waiting because their dead letters cannot be written. */
+/** A health finding for each share group whose dead letters cannot be written. */
 export function deadLetterFindings(groups: Iterable<ServedGroup>, image: MetadataImage): Finding[] {
-  const findings: Finding[] = [];
-  for (const group of groups) {
-    const topic = group.settings().deadLetters?.topic;
-    const problem = [...group.partitions.values()].find((share) => share.deadLetterProblem)?.deadLetterProblem;
-    if (topic === undefined || problem === undefined) continue;
+  return [...groups].flatMap((group) => findingFor(group, image) ?? []).slice(0, MAX_FINDINGS);
+}
 
-    findings.push({
+function findingFor(group: ServedGroup, image: MetadataImage): Finding | undefined {
+  const { deadLetters, deadLetterNameProblem } = group.settings();
+  if (deadLetterNameProblem !== undefined) {
+    return {
       status: 'problem',
-      text: `queue ${group.id} cannot write dead letters to ${topic}: ${problem}`,
-      advice:
-        'Its failed jobs are kept, and will hold up later ones. The broker retries until the topic accepts them, ' +
-        'or the queue has another dead-letter topic.',
-      commands: fixesFor(topic, image),
-    });
-    if (findings.length === MAX_FINDINGS) break;
+      text: `queue ${group.id} has an illegal dead-letter topic: ${deadLetterNameProblem}`,
+      advice: 'Its failed jobs are skipped without a dead letter until you change errors.deadletterqueue.topic.name.',
+      commands: [],
+    };
   }
-  return findings;
+
+  const problem = [...group.partitions.values()].find((share) => share.deadLetterProblem)?.deadLetterProblem;
+  if (deadLetters === undefined || problem === undefined) return undefined;
+  return {
+    status: 'problem',
+    text: `queue ${group.id} cannot write dead letters to ${deadLetters.topic}: ${problem}`,
+    advice:
+      'Its failed jobs are kept, and will hold up later ones. The broker retries until the topic accepts them, ' +
+      'or the queue has another dead-letter topic.',
+    commands: fixesFor(deadLetters.topic, image),
+  };
 }
 
 function fixesFor(topic: string, image: MetadataImage) {

@@ -192,7 +192,6 @@ async function writePart(
 
   const firstOffset = Math.max(progress.offset, dead.runs[0]!.firstOffset);
   let originals = unknown(progress.readsFrom);
-  const hasAuthorizer = Boolean(ports.settings().text('authorizer.class.name'));
   for (const run of dead.runs) {
     for (let offset = Math.max(run.firstOffset, progress.offset); offset <= run.lastOffset; offset++) {
       if (offset >= originals.nextOffset) {
@@ -216,7 +215,7 @@ async function writePart(
 
       const original = copiesRecords ? byOffset?.get(offset) : undefined;
       const bare = { timestamp: clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
-      const candidates = lettersFor(bare, original, run.error, hasAuthorizer);
+      const candidates = lettersFor(bare, original, run.error);
       const letter = candidates.find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
 
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
@@ -283,17 +282,14 @@ function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: R
 
 /**
  * Returns the candidate dead-letter records for an original record, from the most to the least detailed. Only Samsa's
- * clients report an error message, so for other clients the dead-letter records are the same as in Kafka. With an
- * authorizer they too get the original's headers, because a retry may then use only the letter (ADR 0099).
+ * clients report an error message.
  */
 function lettersFor(
   bare: NewRecord & Pick<Record, 'headers'>,
   original: Record | undefined,
   error: Buffer | undefined,
-  hasAuthorizer: boolean,
 ): NewRecord[] {
   const copies = original === undefined ? [] : [{ ...bare, key: original.key, value: original.value }];
-  if (error === undefined && !hasAuthorizer) return copies;
   const withError =
     error === undefined ? bare : { ...bare, headers: [...bare.headers, { key: ERROR_HEADER, value: error }] };
   if (original === undefined) return [withError];

@@ -397,8 +397,7 @@ class Budget {
 
 /**
  * Restores the original messages of dead letters, reading any missing parts from the queue's topic. A dead letter lacks
- * the original headers if Apache Kafka wrote it, or if the worker died on a cluster without ACLs. It also lacks the key
- * and value if they were too large to copy.
+ * the original headers if Apache Kafka 4.4.0 wrote it. It also lacks the key and value if they were too large to copy.
  */
 class Originals {
   /** The decoded size of the records that have been read from the queue's topics. */

@@ -27,6 +27,10 @@ describe('validateGroupConfigs', () => {
     [{ 'streams.assignor.name': 'fair' }, /^streams\.assignor\.name=fair .*sticky/],
     [{ 'streams.rack.aware.assignment.tags': 'zone, zone' }, /assignment\.tags has a repeated tag/],
     [{ 'errors.deadletterqueue.topic.name': 'dlq.orders' }, null],
+    [{ 'errors.deadletterqueue.topic.name': '' }, null],
+    [{ 'errors.deadletterqueue.topic.name': 'd'.repeat(249) }, null],
+    [{ 'errors.deadletterqueue.topic.name': 'd'.repeat(250) }, /topic\.name: .* has 250 characters/],
+    [{ 'errors.deadletterqueue.topic.name': 'dlq.my orders' }, /topic\.name: .* contains " "/],
     [{ 'errors.deadletterqueue.topic.name': '__dlq' }, /topic\.name: .*'__' are reserved/],
     [
       { 'errors.deadletterqueue.topic.name': 'dlq.payments.resolved ' },

@@ -8,6 +8,7 @@ import * as groupConfig from '../../../src/broker/config/group-config.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
+import { readReports } from '../../../src/client/samsa/reports.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { ACCEPT, GAP, REJECT, RELEASE } from '../../support/share-member.ts';
 import { LOCK_MS, Scene } from './scene.ts';
@@ -63,30 +64,23 @@ it('a dead letter includes the original key and value if they fit within max.mes
     const letters = await scene.read(DLQ);
     const expected = values.map((value, i) => (i === 7 ? 'null null' : `key ${i} ${value}`)).slice(2);
     expect(letters.map(({ key, value }) => `${key} ${value}`)).toEqual(expected);
-    expect(headersOf(letters[0]!)).not.toHaveProperty('own');
+    expect(headersOf(letters[0]!)).toHaveProperty('own', 'header');
   }));
 
-it('with ACLs, a dead letter includes the original headers and timestamp even if no worker reported an error', () =>
-  Scene.of(
-    {
-      group: COPYING,
-      broker: {
-        'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-        'allow.everyone.if.no.acl.found': 'true',
-      },
-    },
-    async (scene) => {
-      await scene.createTopic(DLQ, ENABLED);
-      await scene.send([{ value: 'job', headers: { own: 'header' }, timestamp: 1234 }]);
-      const a = await scene.member();
-      await a.take();
-      await a.say([0, 0, REJECT]);
-      await scene.world.sleep(1000);
-      const [headers] = (await scene.read(DLQ)).map(headersOf);
-      expect(headers).toMatchObject({ own: 'header', 'samsa-dlq-timestamp': '1234', offset: '0' });
-      expect(headers).not.toHaveProperty('samsa-dlq-error');
-    },
-  ));
+it('a dead letter includes the original headers and timestamp even if no worker reported an error', () =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.send([{ value: 'job', headers: { own: 'header', '__dlq.errors.group': 'stale' }, timestamp: 1234 }]);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(1000);
+    const [letter] = await scene.read(DLQ);
+    const headers = headersOf(letter!);
+    expect(letter!.headers.filter(({ key }) => key === '__dlq.errors.group')).toHaveLength(1);
+    expect(headers).toMatchObject({ own: 'header', 'samsa-dlq-timestamp': '1234', offset: '0' });
+    expect(headers).not.toHaveProperty('samsa-dlq-error');
+  }));
 
 it('a compressed record above 16 MiB is not loaded for its dead letter, whatever the dead-letter topic accepts', () =>
   Scene.of(
@@ -392,6 +386,22 @@ it("the broker does not create another queue's topic of resolved letters for dea
     await scene.world.sleep(2000);
     expect(await scene.read('dlq.payments.resolved')).toEqual([]);
     expect(await scene.completed()).toBe(0);
+  });
+});
+
+it('a stored dead-letter topic name that is illegal is reported, and does not stop the group', () => {
+  const validate = vi.spyOn(groupConfig, 'validateGroupConfigs').mockImplementation(() => {});
+  onTestFinished(() => validate.mockRestore());
+  return Scene.of({ group: { 'errors.deadletterqueue.topic.name': 'dlq.my orders' } }, async (scene) => {
+    await scene.produce(2);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 1, REJECT, ACCEPT]);
+    expect(await scene.completed()).toBe(2);
+    const { deadLetters } = await readReports(scene.client, 1, ['deadLetters']);
+    expect(deadLetters).toMatchObject([
+      { status: 'problem', text: expect.stringContaining("'dlq.my orders' contains") },
+    ]);
   });
 });
 

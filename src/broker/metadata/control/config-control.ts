@@ -5,6 +5,7 @@
 
 import { AlterConfigOp, ConfigResourceType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { invalidTopicName } from '../../../../protocol/topic-name.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { PENDING_MIN_ISR, SAFE_MIN_ISR } from '../../../common/config/topic-keys.ts';
@@ -16,7 +17,6 @@ import type { MetadataRecord } from '../image/records.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 import { checkMirrorTransition } from './mirror-control.ts';
 import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
-import { invalidTopicName } from './topic-names.ts';
 
 const MAX_VALUE_BYTES = 32767;
 

@@ -2,6 +2,7 @@
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { invalidTopicName } from '../../../../protocol/topic-name.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
@@ -24,7 +25,7 @@ import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
 import { isActive } from './partition-situation.ts';
 import { placeReplicas, replicasByDefault } from './replica-placement.ts';
 import { MIN_ISR, safeDefaultMinIsr } from './topic-configs.ts';
-import { CaseTwins, CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names.ts';
+import { CaseTwins, CollidingNames, isMetadataTopic } from './topic-names.ts';
 
 type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
 

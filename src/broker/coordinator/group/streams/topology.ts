@@ -5,9 +5,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { invalidTopicName } from '../../../../../protocol/topic-name.ts';
 import { isInternalTopic } from '../../../../common/config/system-topics.ts';
 import { abridged, someOf } from '../../../../common/text/wording.ts';
-import { invalidTopicName } from '../../../metadata/control/topic-names.ts';
 import type { ValueOf } from '../modern/modern-records.ts';
 
 export type Topology = ValueOf<'StreamsGroupTopology'>;
