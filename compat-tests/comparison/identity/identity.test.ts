@@ -99,9 +99,9 @@ test('no known difference gives two credentials one principal, or trusts an issu
     const ours = samsasOutcomes(name);
     const issuerOf = (what: string) => setups[name]!.chains?.[what]?.[0]?.issuerKey;
 
-    for (const [what, { outcome }] of Object.entries(differences)) {
+    for (const [what, { outcome, fixedBy }] of Object.entries(differences)) {
       assert.ok(what in theirs && theirs[what] !== outcome, `${name}: ${what} is not a difference`);
-      if (outcome === REFUSED) continue;
+      if (outcome === REFUSED || fixedBy !== undefined) continue;
 
       const others = Object.keys(theirs).filter((other) => other !== what);
       const isShared = others.some((other) => ours[other] === outcome);

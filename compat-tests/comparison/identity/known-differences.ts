@@ -9,6 +9,8 @@ interface Difference {
   /** Samsa's outcome. */
   readonly outcome: string;
   readonly reason: string;
+  /** The commit from which Apache Kafka has this outcome too. The invariants hold against Kafka with that fix. */
+  readonly fixedBy?: string;
 }
 
 const refused = (reason: string): Difference => ({ outcome: REFUSED, reason });
@@ -17,7 +19,11 @@ const ignoredSigner = refused('OpenSSL would take it for a CA, so it is ignored 
 
 export const knownDifferences: Record<string, Record<string, Difference>> = {
   'subjects, RULE:^CN=(\\w+)\\s*?$/$1/,DEFAULT': {
-    "'admin\\u000a'": refused("Java's `$` also matches before a final line break, which RE2 cannot express."),
+    "'admin\\u000a'": {
+      outcome: 'User:admin (super user)',
+      reason: 'Apache Kafka 4.4.0 applies the rule by a second search, which stops before the line break.',
+      fixedBy: '13a27b54158',
+    },
   },
   'chains, which trusted certificates may issue others': {
     'issued by an issued certificate of version 1': refused('For OpenSSL, a CA of version 1 must be self-signed.'),

@@ -1,18 +1,14 @@
 import { withJavaFlags } from './java-flags.ts';
 import { compileRe2 } from './re2.ts';
 
-/** A match's position and groups; group 0 is the whole match. Non-participating groups are undefined. */
-interface PatternMatch {
-  readonly begin: number;
-  readonly end: number;
-  readonly groups: readonly (string | undefined)[];
-}
+/** The groups of a match; group 0 is the whole match. Non-participating groups are undefined. */
+type Groups = readonly (string | undefined)[];
 
 interface Engine {
   readonly groupCount: number;
   readonly groupNames: Readonly<Record<string, number>>;
   isWhole(text: string): boolean;
-  findAll(text: string): Iterable<PatternMatch>;
+  matchWhole(text: string): Groups | undefined;
 }
 
 /**
@@ -44,17 +40,13 @@ export class JavaPattern {
   }
 
   /**
-   * Replaces every match in `text`. As in Java, `replacement` may contain `$1`, `${name}` and backslash escapes. Throws
-   * `RangeError` if it refers to a group that does not exist.
+   * Returns `replacement`, expanded with the groups of a match of the whole text, or undefined if there is no such
+   * match. As in Java, it may contain `$1`, `${name}` and backslash escapes. Throws `RangeError` if it refers to a group
+   * that does not exist.
    */
-  replaceAll(text: string, replacement: string): string {
-    let replaced = '';
-    let end = 0;
-    for (const found of this.#engine.findAll(text)) {
-      replaced += text.slice(end, found.begin) + expand(replacement, found.groups, this.#engine.groupNames);
-      end = found.end;
-    }
-    return replaced + text.slice(end);
+  replaceWhole(text: string, replacement: string): string | undefined {
+    const groups = this.#engine.matchWhole(text);
+    return groups && expand(replacement, groups, this.#engine.groupNames);
   }
 }
 
@@ -75,15 +67,10 @@ function re2Engine(pattern: string): Engine {
     groupCount: compiled.groupCount(),
     groupNames: compiled.namedGroups(),
     isWhole: (text) => compiled.matches(text),
-    *findAll(text) {
+    matchWhole(text) {
       const matcher = compiled.matcher(text);
-      while (matcher.find()) {
-        const groups = Array.from(
-          { length: matcher.groupCount() + 1 },
-          (_, index) => matcher.group(index) ?? undefined,
-        );
-        yield { begin: matcher.start(), end: matcher.end(), groups };
-      }
+      if (!matcher.matches()) return undefined;
+      return Array.from({ length: matcher.groupCount() + 1 }, (_, index) => matcher.group(index) ?? undefined);
     },
   };
 }
@@ -91,7 +78,6 @@ function re2Engine(pattern: string): Engine {
 function scriptEngine(pattern: string): Engine {
   const source = translated(pattern, SCRIPT);
   const whole = new RegExp(`^(?:${source})$`);
-  const each = new RegExp(source, 'g');
   const names = Array.from(source.matchAll(/\\.|\[(?:\\.|[^\\\]])*\]|\((?:\?<(\w+)>|(?!\?))/g)).filter(([found]) =>
     found.startsWith('('),
   );
@@ -99,11 +85,7 @@ function scriptEngine(pattern: string): Engine {
     groupCount: names.length,
     groupNames: Object.fromEntries(names.flatMap(([, name], index) => (name === undefined ? [] : [[name, index + 1]]))),
     isWhole: (text) => whole.test(text),
-    *findAll(text) {
-      for (const match of text.matchAll(each)) {
-        yield { begin: match.index, end: match.index + match[0].length, groups: match };
-      }
-    },
+    matchWhole: (text) => whole.exec(text) ?? undefined,
   };
 }
 
@@ -183,7 +165,7 @@ const escaped = (text: string): string => text.replace(/[!-/:-@[-^`{-~]/g, '\\$&
  * Expands the group references in a replacement string. As in Java's `Matcher.appendReplacement`, a reference consumes
  * as many digits as still form a valid group number.
  */
-function expand(replacement: string, groups: PatternMatch['groups'], names: Engine['groupNames']): string {
+function expand(replacement: string, groups: Groups, names: Engine['groupNames']): string {
   return replacement.replace(
     /\\([\s\S]?)|\$(?:\{(\w*)\}|(\d+)|)/g,
     (whole, kept?: string, name?: string, digits?: string) => {

@@ -4,9 +4,6 @@ import { javaTrim } from '../text/java-trim.ts';
 const RULE = /(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)/;
 const SPLITTER = new RegExp(`[\\t-\\r ]*(${RULE.source}.*?|.*?)[\\t-\\r ]*(?:,[\\t-\\r ]*|$)`, 'g');
 const WHOLE_RULE = new RegExp(`^(?:${RULE.source})$`);
-const FINAL_LINE_BREAK = /[\n\r\x85\u2028\u2029]$/;
-/** A `$` at the end of a pattern, unless it is escaped. */
-const FINAL_ANCHOR = /(?<!\\)\$$/;
 
 const INT_MAX = 2 ** 31 - 1;
 
@@ -61,22 +58,10 @@ function parseRule(text: string): Rule {
   const pattern = new JavaPattern(source!);
   return (name) => {
     if (!pattern.matches(name)) return undefined;
-    if (stopsBeforeLineBreak(source!, name)) throw new RangeError('the name ends with a line break');
-    const made = pattern.replaceAll(name, withLiteralReferences(replacement!, pattern.groupCount));
+    const made = pattern.replaceWhole(name, withLiteralReferences(replacement!, pattern.groupCount))!;
     if (letter === 'L') return made.toLowerCase();
     return letter === 'U' ? made.toUpperCase() : made;
   };
-}
-
-/**
- * Whether Java's match would end before the line break at the end of a name, and so leave it in the principal. Java's
- * `$` also matches there, whereas ours matches only at the very end.
- */
-function stopsBeforeLineBreak(source: string, name: string): boolean {
-  const lineBreak = FINAL_LINE_BREAK.exec(name)?.[0];
-  if (lineBreak === undefined || !FINAL_ANCHOR.test(source)) return false;
-  const probe = new JavaPattern(`${source.slice(0, -1)}(${lineBreak})?$`);
-  return probe.replaceAll(name, `$${probe.groupCount}`) === lineBreak;
 }
 
 /**

@@ -58,3 +58,8 @@ test('a name with many components does not cause catastrophic backtracking', () 
   // A backtracking engine would try 10^13 combinations and never finish.
   expect(() => new SslPrincipalMapper(rule).principalOf(`${'OU=a,'.repeat(200)}O=b`)).toThrow('no rule of');
 });
+
+test('the principal comes from the match of the whole name, also if the rule has no anchors', () => {
+  expect(new SslPrincipalMapper('RULE:CN=(.*?),OU=(.*?)/$1/').principalOf('CN=ad,OU=min')).toBe('ad');
+  expect(new SslPrincipalMapper('RULE:.*/admin/').principalOf('CN=ann')).toBe('admin');
+});

@@ -1,7 +1,8 @@
 /**
  * What Apache Kafka's SslPrincipalMapper makes of generated rules and names, a JSON line for each set of rules:
  * {"rules", "answers"}, an answer being a name or null where Kafka throws, or {"rules", "refused": true}. The first line has the
- * names. `java -cp 'kafka-clients-4.3.1.jar:jackson-*.jar:slf4j-api.jar' SslPrincipals.java OUT.jsonl.gz`
+ * names. The mapper must have Kafka's commits 13a27b54158 and 8eaecd6950f, which 4.4.0 lacks: compile that class into `fixed/`.
+ * `java -cp 'fixed:libs/*' SslPrincipals.java OUT.jsonl.gz`
  */
 import com.fasterxml.jackson.databind.*;
 import com.fasterxml.jackson.databind.node.*;
