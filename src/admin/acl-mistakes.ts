@@ -46,5 +46,7 @@ function hostMistake(host: string): string | undefined {
   const subject = `the host ${JSON.stringify(host)}`;
   if (!isAddress(host)) return `${subject} matches no client. Use an IP address, a range such as 10.0.0.0/8, or *`;
   const expected = javaAddress(host.toLowerCase());
-  return host === expected ? undefined : `${subject} matches no client, because it must be written as ${expected}`;
+  return host === expected
+    ? undefined
+    : `${subject} matches no client on Apache Kafka 4.4.0 or earlier. Write it as ${expected}`;
 }

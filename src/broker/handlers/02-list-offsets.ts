@@ -26,7 +26,7 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Requester } from '../../common/platform/workers/executor.ts';
 import type { Isolation } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
-import { checkTopicAccess } from './access/access.ts';
+import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
@@ -79,7 +79,7 @@ export const listOffsets = handler({
           throw new KafkaError('INVALID_REQUEST', `the request contains ${where} twice`);
         }
 
-        checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
+        checkAccess(request.replicaId, topic, context, broker);
         const partition = broker.replicas.get({ topic, partition: partitionIndex });
         partition.checkLeader(currentLeaderEpoch);
         if (
@@ -132,6 +132,15 @@ export const listOffsets = handler({
     };
   },
 });
+
+/** A replica sees offsets that are not committed yet, so only brokers may ask as one. */
+function checkAccess(replicaId: number, topic: string, context: RequestContext, broker: BrokerContext): void {
+  if (replicaId === CONSUMER_REPLICA_ID) {
+    checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
+  } else if (!mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION)) {
+    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'listing offsets as a replica needs CLUSTER_ACTION');
+  }
+}
 
 function setFound(
   response: PartitionResponse,

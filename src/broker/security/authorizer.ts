@@ -17,7 +17,12 @@ import { additions } from '../../common/collections/layered-map.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
-import { type AddressRange, isInRange, parseAddressRange } from '../../common/platform/network/address-range.ts';
+import {
+  type AddressRange,
+  isInRange,
+  parseAddressRange,
+  singleAddressRange,
+} from '../../common/platform/network/address-range.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
 import { type Configs, configKey, configResource } from '../metadata/image/image.ts';
 
@@ -291,13 +296,15 @@ class AclIndex {
   /** The ACLs that apply only to some hosts. */
   readonly byHost: Acl[] = [];
   readonly #types = new Map<number, TypeIndex>();
-  /** Address ranges, keyed by the ACL's host string. A malformed range matches no address. */
+  /** The addresses that each ACL host stands for. A host name or a malformed range has no entry. */
   readonly #ranges = new Map<string, AddressRange>();
 
   add(acls: Iterable<Acl>): void {
     for (const acl of acls) {
-      if (acl.host !== WILDCARD) this.byHost.push(acl);
-      if (acl.host.includes('/')) this.#addRange(acl.host);
+      if (acl.host !== WILDCARD) {
+        this.byHost.push(acl);
+        this.#addRange(acl.host);
+      }
       const type = getOrInsert(this.#types, acl.resourceType, () => new TypeIndex());
       type.add(acl);
     }
@@ -342,8 +349,8 @@ class AclIndex {
   }
 
   #addRange(host: string): void {
-    const range = parseAddressRange(host);
-    if (typeof range !== 'string') this.#ranges.set(host, range);
+    const range = host.includes('/') ? parseAddressRange(host) : singleAddressRange(host);
+    if (typeof range === 'object') this.#ranges.set(host, range);
   }
 }
 

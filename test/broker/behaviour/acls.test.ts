@@ -221,6 +221,18 @@ describe('with an authorizer that denies access by default', () => {
     expect(broker.responses[0]?.partitions[0]?.errorCode).not.toBe(TOPIC_AUTHORIZATION_FAILED);
   });
 
+  it('a client needs CLUSTER_ACTION, and no topic ACL, to list offsets as a replica', async () => {
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
+    const listAs = async (client: RawClient, replicaId: number) =>
+      (await client.request(api.listOffsets, 7, { replicaId, topics })).topics[0]?.partitions[0]?.errorCode;
+    const { client } = await guarded({ operation: DESCRIBE });
+    expect(await listAs(client, -1)).toBe(NONE);
+    expect(await listAs(client, 2)).toBe(TOPIC_AUTHORIZATION_FAILED);
+    expect(await listAs(client, -2)).toBe(TOPIC_AUTHORIZATION_FAILED);
+    const broker = await guarded({ ...ADMIN, operation: AclOperation.CLUSTER_ACTION });
+    expect(await listAs(broker.client, 2)).toBe(NONE);
+  });
+
   it('a client without an ACL cannot use a consumer group', async () => {
     const { client } = await guarded({ resourceType: GROUP, resourceName: 'mine' }, { resourceName: 'orders' });
     const find = await client.request(api.findCoordinator, 4, { coordinatorKeys: ['mine', 'theirs'] });

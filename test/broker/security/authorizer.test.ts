@@ -102,6 +102,25 @@ describe('an authorizer', () => {
     expect(byHost.isAllowed(user('alice', '10.0.0.2'), READ, TOPIC, 'orders')).toBe(false);
   });
 
+  it.each([
+    ['::1', '0:0:0:0:0:0:0:1', '0:0:0:0:0:0:0:2'],
+    ['2001:0DB8::A', '2001:db8:0:0:0:0:0:a', '2001:db8:0:0:0:0:a:0'],
+    ['fe80::1%eth0', 'fe80:0:0:0:0:0:0:1%2', 'fe80:0:0:0:0:0:0:2%eth0'],
+    ['::ffff:10.0.0.1', '10.0.0.1', '10.0.0.2'],
+    ['::FFFF:a00:1', '10.0.0.1', '10.0.0.2'],
+    ['010.000.0.1', '10.0.0.1', '8.0.0.1'],
+  ])('applies a DENY for the host %s to the client at %s, and not to %s', (host, denied, other) => {
+    const asked = authorizer([{}, { host, permissionType: DENY }]);
+    expect([denied, other].map((at) => asked.isAllowed(user('alice', at), READ, TOPIC, 'orders'))).toEqual([
+      false,
+      true,
+    ]);
+  });
+
+  it.each(['localhost', '127.1', '127.0.0.1%1', '127.0.0.257'])('matches no client with the host %s', (host) => {
+    expect(authorizer([{ host }]).isAllowed(user('alice', '127.0.0.1'), READ, TOPIC, 'orders')).toBe(false);
+  });
+
   it('matches CIDR host ranges, including in DENY ACLs', () => {
     const asked = authorizer([{ host: '10.0.0.0/8' }, { host: '10.9.0.0/16', permissionType: DENY }]);
     expect(asked.isAllowed(user('alice', '10.8.0.1'), READ, TOPIC, 'orders')).toBe(true);

@@ -1,7 +1,7 @@
 /**
  * IP address ranges in CIDR notation: `10.0.0.0/8`, `2001:db8::/32`. Accepts the same syntax as Apache Kafka's ACLs.
  */
-import { addressBytes, isAddress, javaAddress } from './ip-address.ts';
+import { addressBytes, canonicalAddress } from './ip-address.ts';
 
 export interface AddressRange {
   /** The address: 4 bytes for IPv4 or 16 for IPv6. The bits after the prefix are ignored. */
@@ -12,6 +12,14 @@ export interface AddressRange {
 /** Parses a range in CIDR notation. If the text is invalid, returns what is wrong with it. */
 export function parseAddressRange(text: string): AddressRange | string {
   return text.includes(':') ? parseV6(text) : parseV4(text);
+}
+
+/** The range that holds only this address, however it is spelled. Undefined if the text is not an address. */
+export function singleAddressRange(text: string): AddressRange | undefined {
+  const canonical = canonicalAddress(text);
+  if (canonical === undefined) return undefined;
+  const address = addressBytes(canonical);
+  return { address, prefixBits: address.length * 8 };
 }
 
 /** Whether the address is within the range. The address must be in the format that `javaAddress` returns. */
@@ -39,10 +47,9 @@ function parseV6(text: string): AddressRange | string {
   const digits = text.slice(address.length + 1);
   const prefixBits = /^[+-]?\d{1,9}$/.test(digits) ? Number(digits) : Number.NaN;
   if (Number.isNaN(prefixBits) || prefixBits < 0 || prefixBits > 128) return 'expected 0 to 128 after the slash';
-  // Strip brackets and leading zeros first, because Java accepts both in an IPv6 address.
-  const bare = address.replace(/^\[(.+)\]$/, '$1').replace(/\b0+(?=[\da-f])/gi, '');
-  if (!isAddress(bare)) return 'expected a form like 2001:db8::/32';
-  const whole = javaAddress(bare);
-  const isV4 = !whole.includes(':') || whole.startsWith('0:0:0:0:0:ffff:');
-  return isV4 ? 'write an IPv4 range in a form like 10.0.0.0/8' : { address: addressBytes(whole), prefixBits };
+  // Java accepts brackets around an IPv6 address.
+  const whole = canonicalAddress(address.replace(/^\[(.+)\]$/, '$1'));
+  if (whole === undefined) return 'expected a form like 2001:db8::/32';
+  if (!whole.includes(':')) return 'write an IPv4 range in a form like 10.0.0.0/8';
+  return { address: addressBytes(whole), prefixBits };
 }

@@ -2,6 +2,8 @@
 import { isIP, isIPv6 } from 'node:net';
 
 const GROUPS = 8;
+/** How an IPv4-mapped address begins once it has all eight groups. */
+const MAPPED_PREFIX = '0:0:0:0:0:ffff:';
 
 /**
  * Formats a socket address as Java does, since Kafka uses that form in IDs, logs and group descriptions: IPv4-mapped
@@ -19,6 +21,17 @@ export function javaAddress(address: string): string {
   const zeros = new Array<string>(GROUPS - before.length - after.length).fill('0');
   const whole = [...before, ...zeros, ...after].join(':');
   return scope === undefined ? whole : `${whole}%${scope}`;
+}
+
+/**
+ * Returns the one spelling of an IP address that someone wrote, so that addresses can be compared as text: that of
+ * `javaAddress`, without a scope. Returns undefined if the text is not an address. As in Java, leading zeros are ignored.
+ */
+export function canonicalAddress(text: string): string | undefined {
+  const bare = text.replace(/%[\w.-]+$/, (scope) => (text.includes(':') ? '' : scope)).replace(/\b0+(?=[\da-f])/gi, '');
+  if (!isAddress(bare) || bare.includes('%')) return undefined;
+  const address = javaAddress(bare);
+  return address.startsWith(MAPPED_PREFIX) ? addressBytes(address).subarray(-4).join('.') : address;
 }
 
 /** The 4 or 16 bytes of an address formatted by `javaAddress`, without its scope (`InetAddress.getAddress`). */
