@@ -1,10 +1,11 @@
 /**
- * What the sticky task assignor of Apache Kafka 4.4.0 makes of generated streams groups that change step by step, a JSON line for each step:
+ * What the sticky task assignor of Apache Kafka makes of generated streams groups that change step by step, a JSON line for each step:
  * {"standbys", "subtopologies": [[id, partitions, isStateful]], "members": [[id, process, active, standby, offsets]], "sticky": [[active,
  * standby]]}. Tasks are [[subtopology, partition, …]], offsets [[subtopology, partition, offset]], a subtopology being its index. The members
  * are in the order in which Java's maps return them, so that Kafka's choices do not depend on hashes. Where no order is that of the maps, the
  * step is left out.
- * `java -cp 'libs/*' TaskAssignors.java OUT.jsonl.gz`
+ * The assignor must have KAFKA-21060 and KAFKA-21167, which 4.4.0 lacks: compile it from commit 2af3d9adac1 into `fixed/`, with maps
+ * that are sized as in 4.4.0. `java -cp 'fixed:libs/*' TaskAssignors.java OUT.jsonl.gz`
  */
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.*;
@@ -115,7 +116,7 @@ public class TaskAssignors {
       public AssignmentConfigs configs() {
         return new AssignmentConfigs() {
           public int numStandbyReplicas() { return standbys; }
-          public List<String> rackAwareAssignmentTags() { return List.of("zone"); }
+          public List<String> rackAwareAssignmentTags() { return List.of(); }
         };
       }
     };

@@ -1,4 +1,5 @@
 /** Looks up a group's topology and revalidates it whenever its topics change. */
+import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { GroupState } from '../group-state.ts';
 import { invalidRequest } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
@@ -12,7 +13,7 @@ import { inputsOf, isSameTopology, storedTopology, type Topology } from './topol
  * Returns the group's topology. If the group has none yet, appends a record that stores the member's topology. A
  * topology with an older epoch is ignored rather than rejected.
  * @param joining the topology sent by a joining member
- * @throws INVALID_REQUEST
+ * @throws INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY_EPOCH
  */
 export function topologyOf(group: StreamsGroup, joining: Topology | null, records: ModernRecord[]): Topology {
   const sent = joining && storedTopology(joining);
@@ -23,7 +24,8 @@ export function topologyOf(group: StreamsGroup, joining: Topology | null, record
     return sent;
   }
   if (sent === null || sent.epoch < stored.epoch || isSameTopology(sent, stored)) return stored;
-  throw invalidRequest(
+  throw new KafkaError(
+    sent.epoch === stored.epoch ? 'STREAMS_INVALID_TOPOLOGY_EPOCH' : 'INVALID_REQUEST',
     `the topology differs from the one that the group has stored (epoch ${stored.epoch}), which cannot be changed; stop the application and delete the group, or use another application.id`,
   );
 }

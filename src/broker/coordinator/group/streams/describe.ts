@@ -66,7 +66,8 @@ function describeMember(group: StreamsGroup, { memberId, subscription, current }
     ...details,
     taskOffsets: describeOffsets(reported?.offsets),
     taskEndOffsets: describeOffsets(reported?.endOffsets),
-    assignment: listedOwned(current.assigned),
+    // A member keeps running a task until it has acknowledged the revocation.
+    assignment: listedOwned(current.assigned, current.revoking),
     targetAssignment: listed(group.target(memberId, committed)),
     isClassic: false,
   };

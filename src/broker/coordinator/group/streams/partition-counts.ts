@@ -37,12 +37,11 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
     all: new Set(repartitions.map(({ name }) => name)),
     fixed: new Set(repartitions.filter(({ partitions }) => partitions !== 0).map(({ name }) => name)),
   };
-  const fixedCounts = [...new Set(Array.from(kinds.fixed, countOf))];
 
   // Copartitioned topics must have the same number of partitions.
   for (const topics of subtopologies.flatMap(copartitionGroupsOf)) {
     const internal = topics.filter((topic) => kinds.all.has(topic));
-    const count = commonCount(topics, { all: kinds.all, fixedCounts }, countOf);
+    const count = commonCount(topics, kinds, countOf);
     for (const topic of internal) {
       if (kinds.fixed.has(topic) && countOf(topic) !== count) {
         throw new IncorrectPartitions(
@@ -112,18 +111,19 @@ function copartitionGroupsOf({ copartitionGroups, sourceTopics, repartitionSourc
 }
 
 /**
- * A copartition group takes its partition count from its external topics. If it has none, the count comes from the
- * topology's fixed-size repartition topics, or else from the group's largest topic.
+ * A copartition group takes its partition count from its external topics. If it has none, the count comes from its
+ * fixed-size repartition topics, or else from its largest topic.
  */
 function commonCount(
   topics: readonly string[],
-  repartitions: { readonly all: ReadonlySet<string>; readonly fixedCounts: readonly number[] },
+  repartitions: { readonly all: ReadonlySet<string>; readonly fixed: ReadonlySet<string> },
   countOf: (topic: string) => number,
 ): number {
   const external = topics.filter((topic) => !repartitions.all.has(topic));
-  const deciding = external.length > 0 ? external.map(countOf) : repartitions.fixedCounts;
-  if (deciding.every((count) => count === deciding[0])) return deciding[0] ?? largest(topics.map(countOf))!;
-  const named = [...new Set(external.length > 0 ? external : topics)].sort();
+  const deciding = external.length > 0 ? external : topics.filter((topic) => repartitions.fixed.has(topic));
+  const counts = deciding.map(countOf);
+  if (counts.every((count) => count === counts[0])) return counts[0] ?? largest(topics.map(countOf))!;
+  const named = [...new Set(deciding)].sort();
   const list = named.map((topic) => `${topic}=${countOf(topic)}`).join(', ');
   throw new IncorrectPartitions(
     `joined topics need equal partition counts, but have ${list}; add partitions, or repartition before the join`,

@@ -45,17 +45,18 @@ export interface MemberUpdate {
 
 /**
  * Returns the member's updated details, or the same object if nothing changed. Request fields that are null or −1 keep
- * their previous values.
+ * their previous values, except that a member that joins without a rack or an endpoint has none.
  * @throws INVALID_REQUEST
  */
 export function updatedDetails(old: MemberDetails, request: StreamsHeartbeat, client: StreamsClient): MemberDetails {
   const clientTags = request.clientTags?.map(withoutTags).sort((a, b) => (a.key < b.key ? -1 : 1)) ?? old.clientTags;
   const twice = clientTags.find(({ key }, i) => key === clientTags[i + 1]?.key);
   if (twice !== undefined) throw invalidRequest(`ClientTags contain the key ${twice.key} twice.`);
-  const endpoint = request.userEndpoint ?? (request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH ? null : old.userEndpoint);
+  const isJoining = request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH;
+  const endpoint = request.userEndpoint ?? (isJoining ? null : old.userEndpoint);
   const updated: MemberDetails = {
     instanceId: request.instanceId ?? old.instanceId,
-    rackId: request.rackId ?? old.rackId,
+    rackId: request.rackId ?? (isJoining ? null : old.rackId),
     clientId: client.clientId,
     clientHost: client.clientHost,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs === -1 ? old.rebalanceTimeoutMs : request.rebalanceTimeoutMs,

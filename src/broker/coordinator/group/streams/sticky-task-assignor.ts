@@ -1,7 +1,8 @@
 /**
  * Keeps tasks on their current members as long as the load stays balanced. Other tasks go to members that already hold
- * their state, or to the least loaded members. Equivalent to Kafka's `StickyTaskAssignor`, which ignores racks and
- * client tags as of Kafka 4.4.0.
+ * their state, or to the least loaded members. Stateful tasks are balanced first, on their own, because they cost the
+ * most. Equivalent to Kafka's `StickyTaskAssignor` with KAFKA-21060 and KAFKA-21167. As in Kafka 4.4.0, racks and client
+ * tags are ignored.
  */
 
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
@@ -30,6 +31,7 @@ class Assignment {
   readonly #tasks: readonly Task[];
   readonly #numStandbyReplicas: number;
   readonly #processes: ReadonlySet<Process>;
+  readonly #statefulQuota: Quota;
   readonly #activeQuota: Quota;
   /** The per-member limit on the combined number of active and standby tasks. */
   readonly #quota: Quota;
@@ -38,15 +40,28 @@ class Assignment {
     this.#tasks = [...tasks].sort(byPartition);
     this.#numStandbyReplicas = numStandbyReplicas;
     this.#processes = new Set(members.map(({ process }) => process));
-    const standbyCount = tasks.filter(({ isStateful }) => isStateful).length * numStandbyReplicas;
+    const statefulCount = tasks.filter(({ isStateful }) => isStateful).length;
+    const standbyCount = statefulCount * numStandbyReplicas;
+    this.#statefulQuota = new Quota(statefulCount, members.length);
     this.#activeQuota = new Quota(tasks.length, members.length);
     this.#quota = new Quota(tasks.length + standbyCount, members.length);
   }
 
   *assignActiveTasks(): Generator<undefined, void> {
-    const moved = yield* this.#assignTo(({ previousActive }) => previousActive, this.#tasks);
-    const left = yield* this.#assignTo(leastLoadedCopy, moved);
-    const processes = new Heap(isLessLoaded, this.#processes);
+    const stateful = this.#tasks.filter(({ isStateful }) => isStateful);
+    const stateless = this.#tasks.filter(({ isStateful }) => !isStateful);
+    yield* this.#assignActive(stateful, this.#statefulQuota);
+    yield* this.#assignActive(stateless, this.#activeQuota);
+  }
+
+  *#assignActive(tasks: readonly Task[], quota: Quota): Generator<undefined, void> {
+    const hasRoom = (member: Member): boolean => taskCount(member) < quota.perMember;
+    const moved = yield* this.#assignTo(
+      ({ previousActive }) => (previousActive && hasRoom(previousActive) ? previousActive : undefined),
+      tasks,
+    );
+    const left = yield* this.#assignTo((task) => leastLoadedCopy(task, hasRoom), moved);
+    const processes = new Heap(isNextForActiveTask, this.#processes);
     for (const task of left.sort(byId)) {
       yield;
       const process = processes.removeFirst()!;
@@ -55,14 +70,15 @@ class Assignment {
     }
   }
 
-  /** Assigns each task to the chosen member unless that member has reached its quota. Returns the unassigned tasks. */
+  /** Assigns each task to the chosen member, if there is one. Returns the unassigned tasks. */
   *#assignTo(choose: (task: Task) => Member | undefined, tasks: readonly Task[]): Generator<undefined, Task[]> {
     const left: Task[] = [];
     for (const task of tasks) {
       yield;
       const member = choose(task);
-      if (member !== undefined && taskCount(member) < this.#activeQuota.perMember) {
+      if (member !== undefined) {
         member.process.add(task, member, 'activeTasks');
+        if (task.isStateful) this.#statefulQuota.update(taskCount(member));
         this.#countActive(member);
       } else left.push(task);
     }
@@ -103,11 +119,9 @@ class Assignment {
    */
   #previousMember(task: Task): Member | undefined {
     const { previousActive } = task;
-    const isFree = (member: Member | undefined): member is Member =>
-      member !== undefined && !member.process.has(task) && taskCount(member) < this.#quota.perMember;
-    if (isFree(previousActive)) return previousActive;
-    const other = leastLoadedCopy(task);
-    return isFree(other) ? other : undefined;
+    const hasRoom = (member: Member): boolean => taskCount(member) < this.#quota.perMember;
+    if (previousActive && !previousActive.process.has(task) && hasRoom(previousActive)) return previousActive;
+    return leastLoadedCopy(task, hasRoom);
   }
 
   /**
@@ -175,7 +189,7 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
   const members = new Map<string, Member>();
   for (const [id, { processId, activeTasks, standbyTasks, taskOffsets }] of specs) {
     yield;
-    const process = getOrInsert(processes, processId, () => new Process());
+    const process = getOrInsert(processes, processId, () => new Process(processId));
     const member = process.addMember();
     members.set(id, member);
 
@@ -208,13 +222,13 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
 }
 
 /**
- * Returns the least loaded member that has local state for the task, skipping members whose process has already been
- * assigned the task.
+ * Returns the least loaded member that has local state for the task and is under its quota, skipping members whose
+ * process has already been assigned the task.
  */
-function leastLoadedCopy(task: Task): Member | undefined {
+function leastLoadedCopy(task: Task, hasRoom: (member: Member) => boolean): Member | undefined {
   let least: Member | undefined;
   for (const { member } of task.copies) {
-    if (member.process.has(task)) continue;
+    if (member.process.has(task) || !hasRoom(member)) continue;
     if (least === undefined || (isLessLoaded(member.process, least.process) && taskCount(member) < taskCount(least))) {
       least = member;
     }
@@ -231,6 +245,13 @@ function bySubtopology(tasks: readonly Task[]): Tasks {
 }
 
 const isLessLoaded = (one: Process, other: Process): boolean => one.load < other.load;
+
+/** Of equally loaded processes, the one with the most stateful tasks gets the next task, which may be stateless. */
+function isNextForActiveTask(one: Process, other: Process): boolean {
+  if (one.load !== other.load) return one.load < other.load;
+  if (one.statelessLoad !== other.statelessLoad) return one.statelessLoad < other.statelessLoad;
+  return one.id < other.id;
+}
 
 function byId(a: Task, b: Task): number {
   if (a.subtopologyId !== b.subtopologyId) return a.subtopologyId < b.subtopologyId ? -1 : 1;
@@ -271,6 +292,7 @@ interface Member {
 
 /** A Kafka Streams process: its members and the tasks assigned to them so far. */
 class Process {
+  readonly id: string;
   readonly #tasks = new Set<Task>();
   readonly #members: Member[] = [];
   /**
@@ -278,6 +300,16 @@ class Process {
    * rebuilt when it is next needed.
    */
   #byTaskCount: Heap<Member> | undefined;
+
+  #statelessCount = 0;
+
+  constructor(id: string) {
+    this.id = id;
+  }
+
+  get statelessLoad(): number {
+    return this.#statelessCount / this.#members.length;
+  }
 
   /** The average number of tasks per member. */
   get load(): number {
@@ -296,17 +328,21 @@ class Process {
 
   add(task: Task, member: Member, kind: 'activeTasks' | 'standbyTasks'): void {
     this.#byTaskCount = undefined;
-    this.#tasks.add(task);
-    member[kind].push(task);
+    this.#record(task, member, kind);
   }
 
   addToLeastLoaded(task: Task, kind: 'activeTasks' | 'standbyTasks'): Member {
     this.#byTaskCount ??= new Heap((one, other) => taskCount(one) < taskCount(other), this.#members);
     const member = this.#byTaskCount.removeFirst()!;
-    this.#tasks.add(task);
-    member[kind].push(task);
+    this.#record(task, member, kind);
     this.#byTaskCount.add(member);
     return member;
+  }
+
+  #record(task: Task, member: Member, kind: 'activeTasks' | 'standbyTasks'): void {
+    this.#tasks.add(task);
+    member[kind].push(task);
+    if (!task.isStateful) this.#statelessCount++;
   }
 }
 

@@ -67,6 +67,7 @@ export function listed(tasks: Iterable<readonly [string, Iterable<number>]>): Re
 }
 
 /** Like `listed`, but takes the tasks that a member owns, which are stored with their assignment epochs. */
-export function listedOwned(tasks: OwnedPartitions): Record<Role, TaskIds[]> {
-  return listed(Array.from(tasks, ([key, epochs]) => [key, epochs.keys()]));
+export function listedOwned(...sets: readonly OwnedPartitions[]): Record<Role, TaskIds[]> {
+  const keys = new Set(sets.flatMap((tasks) => [...tasks.keys()]));
+  return listed(Array.from(keys, (key) => [key, sets.flatMap((tasks) => [...(tasks.get(key)?.keys() ?? [])])]));
 }

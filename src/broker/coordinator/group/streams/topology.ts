@@ -70,9 +70,19 @@ export function withoutTags<T extends { unknownTaggedFields?: unknown }>({ unkno
   return known;
 }
 
+/** Clients list subtopologies, copartition groups and the topics of such a group in any order. */
 export function isSameTopology(a: Topology, b: Topology): boolean {
-  const sorted = ({ subtopologies }: Topology) => subtopologies.toSorted(bySubtopologyId);
+  const sorted = ({ subtopologies }: Topology) =>
+    subtopologies.toSorted(bySubtopologyId).map((subtopology) => ({
+      ...subtopology,
+      copartitionGroups: subtopology.copartitionGroups.map(copartitionKey).sort(),
+    }));
   return a.epoch === b.epoch && isDeepStrictEqual(sorted(a), sorted(b));
+}
+
+function copartitionKey(group: Subtopology['copartitionGroups'][number]): string {
+  const lists = [group.sourceTopics, group.sourceTopicRegex, group.repartitionSourceTopics];
+  return JSON.stringify(lists.map((indexes) => indexes.toSorted((a, b) => a - b)));
 }
 
 /**

@@ -4,6 +4,7 @@ import { configureTopology } from '../../../../../src/broker/coordinator/group/s
 import {
   checkedTopics,
   checkTopology,
+  isSameTopology,
   type Topology,
 } from '../../../../../src/broker/coordinator/group/streams/topology.ts';
 import { internal, topologyOf } from '../../support/streams-fixture.ts';
@@ -93,4 +94,32 @@ it.each<[string, Topology]>([
   expect(use).toThrow(
     expect.objectContaining({ error: 'STREAMS_INVALID_TOPOLOGY', message: expect.stringContaining(message) }),
   );
+});
+
+it('a join of two re-keyed streams is sized by its own repartition topics alone', () => {
+  const join = [{ sourceTopics: [], sourceTopicRegex: [], repartitionSourceTopics: [0, 1] }];
+  const topology = (left: number, right: number) =>
+    topologyOf(
+      { sourceTopics: ['a'], repartitionSinkTopics: ['left', 'right', 'two', 'five'] },
+      { repartitionSourceTopics: [internal('left', left), internal('right', right)], copartitionGroups: join },
+      { repartitionSourceTopics: [internal('two', 2)] },
+      { repartitionSourceTopics: [internal('five', 5)] },
+    );
+  expect(configured(topology(0, 0), { a: 4 }).missing).toEqual({ left: 4, right: 4, two: 2, five: 5 });
+  expect(configured(topology(3, 0), { a: 4 }).missing).toMatchObject({ left: 3, right: 3 });
+  expect(configured(topology(3, 6), { a: 4 }).problem).toMatch(/have left=3, right=6;/);
+});
+
+it('topologies are the same in whichever order they list what is copartitioned', () => {
+  const joining = (...groups: number[][]) =>
+    topologyOf({
+      sourceTopics: ['a', 'b', 'c', 'd'],
+      copartitionGroups: groups.map((sourceTopics) => ({
+        sourceTopics,
+        sourceTopicRegex: [],
+        repartitionSourceTopics: [],
+      })),
+    });
+  expect(isSameTopology(joining([0, 1], [2, 3]), joining([3, 2], [1, 0]))).toBe(true);
+  expect(isSameTopology(joining([0, 1], [2, 3]), joining([0, 2], [1, 3]))).toBe(false);
 });

@@ -78,3 +78,23 @@ test('a group without members gets no tasks', () => {
     new Map(),
   );
 });
+
+const running = (processId: string, active: Record<string, number[]>, standby: Record<string, number[]> = {}) => ({
+  processId,
+  activeTasks: new Map(Object.entries(active)),
+  standbyTasks: new Map(Object.entries(standby)),
+  taskOffsets: new Map(),
+});
+
+test('stateful tasks are balanced apart from stateless ones', () => {
+  const subtopologies = [
+    { id: '0', partitionCount: 2, isStateful: true },
+    { id: '1', partitionCount: 2, isStateful: false },
+  ];
+  const members = new Map([
+    ['a', running('a', { 0: [0, 1] })],
+    ['b', running('b', { 1: [0, 1] })],
+  ]);
+  const assigned = runToEnd(stickyTaskAssignor.run({ members, subtopologies, numStandbyReplicas: 0 }));
+  expect(Array.from(assigned.values(), ({ activeTasks }) => activeTasks.get('0')?.length)).toEqual([1, 1]);
+});

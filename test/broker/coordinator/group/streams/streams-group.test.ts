@@ -196,7 +196,34 @@ describe('members', () => {
     expect(codesOf(await group.enter('a', { topology: { ...STATEFUL, epoch: 1 }, clientTags }))).toEqual([]);
     expect(codesOf(await group.enter('b'))).toEqual([0, 6]);
     const other = { ...topologyOf({ sourceTopics: ['orders'] }), epoch: 1 };
-    await expect(group.enter('c', { topology: other })).rejects.toMatchObject({ error: 'INVALID_REQUEST' });
+    await expect(group.enter('c', { topology: other })).rejects.toMatchObject({
+      error: 'STREAMS_INVALID_TOPOLOGY_EPOCH',
+    });
+    const newer = { ...other, epoch: 2 };
+    await expect(group.enter('c', { topology: newer })).rejects.toMatchObject({ error: 'INVALID_REQUEST' });
+  });
+
+  it('keep their rack between heartbeats, and lose it by rejoining without one', async () => {
+    const { group } = await start();
+    const racks = async () => (await group.describe()).members.map(({ rackId }) => rackId);
+    await group.enter('a', { instanceId: 'one', rackId: 'east' });
+    await group.beat('a', 2, { instanceId: 'one' });
+    expect(await racks()).toEqual(['east']);
+    await group.beat('a', -2, { instanceId: 'one' });
+    await group.enter('b', { instanceId: 'one' });
+    expect(await racks()).toEqual([null]);
+  });
+
+  it('are described with the tasks that they have yet to give up', async () => {
+    const { group } = await start();
+    await group.enter('a');
+    await group.enter('b');
+    expect(await group.beat('a', 2)).toMatchObject({ tasks: 'a0_0' });
+    const { members } = await group.describe();
+    expect(members.map(({ assignment }) => assignment.activeTasks)).toEqual([
+      [{ subtopologyId: '0', partitions: [0, 1] }],
+      [],
+    ]);
   });
 
   it('receive the standby partitions of each endpoint', async () => {
