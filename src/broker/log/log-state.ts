@@ -408,25 +408,28 @@ export class LogState {
   }
 
   /**
-   * Replaces the `old` segments with `cleaned`, which must be complete and flushed, and must start at the same base
-   * offset. Readers switch to it immediately. After a crash at any step, the log has either the old segments or the new
-   * one (see `completeSwap`).
+   * Replaces the `old` segments with the `cleaned` ones, which must be complete and flushed, and must start at the same
+   * base offset. Readers switch to them immediately. After a crash at any step, the log has either the old segments or
+   * the new ones (see `completeSwap`).
    */
-  async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
+  async replaceSegments(cleaned: readonly Segment[], old: readonly Segment[]): Promise<void> {
     // An earlier snapshot may have an open transaction whose marker this swap removes.
     const [first] = this.#segments.first()!;
     const [end] = this.#segments.higher(old.at(-1)!.baseOffset)!;
     await this.removeSnapshots((at) => at > first && at < end);
-    await cleaned.changeSuffix('.swap');
-    // From here on, recovery completes the swap, so the manifest can list the new segment in place of the old ones.
-    await this.storage.fs.syncDirectory(this.storage.directory);
+    // Recovery rolls the swap back for as long as the first segment has its old suffix, so that one is renamed last.
+    for (const segment of cleaned.toReversed()) {
+      await segment.changeSuffix('.swap');
+      await this.storage.fs.syncDirectory(this.storage.directory);
+    }
+    // From here on, recovery completes the swap, so the manifest can list the new segments in place of the old ones.
     for (const { baseOffset } of old) this.#segments.delete(baseOffset);
-    this.#segments.set(cleaned.baseOffset, cleaned);
-    this.tail.dropBefore(this.#segments.higher(cleaned.baseOffset)![0]);
+    for (const segment of cleaned) this.#segments.set(segment.baseOffset, segment);
+    this.tail.dropBefore(end);
     for (const segment of old) this.#doomed.add(segment);
     await this.manifest.save();
     await this.#deleteLater(old);
-    await cleaned.changeSuffix('');
+    for (const segment of cleaned) await segment.changeSuffix('');
     await this.storage.fs.syncDirectory(this.storage.directory);
   }
 

@@ -650,7 +650,7 @@ describe('a log directory stays online', () => {
     const old = compactable.sealedSegments(0);
     const cleaned = await compactable.newCleaned(old[0]!);
     log.updateConfig({ ...log.config, cleanupPolicy: new Set(['delete']) });
-    await expect(compactable.replace(cleaned, old, check)).rejects.toMatchObject({ code: 'COMPACTION_ABORTED' });
+    await expect(compactable.replace([cleaned], old, check)).rejects.toMatchObject({ code: 'COMPACTION_ABORTED' });
     expect([log.isOffline, logs.directories()[0]!.isOffline]).toEqual([false, false]);
   });
 

@@ -11,6 +11,7 @@ import { newRing } from '../../../common/collections/shared-ring.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { Segment } from '../segments/segment.ts';
+import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type CompactableLog, CompactionAborted } from './compactable-log.ts';
 import {
   type CompactionCommand,
@@ -22,6 +23,8 @@ import {
 
 /** The minimum ring buffer size. A smaller buffer would split each batch into too many chunks. */
 const MIN_RING_BYTES = 64 * 1024;
+/** Indexes store positions in 32 bits. */
+const MAX_SEGMENT_BYTES = 2 ** 31 - 1;
 
 export interface CleanerOptions {
   readonly clock: Clock;
@@ -36,6 +39,8 @@ export interface CleanerOptions {
    * Enforces the cleaner's I/O rate limit. Resolves once the limit allows another `bytes` bytes to be read or written.
    */
   readonly throttle: (bytes: number) => Promise<void>;
+  /** The size that no new segment may exceed. Defaults to what an index can address. */
+  readonly maxSegmentBytes?: number;
   /** Throws if the broker is shutting down. */
   readonly checkStopped: () => void;
   /** Whether a replica of the partition is out of sync. Tombstones and transaction markers then do not expire. */
@@ -234,9 +239,9 @@ class Cleaning {
     }
   }
 
-  /** Compacts a group of segments into a single replacement segment. */
+  /** Compacts a group of segments into one replacement segment, or into several if one cannot hold the result. */
   async #clean(segments: readonly Segment[], legacyHorizonMs: number): Promise<void> {
-    const cleaned = await this.#log.newCleaned(segments[0]!);
+    const cleaned = [await this.#log.newCleaned(segments[0]!)];
     let isWhole = false;
     try {
       let modifiedMs = 0;
@@ -258,13 +263,15 @@ class Cleaning {
         }
         await this.#command({ type: 'end-of-group' });
       };
-      await this.#together(send(), this.#receive(cleaned));
+      await this.#together(send(), this.#receive(cleaned, segments[0]!));
 
-      cleaned.seal();
-      await cleaned.writeIndexes(true);
-      await cleaned.sync();
-      await cleaned.setModifiedMs(modifiedMs);
-      await cleaned.close();
+      for (const segment of cleaned) {
+        segment.seal();
+        await segment.writeIndexes(true);
+        await segment.sync();
+        await segment.setModifiedMs(modifiedMs);
+        await segment.close();
+      }
 
       isWhole = true;
       await this.#log.replace(cleaned, segments, this.#checkLog);
@@ -272,31 +279,53 @@ class Cleaning {
       // If the swap itself failed, keep the files so that the next startup can complete it. Ignore cleanup errors, so
       // that the original failure is reported.
       const isOutside = !isWhole || error instanceof CompactionAborted;
-      if (isOutside) await cleaned.remove().catch(() => {});
+      if (isOutside) for (const segment of cleaned) await segment.remove().catch(() => {});
       throw error;
     }
   }
 
-  /** Receives the retained records from the compaction job, and writes them to the replacement segment. */
-  async #receive(cleaned: Segment): Promise<void> {
-    let position = cleaned.stagedBytes;
+  /**
+   * Receives the retained records from the compaction job, and writes them to the last of the `cleaned` segments. A
+   * batch can grow when it is compressed again, so that segment may fill up. Another one is then added.
+   */
+  async #receive(cleaned: Segment[], firstOld: Segment): Promise<void> {
+    const { maxSegmentBytes = MAX_SEGMENT_BYTES } = this.#options;
+    let segment = cleaned[0]!;
+    let position = 0;
+    let nextOffset = segment.baseOffset;
+    // An aborted transaction belongs in the index of the segment with its marker, which arrives after it.
+    const aborted: AbortedTransaction[] = [];
+    const stageAborted = (): void => {
+      for (const transaction of aborted.splice(0)) segment.stageAborted(transaction);
+    };
+
     for (;;) {
       const message = await settled(this.#fromJob.take());
       this.#check();
       if ('bytes' in message) {
         const { bytes } = message;
-        await cleaned.write([bytes], position);
+        await segment.write([bytes], position);
         position += bytes.length;
         this.#writtenBytes += bytes.length;
         await this.#options.throttle(bytes.length);
         this.#fromJob.release();
         continue;
       }
+
       const response = message.value;
-      if (response.type === 'end-of-group') return;
-      if (response.type === 'aborted') cleaned.stageAborted(response.transaction);
+      if (response.type === 'end-of-group') return stageAborted();
+      if (response.type === 'aborted') aborted.push(response.transaction);
       else if (response.type === 'large-begin') await this.#permitLargeBatch();
-      else if (response.type === 'kept') this.#stage(cleaned, response.batches);
+      else if (response.type === 'kept') {
+        if (position > 0 && position + response.sizeInBytes > maxSegmentBytes) {
+          segment = await this.#log.newCleaned(firstOld, nextOffset);
+          cleaned.push(segment);
+          position = 0;
+        }
+        stageAborted();
+        this.#stage(segment, response.batches);
+        nextOffset = response.batches.at(-2)! + 1;
+      }
     }
   }
 

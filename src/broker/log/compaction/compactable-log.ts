@@ -127,11 +127,11 @@ export class CompactableLog {
     return this.#state.backgroundDone();
   }
 
-  /** Creates an empty segment that will replace the segments starting at `first`. */
-  async newCleaned(first: Segment): Promise<Segment> {
+  /** Creates an empty segment that will replace the segments starting at `first`, or their part from `baseOffset`. */
+  async newCleaned(first: Segment, baseOffset = first.baseOffset): Promise<Segment> {
     const cleaned = new Segment({
       storage: this.#state.storage,
-      baseOffset: first.baseOffset,
+      baseOffset,
       createdMs: await first.lastModifiedMs(),
       suffix: '.cleaned',
     });
@@ -147,7 +147,7 @@ export class CompactableLog {
   }
 
   /** Replaces `old` with `cleaned`. Throws `CompactionAborted` if the old segments are no longer in the log. */
-  async replace(cleaned: Segment, old: readonly Segment[], check: () => void): Promise<void> {
+  async replace(cleaned: readonly Segment[], old: readonly Segment[], check: () => void): Promise<void> {
     let aborted: unknown;
     await this.#alone(async (resumeAppends) => {
       resumeAppends();

@@ -71,8 +71,8 @@ export type CompactionResponse =
   | { readonly type: 'full' }
   | { readonly type: 'index'; readonly latestOffset: number }
   | { readonly type: 'aborted'; readonly transaction: AbortedTransaction }
-  /** Sent after the bytes of the retained batches, with the size, last offset and max timestamp of each batch. */
-  | { readonly type: 'kept'; readonly batches: Float64Array }
+  /** Sent before the bytes of the retained batches, with the size, last offset and max timestamp of each batch. */
+  | { readonly type: 'kept'; readonly batches: Float64Array; readonly sizeInBytes: number }
   | { readonly type: 'end-of-group' };
 
 export const compactionJob: Job<CompactionInput, void> = {
@@ -243,8 +243,9 @@ class CompactionSteps {
 
   *#send(kept: Buffer[], measures: number[]): Steps<void> {
     if (kept.length === 0) return;
+    const sizeInBytes = kept.reduce((sum, { length }) => sum + length, 0);
+    yield* this.#response({ type: 'kept', batches: Float64Array.from(measures), sizeInBytes });
     yield* this.#output.bytes(kept);
-    yield* this.#response({ type: 'kept', batches: Float64Array.from(measures) });
   }
 
   #response(response: CompactionResponse): Steps<void> {

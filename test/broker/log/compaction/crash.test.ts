@@ -57,17 +57,18 @@ describe('an interrupted compaction', () => {
   });
 
   it.each([
-    ['kill -9', false, 1],
-    ['a power failure', true, 2],
+    ['kill -9', false, 1, {}],
+    ['a power failure', true, 2, {}],
+    ['a power failure, while a group becomes several segments,', true, 2, { maxSegmentBytes: 300 }],
   ])(
     'leaves either the old or the new segments intact if %s occurs at any step',
     { tags: 'both' },
-    async (_, tracksDurability, crashSeeds) => {
+    async (_, tracksDurability, crashSeeds, options) => {
       const whole = await flushedLog(false, 1);
       const before: Rows = await readAll(whole.log);
       const logEndOffset = whole.log.logEndOffset;
       const stepsBefore = whole.fs.mutations;
-      await compact(whole.log, whole.clock);
+      await compact(whole.log, whole.clock, options);
       await whole.clock.advance(10);
       const steps = whole.fs.mutations - stepsBefore;
       const after: Rows = await readAll(whole.log);
@@ -80,7 +81,7 @@ describe('an interrupted compaction', () => {
         for (let crashSeed = 1; crashSeed <= crashSeeds; crashSeed++) {
           const { log, fs, clock, reopen } = await flushedLog(tracksDurability, crashSeed);
           fs.powerOffAfter(step);
-          await compact(log, clock).catch(() => {});
+          await compact(log, clock, options).catch(() => {});
           await clock.advance(10);
           fs.crash();
           await log.abandon();
@@ -106,6 +107,25 @@ describe('an interrupted compaction', () => {
       expect(outcomes).toEqual(new Set(['old', 'between', 'new']));
     },
   );
+});
+
+it('a group whose result outgrows a segment becomes several, with the same records and aborted transactions', async () => {
+  const compacted = async (options: { maxSegmentBytes?: number }) => {
+    const { log, clock, reopen } = await flushedLog(false, 1);
+    await compact(log, clock, options);
+    await clock.advance(10);
+    await log.close();
+    const again = await reopen();
+    again.updateHighWatermark(again.logEndOffset);
+    const aborted: number[] = [];
+    for await (const slice of again.compactable.aborted(again.logEndOffset)) aborted.push(...slice);
+    return { rows: await readAll(again), aborted, segments: again.compactable.sealedSegments(0).length };
+  };
+  const whole = await compacted({});
+  const split = await compacted({ maxSegmentBytes: 300 });
+  expect(whole.aborted).not.toEqual([]);
+  expect(split).toEqual({ ...whole, segments: expect.any(Number) });
+  expect(split.segments).toBeGreaterThan(whole.segments);
 });
 
 it('a commit marker is flushed before compaction removes a value that its transaction has replaced', async () => {
