@@ -23,6 +23,10 @@ export const knownDifferences = new Map([
     'txn: produce for an unknown transactional ID (Produce v12)',
     'the batch has the sequence number of another record: Apache Kafka acknowledges it without storing it, and Samsa rejects it (ADR 0112)',
   ],
+  [
+    'subscriptions of a new client (GetTelemetrySubscriptions v0)',
+    'Apache Kafka 4.4.0 serves the telemetry APIs although it does not advertise them (KAFKA-21711)',
+  ],
   ['null records (Produce v9)', 'Apache Kafka fails internally and never responds; Samsa returns INVALID_RECORD'],
   [
     'version 4 (Fetch v4)',

@@ -102,8 +102,8 @@ function matchingPatterns(patterns: readonly string[]): ReadonlyMap<ClientSelect
   return new Map(patterns.map(matchingPattern));
 }
 
-/** Trailing `=` characters are allowed because Java's `split` drops trailing empty strings. */
-const NAME_AND_PATTERN = /^([^=]*)=([^=]+)=*$/;
+/** The first `=` ends the selector. Any further ones belong to the pattern. */
+const NAME_AND_PATTERN = /^([^=]*)=(.*)$/s;
 
 function matchingPattern(text: string): [ClientSelector, string] {
   const [, name, pattern] = NAME_AND_PATTERN.exec(text) ?? [];

@@ -17,6 +17,7 @@ export const getTelemetrySubscriptions = handler({
   isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
 
   async handle({ clientInstanceId: requested }, context, broker) {
+    broker.clientMetrics.checkAdvertised();
     const subscription = await broker.clientMetrics.subscribe(requested, clientDescription(context, broker));
     return {
       errorCode: ErrorCode.NONE,

@@ -10,6 +10,7 @@ export const pushTelemetry = handler({
   isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
 
   async handle(request, context, broker) {
+    broker.clientMetrics.checkAdvertised();
     await broker.clientMetrics.push(request, clientDescription(context, broker));
     return { errorCode: ErrorCode.NONE };
   },

@@ -1,6 +1,6 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { compressionType, decompress } from '../../../protocol/records/compression.ts';
+import { compressionType, DecompressedTooLargeError, decompress } from '../../../protocol/records/compression.ts';
 import { crc32c } from '../../../protocol/records/crc32c.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
@@ -79,6 +79,7 @@ export class ClientMetrics {
   readonly #keptBytes = new FairPool(MAX_KEPT_BYTES);
   readonly #totals = new ClientMetricTotals();
   #decode: typeof decodeMetrics | undefined;
+  #wasConfigured = false;
 
   constructor(options: ClientMetricsOptions) {
     this.#options = options;
@@ -90,7 +91,18 @@ export class ClientMetrics {
    * APIs.
    */
   get isConfigured(): boolean {
-    return this.#current().size > 0;
+    const isConfigured = this.#current().size > 0;
+    this.#wasConfigured ||= isConfigured;
+    return isConfigured;
+  }
+
+  /**
+   * Throws UNSUPPORTED_VERSION unless a client may have seen the telemetry APIs advertised. Such a client is served also
+   * after the last subscription is deleted, because that error would end its telemetry until it is restarted.
+   */
+  checkAdvertised(): void {
+    if (this.isConfigured || this.#wasConfigured) return;
+    throw new KafkaError('UNSUPPORTED_VERSION', 'client telemetry is off until a client metrics subscription exists');
   }
 
   /**
@@ -132,6 +144,7 @@ export class ClientMetrics {
    */
   async subscribe(askedId: string, client: ClientDescription): Promise<InstanceSubscription> {
     const id = askedId === ZERO_UUID ? randomUuid(this.#options.random) : askedId;
+    checkInstanceId(id);
     const instance = await this.#instance(id, client);
     const nowMs = this.#options.clock.monotonic();
     const isDue = nowMs - Math.max(instance.lastGetMs, instance.lastPushMs) >= instance.pushIntervalMs;
@@ -144,12 +157,7 @@ export class ClientMetrics {
   /** Accepts the metrics that a client has pushed, or throws a `KafkaError` to reject them. */
   async push(push: Push, client: ClientDescription): Promise<void> {
     const { clientInstanceId: id, terminating } = push;
-    if (Object.values<string>(DirectoryId).includes(id)) {
-      throw new KafkaError(
-        'INVALID_REQUEST',
-        `The client instance ID ${id} is reserved. Get an ID with GetTelemetrySubscriptions.`,
-      );
-    }
+    checkInstanceId(id);
     const instance = await this.#instance(id, client);
     this.#check(push, instance);
     instance.isTerminating = terminating;
@@ -163,7 +171,9 @@ export class ClientMetrics {
       this.#keep(instance, metrics);
     } catch (cause) {
       const { message } = toKafkaError(cause);
-      throw new KafkaError('INVALID_RECORD', `metrics of client ${id} cannot be read: ${message}`, { cause });
+      // After INVALID_RECORD, a client stops pushing until it is restarted.
+      const error = cause instanceof DecompressedTooLargeError ? 'TELEMETRY_TOO_LARGE' : 'INVALID_RECORD';
+      throw new KafkaError(error, `metrics of client ${id} cannot be read: ${message}`, { cause });
     }
   }
 
@@ -341,6 +351,14 @@ async function isMatch({ match }: ClientMetricsSubscription, id: string, client:
     if (matching.length === 0) return false;
   }
   return true;
+}
+
+function checkInstanceId(id: string): void {
+  if (!Object.values<string>(DirectoryId).includes(id)) return;
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `The client instance ID ${id} is reserved. Get an ID by sending GetTelemetrySubscriptions without one.`,
+  );
 }
 
 function throttled(id: string): KafkaError {

@@ -118,13 +118,31 @@ describe('a telemetry client', () => {
     expect(await push({ metrics: Buffer.alloc(1001) })).toBe('TELEMETRY_TOO_LARGE');
     expect(await push({ compressionType: GZIP, metrics: Buffer.from('no gzip') })).toBe('INVALID_RECORD');
     // A push is rejected if it expands too much when decompressed.
-    expect(await push({ compressionType: GZIP, metrics: gzipSync(Buffer.alloc(20_000)) })).toBe('INVALID_RECORD');
+    expect(await push({ compressionType: GZIP, metrics: gzipSync(Buffer.alloc(20_000)) })).toBe('TELEMETRY_TOO_LARGE');
     expect(await push({ clientInstanceId: ZERO })).toBe('INVALID_REQUEST');
     alter({ all: { metrics: 'a.', 'interval.ms': '1000' } });
     expect(await push({})).toBe('UNKNOWN_SUBSCRIPTION_ID');
     const again = await metrics.subscribe(clientInstanceId, client);
     expect(again.metrics).toEqual(['a.']);
     expect(await push({ subscriptionId: again.subscriptionId })).toBeNull();
+  });
+
+  it('cannot subscribe with a reserved instance ID, which it could not push with', async () => {
+    const { metrics } = fixture({ all: { metrics: '*' } });
+    expect(await refused(() => metrics.subscribe('AAAAAAAAAAAAAAAAAAAAAQ', client))).toBe('INVALID_REQUEST');
+  });
+
+  it('matches a pattern that contains an equals sign', async () => {
+    const { metrics } = fixture({ prod: { metrics: 'a.', match: 'client_id=env=prod' } });
+    expect((await metrics.subscribe(ZERO, { ...client, client_id: 'env=prod' })).metrics).toEqual(['a.']);
+    expect((await metrics.subscribe(ZERO, { ...client, client_id: 'env' })).metrics).toEqual([]);
+  });
+
+  it('is still served after the last subscription is deleted', async () => {
+    const { metrics, alter } = fixture({ all: { metrics: '*' } });
+    expect(metrics.isConfigured).toBe(true);
+    alter({});
+    expect(await refused(async () => metrics.checkAdvertised())).toBeNull();
   });
 
   it('has its most recent metrics stored in decompressed form', async () => {
@@ -194,6 +212,13 @@ it('one telemetry client cannot use up all instance slots or evict the instances
 });
 
 describe('a GetTelemetrySubscriptions request', () => {
+  it('is refused, like a push, by a broker that has never advertised it', async () => {
+    const raw = await (await startTestBroker()).connect();
+    const subscribed = await raw.request(api.getTelemetrySubscriptions, 0, { clientInstanceId: ZERO });
+    const pushed = await raw.request(api.pushTelemetry, 0, { clientInstanceId: ZERO, metrics: Buffer.alloc(0) });
+    expect([subscribed.errorCode, pushed.errorCode]).toEqual(new Array(2).fill(ErrorCode.UNSUPPORTED_VERSION));
+  });
+
   it("returns the subscriptions that match the client's properties", async () => {
     const raw = await (await startTestBroker()).connect();
     await raw.request(api.incrementalAlterConfigs, 1, {
