@@ -53,7 +53,7 @@ export function peekRequest(frame: Buffer): { apiKey: number; apiVersion: number
 
 /**
  * Reads a request header. `request` is the schema for its API key, and need not support the frame's version. The
- * returned `body` reader is positioned at the body. Throws `DecodeError`.
+ * returned `body` reader is positioned at the body, if the schema has that version. Throws `DecodeError`.
  * @param names the name cache, also used by the body reader
  */
 export function decodeRequestHeader(
@@ -68,7 +68,10 @@ export function decodeRequestHeader(
   // The client ID is never a compact string, regardless of header version (KIP-482).
   const length = body.stringLength(false);
   const clientId = length < 0 ? null : body.checkName(body.utf8(length), MAX_NAME_LENGTH, 'the client ID');
-  if (requestHeaderVersion(request, apiVersion) === 2) body.unknownTaggedFields();
+  // The header of a version that we do not know may continue in any way, and its sender must still get a response.
+  if (requestHeaderVersion(request, apiVersion) === 2 && apiVersion <= versionRange(request.versions).high) {
+    body.unknownTaggedFields();
+  }
   return { header: { apiKey, apiVersion, correlationId, clientId }, body };
 }
 

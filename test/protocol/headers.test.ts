@@ -41,7 +41,7 @@ describe('decodeRequestHeader', () => {
     ['a v1 header without a client ID', '0012000200000007ffff', 2, null],
     ['a v2 header', '001200030000000700016300', 3, 'c'],
     ['a v2 header with a tagged field', '00120003000000070001630163020000', 3, 'c'],
-    ['a header with an unknown, newer API version', '001200630000000700016300', 99, 'c'],
+    ['a header with an unknown, newer API version only up to its client ID', '0012006300000007000163', 99, 'c'],
   ])('decodes %s', (_, hex, apiVersion, clientId) => {
     const frame = Buffer.from(`${hex}abcd`, 'hex');
     const { header, body } = decodeRequestHeader(frame, apiVersionsRequest);
