@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import { type Clock, steadyMs } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -148,6 +149,7 @@ export class QuorumMember {
   /** Casts this replica's single vote in the epoch. */
   vote(candidate: ReplicaKey): void {
     const { state } = this;
+    assert(!('votedKey' in state) || state.votedKey === null, 'a replica votes once per epoch');
     // The candidate is likely to win, so reset this replica's election timeout.
     const deadlineMs = this.#electionDeadline();
     if (state.name === 'unattached') this.#become({ ...state, votedKey: candidate, deadlineMs });

@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -335,6 +336,7 @@ export class RaftCore {
     if (buffer.length > MAX_BATCH_BYTES) {
       throw new KafkaError('RECORD_LIST_TOO_LARGE', `a metadata log batch must not exceed ${MAX_BATCH_BYTES} bytes`);
     }
+    assert(this.state.name === 'leader' && this.state.hasBegun, 'only the leader of an epoch appends in it');
     const { epoch } = this;
     const baseOffset = this.nextOffset;
     const lastOffset = baseOffset + count - 1;
@@ -360,6 +362,7 @@ export class RaftCore {
     if (this.state.name !== 'leader') return;
     const { highWatermark } = this.state.progress;
     if (highWatermark === undefined) return;
+    assert(highWatermark <= this.nextOffset, 'a leader has every record that it commits');
     this.commitTo(highWatermark);
     await this.deliver();
   }
@@ -400,6 +403,7 @@ export class RaftCore {
       const pending = this.pending.first;
       if (pending !== undefined && pending.baseOffset <= this.#nextDelivery) {
         if (pending.lastOffset >= highWatermark) break;
+        assert(pending.baseOffset === this.#nextDelivery, 'each committed batch is delivered once');
         listener.onCommitted(pending);
         this.pending.commitFirst();
         this.#nextDelivery = pending.lastOffset + 1;
@@ -444,6 +448,7 @@ export class RaftCore {
 
   /** Appends batches from the leader. They are durable when this resolves. */
   async appendAsFollower(records: readonly Buffer[]): Promise<void> {
+    assert(this.state.name !== 'leader', 'a leader appends only its own batches');
     const bytes = records.length === 1 ? records[0]! : Buffer.concat(records);
     const all = [...batches(bytes)];
     const last = all.at(-1);
@@ -465,6 +470,7 @@ export class RaftCore {
    * fetches.
    */
   async truncate(diverging: OffsetAndEpoch): Promise<void> {
+    assert(this.state.name !== 'leader', 'a leader never truncates its log');
     const own = this.endOffsetForEpoch(diverging.epoch);
     const end = Math.min(
       this.nextOffset,

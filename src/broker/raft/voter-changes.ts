@@ -1,5 +1,7 @@
+import assert from 'node:assert';
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { KafkaError } from '../../../protocol/errors.ts';
+import { waitAtMost } from '../../common/async/sleep.ts';
 import { abridged } from '../../common/text/wording.ts';
 import type { Leader } from './epoch-state.ts';
 import type { Voters } from './logged-batch.ts';
@@ -15,7 +17,7 @@ import type {
 import type { AppendResult, RaftCore } from './raft-core.ts';
 import type { RaftPoller } from './raft-poller.ts';
 import { describeReplica, NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
-import { describeVoters, isVoter, voterWithId, withoutVoter, withUpdatedVoter } from './voter-set.ts';
+import { describeVoters, isVoter, voterWithId, withEndpoints, withoutVoter, withUpdatedVoter } from './voter-set.ts';
 
 /** Runs `work` while no other Raft task is running. */
 type Alone = <T>(work: () => Promise<T> | T) => Promise<T>;
@@ -174,52 +176,95 @@ export class VoterChanges {
     return outcome;
   }
 
-  /** Updates a voter's endpoints and supported versions. Responds without waiting for the change to be committed. */
-  update(request: UpdateVoterRequest): Promise<LeaderView> {
+  /**
+   * Updates a voter's endpoints and supported versions. Responds without waiting for the change to be committed. A new
+   * address is stored only if the voter can be reached there, because later elections depend on it.
+   */
+  async update(request: UpdateVoterRequest): Promise<LeaderView> {
     const core = this.#core;
+    const refusal = await this.#alone(() => this.#refusedUpdate(request));
+    if (refusal !== undefined) return refusal;
+
+    const isReachable = !this.#hasNewAddress(request) || (await this.#isReachable(request));
     return this.#alone(() => {
-      const { voter, endpoints, kraftVersions, currentLeaderEpoch } = request;
-      if (this.#wrongCluster(request) !== undefined) return core.leaderView('INCONSISTENT_CLUSTER_ID');
-      if (currentLeaderEpoch < core.epoch) return core.leaderView('FENCED_LEADER_EPOCH');
-      if (currentLeaderEpoch > core.epoch) return core.leaderView('UNKNOWN_LEADER_EPOCH');
-      const notLeading = this.#notLeading();
-      if (notLeading !== undefined) return core.leaderView(notLeading.error);
-
-      const { minVersion, maxVersion } = kraftVersions;
-      const isRange = minVersion >= 0 && maxVersion >= minVersion;
-      const isNamed = voter.id >= 0 && voter.directoryId !== NO_DIRECTORY;
-      if (!isRange || !isNamed || !endpoints.some(({ name }) => name === this.#listenerName)) {
-        return core.leaderView('INVALID_REQUEST');
-      }
-
-      const level = core.history.kraftVersion;
-      const busy = this.#busy();
-      if (busy !== undefined && busy.error !== 'UNSUPPORTED_VERSION') return core.leaderView(busy.error);
-      if (minVersion > level || maxVersion < level) return core.leaderView('INVALID_REQUEST');
-
-      const updated = {
-        voterId: voter.id,
-        voterDirectoryId: voter.directoryId,
-        endpoints: [...endpoints],
-        kRaftVersionFeature: { minSupportedVersion: minVersion, maxSupportedVersion: maxVersion },
-      };
-      const voters = withUpdatedVoter(core.voters, updated);
-      if (voters === undefined) return core.leaderView('VOTER_NOT_FOUND');
-
-      const leader = this.#leader()!;
-      leader.progress.heardFrom(voter, core.nowMs, core.voters);
-      // With kraft.version 0, the update is kept in memory until the version is upgraded.
-      if (level === 0) {
-        leader.updates.set(voter.id, updated);
-        return core.leaderView();
-      }
-
-      this.#write(voters);
-      return core.leaderView();
+      if (!isReachable) return core.leaderView('REQUEST_TIMED_OUT');
+      // The quorum may have changed while the voter was being contacted.
+      return this.#refusedUpdate(request) ?? this.#applyUpdate(request);
     });
   }
 
+  #refusedUpdate(request: UpdateVoterRequest): LeaderView | undefined {
+    const core = this.#core;
+    const { voter, endpoints, kraftVersions, currentLeaderEpoch } = request;
+    if (this.#wrongCluster(request) !== undefined) return core.leaderView('INCONSISTENT_CLUSTER_ID');
+    if (currentLeaderEpoch < core.epoch) return core.leaderView('FENCED_LEADER_EPOCH');
+    if (currentLeaderEpoch > core.epoch) return core.leaderView('UNKNOWN_LEADER_EPOCH');
+    const notLeading = this.#notLeading();
+    if (notLeading !== undefined) return core.leaderView(notLeading.error);
+
+    const { minVersion, maxVersion } = kraftVersions;
+    const isRange = minVersion >= 0 && maxVersion >= minVersion;
+    const isNamed = voter.id >= 0 && voter.directoryId !== NO_DIRECTORY;
+    if (!isRange || !isNamed || !endpoints.some(({ name }) => name === this.#listenerName)) {
+      return core.leaderView('INVALID_REQUEST');
+    }
+
+    const level = core.history.kraftVersion;
+    const busy = this.#busy();
+    if (busy !== undefined && busy.error !== 'UNSUPPORTED_VERSION') return core.leaderView(busy.error);
+    if (minVersion > level || maxVersion < level) return core.leaderView('INVALID_REQUEST');
+    return isVoter(core.voters, voter) ? undefined : core.leaderView('VOTER_NOT_FOUND');
+  }
+
+  #hasNewAddress({ voter, endpoints }: UpdateVoterRequest): boolean {
+    const { voters } = this.#core;
+    const used = endpoints.filter(({ name }) => name === this.#listenerName);
+    return withEndpoints(voters, voter.id, used) !== voters;
+  }
+
+  /** The voter does not fetch while it waits for the response, so the wait ends well within its fetch timeout. */
+  async #isReachable({ voter, endpoints }: UpdateVoterRequest): Promise<boolean> {
+    const { clock, config, logger } = this.#core.options;
+    let isReachable = false;
+    const asking = this.#poller.ask({ id: voter.id, endpoints }, 'apiVersions', {}).then(
+      ({ error }) => {
+        isReachable = error === 'NONE';
+      },
+      () => {},
+    );
+    await waitAtMost(clock, config.fetchTimeoutMs / 2, asking);
+
+    if (!isReachable) {
+      logger.warn(
+        { voterId: voter.id, endpoints },
+        `voter ${voter.id} cannot be reached at its new address, so the quorum keeps the old one; check its advertised.listeners`,
+      );
+    }
+    return isReachable;
+  }
+
+  #applyUpdate({ voter, endpoints, kraftVersions }: UpdateVoterRequest): LeaderView {
+    const core = this.#core;
+    const updated = {
+      voterId: voter.id,
+      voterDirectoryId: voter.directoryId,
+      endpoints: [...endpoints],
+      kRaftVersionFeature: {
+        minSupportedVersion: kraftVersions.minVersion,
+        maxSupportedVersion: kraftVersions.maxVersion,
+      },
+    };
+
+    const leader = this.#leader()!;
+    leader.progress.heardFrom(voter, core.nowMs, core.voters);
+    // With kraft.version 0, the update is kept in memory until the version is upgraded.
+    if (core.history.kraftVersion === 0) leader.updates.set(voter.id, updated);
+    else this.#write(withUpdatedVoter(core.voters, updated)!);
+    return core.leaderView();
+  }
+
   #write(voters: Voters): AppendResult {
+    assert(Math.abs(voters.length - this.#core.voters.length) <= 1, 'the old and new majorities must overlap');
     return this.#core.appendControls([{ type: 'kraftVoters', value: { version: 0, voters } }]);
   }
 

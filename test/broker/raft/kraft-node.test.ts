@@ -5,7 +5,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { emptyFetch, keyOf, ScriptedNode, view } from './scripted-node.ts';
-import { checkpoint, endpoints, voter } from './simulation/world.ts';
+import { checkpoint, config, endpoints, voter } from './simulation/world.ts';
 
 const SNAPSHOT = { endOffset: 5, epoch: 1 };
 
@@ -260,6 +260,43 @@ describe('a leader', () => {
     expect(await node.responseTo(adding)).toEqual({
       error: 'INVALID_REQUEST',
       message: expect.stringContaining('Node 4 has no endpoint for the listener CONTROLLER'),
+    });
+  });
+
+  describe('that a voter asks to store a new address', () => {
+    const moved = [{ ...endpoints(2)[0]!, host: 'elsewhere' }];
+    const update = (node: ScriptedNode, at = moved) =>
+      node.raft.updateVoter({
+        clusterId: null,
+        currentLeaderEpoch: node.raft.epoch,
+        voter: keyOf(2),
+        endpoints: at,
+        kraftVersions: { minVersion: 0, maxVersion: 1 },
+      });
+    const stored = (node: ScriptedNode) => node.raft.voters.find(({ voterId }) => voterId === 2)!.endpoints;
+
+    it('stores it once the voter has responded there', async () => {
+      const node = await leading();
+      const updating = update(node);
+      await node.next('apiVersions');
+      expect(stored(node)).toEqual(endpoints(2));
+      await node.respond('apiVersions', { error: 'NONE', kraftVersions: { minVersion: 0, maxVersion: 1 } });
+      expect((await updating).error).toBe('NONE');
+      expect(stored(node)).toEqual(moved);
+    });
+
+    it('keeps the old one if nobody responds there, and says so before the voter misses a fetch', async () => {
+      const node = await leading();
+      const updating = update(node);
+      await node.advance(config.fetchTimeoutMs * 0.6);
+      expect((await node.responseTo(updating))?.error).toBe('REQUEST_TIMED_OUT');
+      expect(stored(node)).toEqual(endpoints(2));
+      expect(node.lines).toContainEqual(expect.stringContaining('check its advertised.listeners'));
+    });
+
+    it('does not contact a voter whose address is unchanged', async () => {
+      const node = await leading();
+      expect((await node.responseTo(update(node, endpoints(2))))?.error).toBe('NONE');
     });
   });
 
