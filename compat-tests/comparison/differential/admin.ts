@@ -150,7 +150,6 @@ async function scramCredentials({ ask }: Target) {
     mechanism: 1,
     iterations: 4096,
     salt: Buffer.from('salt'),
-    saltedPassword: Buffer.from('salted'),
   };
   const alter = (
     what: string | null,
@@ -158,7 +157,11 @@ async function scramCredentials({ ask }: Target) {
     deletions: RequestOf<'AlterUserScramCredentials'>['deletions'] = [],
   ) =>
     ask(what === null ? null : `scram: ${what}`, 'AlterUserScramCredentials', 0, {
-      upsertions: upsertions.map((each) => ({ ...upsertion, ...each })),
+      upsertions: upsertions.map((each) => ({
+        ...upsertion,
+        saltedPassword: Buffer.alloc(each.mechanism === 2 ? 64 : 32),
+        ...each,
+      })),
       deletions,
     });
   const describe = (what: string, users: string[] | null) =>

@@ -11,7 +11,10 @@ export const unregisterController = handler({
   forwarding: 'always',
 
   async handle({ controllerId }, _context, broker) {
-    await broker.controller.write((state, { config }) => decide(state, config, controllerId));
+    await broker.controller.write((state) => {
+      const voterIds = broker.quorum.voters.map(({ voterId }) => voterId);
+      return decide(state, voterIds, controllerId);
+    });
     return { errorCode: ErrorCode.NONE };
   },
 

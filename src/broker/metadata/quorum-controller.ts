@@ -25,6 +25,7 @@ import { followingChanges } from './control/growing-topics.ts';
 import { LastCopies } from './control/last-copies.ts';
 import { electPreferredLeaders, electUncleanLeaders } from './control/leader-election.ts';
 import { fenceMirrorCoordinator } from './control/mirror-control.ts';
+import { assertPartitionInvariants } from './control/partition-invariants.ts';
 import { expiredTokens } from './control/token-control.ts';
 import { isElrEnabled, MIN_ISR } from './control/topic-configs.ts';
 import { UncleanRecovery } from './control/unclean-recovery.ts';
@@ -262,8 +263,8 @@ export class QuorumController implements Controller {
     const { minInsyncReplicas } = this.#options.config;
     await this.write((state) => {
       const { nodeId, kraftVersion, voters } = this.#raft;
-      const staticVoterIds = kraftVersion === 0 ? voters.map(({ voterId }) => voterId) : [];
-      const decision = updateFeatures(state, { nodeId, kraftVersion, staticVoterIds, minInsyncReplicas }, updates);
+      const voterIds = voters.map(({ voterId }) => voterId);
+      const decision = updateFeatures(state, { nodeId, kraftVersion, voterIds, minInsyncReplicas }, updates);
       if (decision.response.upgradesQuorum) this.#raft.upgradeVersion();
       return decision;
     });
@@ -420,7 +421,9 @@ export class QuorumController implements Controller {
     const { epoch, nodeId } = this.#raft;
     const builder = new ImageBuilder(from);
     for (const record of records) builder.replay(record);
-    return builder.build({ offset: from.offset, epoch, controllerId: nodeId });
+    const built = builder.build({ offset: from.offset, epoch, controllerId: nodeId });
+    assertPartitionInvariants(built.image, built.delta);
+    return built;
   }
 
   #bootstrap(features: readonly MetadataRecord[]): void {

@@ -198,9 +198,6 @@ describe('unregistering a controller', () => {
     await expect.poll(registered).toEqual([1, 9]);
     expect(await unregister(9)).toEqual([0, '']);
     expect(registered()).toEqual([1]);
-    expect(await unregister(1)).toEqual([
-      ErrorCode.INVALID_REQUEST,
-      expect.stringMatching(/1 is the active controller/),
-    ]);
+    expect(await unregister(1)).toEqual([ErrorCode.INVALID_REQUEST, expect.stringMatching(/1 is a voter/)]);
   });
 });

@@ -14,7 +14,7 @@ const upsertion = {
   mechanism: SHA_256,
   iterations: 4096,
   salt: Buffer.from('salt'),
-  saltedPassword: Buffer.from('salted'),
+  saltedPassword: Buffer.alloc(32),
 };
 const { NONE, RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE, UNACCEPTABLE_CREDENTIAL, UNSUPPORTED_SASL_MECHANISM } = ErrorCode;
 
@@ -42,8 +42,10 @@ describe('SCRAM credentials', () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     expect(await alter(client, [{}])).toEqual([['alice', NONE, null]]);
-    expect(await alter(client, [{ mechanism: SHA_512, iterations: 8192 }])).toEqual([['alice', NONE, null]]);
-    expect(await alter(client, [{ name: 'bob' }])).toEqual([['bob', NONE, null]]);
+    expect(await alter(client, [{ mechanism: SHA_512, iterations: 8192, saltedPassword: Buffer.alloc(64) }])).toEqual([
+      ['alice', NONE, null],
+    ]);
+    expect(await alter(client, [{ name: 'bob', salt: Buffer.alloc(1024) }])).toEqual([['bob', NONE, null]]);
     const deletion = { name: 'bob', mechanism: SHA_256 };
     expect(await alter(client, [], [deletion])).toEqual([['bob', NONE, null]]);
     const alice = [
@@ -65,7 +67,10 @@ describe('SCRAM credentials', () => {
     [{ mechanism: 3 }, UNSUPPORTED_SASL_MECHANISM, /^3 .*SCRAM-SHA-256/],
     [{ iterations: 4095 }, UNACCEPTABLE_CREDENTIAL, /4095 .*4096 to 16384/],
     [{ iterations: 16385 }, UNACCEPTABLE_CREDENTIAL, /16385 .*4096 to 16384/],
-  ])('are rejected if a field is invalid: %j', async (change, errorCode, message) => {
+    [{ saltedPassword: Buffer.alloc(1) }, UNACCEPTABLE_CREDENTIAL, /salted password of 1 bytes.* 32/],
+    [{ mechanism: SHA_512 }, UNACCEPTABLE_CREDENTIAL, /salted password of 32 bytes.* 64/],
+    [{ salt: Buffer.alloc(1025) }, UNACCEPTABLE_CREDENTIAL, /salt of 1025 bytes.* 1024/],
+  ])('are rejected if a field is invalid: case %#', async (change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, [change])).toEqual([
       [change.name ?? 'alice', errorCode, expect.stringMatching(message)],

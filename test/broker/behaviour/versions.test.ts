@@ -231,7 +231,7 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
     {
       deletions: [{ name: 'nobody', mechanism: 1 }],
       upsertions: [
-        { name: 'u', mechanism: 1, iterations: 4096, salt: Buffer.alloc(1), saltedPassword: Buffer.alloc(1) },
+        { name: 'u', mechanism: 1, iterations: 4096, salt: Buffer.alloc(1), saltedPassword: Buffer.alloc(32) },
       ],
     },
   ],

@@ -20,35 +20,29 @@ describe('a request that generates a record too large for a metadata log batch',
     test.remove();
   });
 
-  const user = (name: string, saltBytes: number) => ({
-    deletions: [],
-    upsertions: [
-      { name, mechanism: 1, iterations: 4096, salt: Buffer.alloc(saltBytes), saltedPassword: Buffer.alloc(32) },
-    ],
+  /** Each renewer takes 30,000 bytes. */
+  const token = (renewerCount: number) => ({
+    owner: 'User:a',
+    requester: 'User:a',
+    renewers: Array.from({ length: renewerCount }, (_, i) => `User:${i}`.padEnd(30_000, 'x')),
+    maxLifetimeMs: -1,
   });
+  const FITTING_RENEWERS = Math.floor(MAX_BATCH_BYTES / 30_000);
 
   it('is rejected, and the node keeps running', async () => {
-    const { controller } = test.node;
-    await expect(requestsTo(controller).alterScramCredentials(user('large', MAX_BATCH_BYTES))).rejects.toMatchObject({
+    const requests = requestsTo(test.node.controller);
+    await expect(requests.createToken(token(FITTING_RENEWERS + 1))).rejects.toMatchObject({
       error: 'RECORD_LIST_TOO_LARGE',
     });
-    const renewers = Array.from({ length: 300 }, (_, i) => `User:${i}${'x'.repeat(30_000)}`);
-    await expect(
-      requestsTo(controller).createToken({ owner: 'User:a', requester: 'User:a', renewers, maxLifetimeMs: -1 }),
-    ).rejects.toMatchObject({ error: 'RECORD_LIST_TOO_LARGE' });
-    expect(await requestsTo(controller).alterScramCredentials(user('small', 16))).toEqual([
-      { user: 'small', error: null },
-    ]);
+    await requests.createToken(token(1));
     expect(test.failures).toEqual([]);
-    expect(Array.from(test.node.image().scramCredentials.values(), (each) => each.user)).toEqual(['small']);
+    expect(test.node.image().kept.size).toBe(1);
   });
 
   it('succeeds if it is made just small enough for the record to fit', async () => {
-    const { controller } = test.node;
-    expect(await requestsTo(controller).alterScramCredentials(user('large', MAX_BATCH_BYTES - 1024))).toEqual([
-      { user: 'large', error: null },
-    ]);
+    await requestsTo(test.node.controller).createToken(token(FITTING_RENEWERS));
     expect(test.failures).toEqual([]);
+    expect(test.node.image().kept.size).toBe(1);
   });
 });
 

@@ -1,6 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { RecordWriter } from '../../../src/broker/metadata/control/decision.ts';
+import { createPartitions } from '../../../src/broker/metadata/control/topic-control.ts';
 import type { CreatableTopic, CreatedTopic } from '../../../src/broker/metadata/controller-requests.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';
@@ -253,6 +255,36 @@ describe('createPartitions', () => {
     expect((await more('grows', 2, [[7]]))[0]).toBe('INVALID_REPLICA_ASSIGNMENT');
     await more('grows', 2, [[1]]);
     expect(test.node.image().topicsByName.get('grows')?.partitions.get(1)).toMatchObject({ replicas: [1], leader: 1 });
+  });
+
+  it('refuses partitions whose directory names would be too long', async () => {
+    const name = 'n'.repeat(249);
+    await create(topic(name));
+    const image = test.node.image();
+    const stored = image.topicsByName.get(name)!;
+    const withPartitions = (size: number) => {
+      const partitions = new Map(Array.from({ length: size }, (_, index) => [index, stored.partitions.get(0)!]));
+      return { ...image, topicsByName: new Map([[name, { ...stored, partitions }]]) };
+    };
+    const grow = (count: number) =>
+      test.node.controller.write((_, ports) => {
+        const topics = [{ name, count, assignments: null }];
+        return createPartitions(withPartitions(count - 1), ports, { topics, validateOnly: true });
+      });
+    expect((await grow(100_000))[0]!.error).toBeNull();
+    expect((await grow(100_001))[0]!.error).toMatchObject({ error: 'INVALID_PARTITIONS' });
+  });
+
+  it('appends nothing if a decision would break an invariant of a partition', async () => {
+    const [created] = await create(topic('orders'));
+    const change = { topicId: created!.topicId, partitionId: 0, isr: [1, 7] };
+    const writing = test.node.controller.write((state) => ({
+      records: [new RecordWriter(state).write('PartitionChangeRecord', change)],
+      response: null,
+    }));
+    await expect(writing).rejects.toThrow('orders-0 breaks an invariant: the ISR consists of replicas');
+    await create(topic('next'));
+    expect(test.node.image().topicsByName.get('orders')!.partitions.get(0)!.isr).toEqual([1]);
   });
 
   it('adds partitions to an existing topic', async () => {

@@ -272,16 +272,19 @@ export function registerController(state: MetadataImage, registration: Controlle
   return { records: [writer.write('RegisterControllerRecord', { ...registration, features })], response: null };
 }
 
-/** Unregisters a controller. If that controller is still running, it will register itself again. */
+/**
+ * Unregisters a controller. If that controller is still running, it will register itself again. Voters stay registered,
+ * so that no feature is upgraded to a level that one of them does not support.
+ */
 export function unregisterController(
   state: MetadataImage,
-  { nodeId }: Pick<ControllerConfig, 'nodeId'>,
+  voterIds: readonly number[],
   controllerId: number,
 ): Decision<null> {
-  if (controllerId === nodeId) {
+  if (voterIds.includes(controllerId)) {
     throw new KafkaError(
       'INVALID_REQUEST',
-      `Controller ${controllerId} is the active controller. Stop it or remove it from the voters before you unregister it.`,
+      `Controller ${controllerId} is a voter. Remove it from the voters before you unregister it.`,
     );
   }
   const writer = new RecordWriter(state);

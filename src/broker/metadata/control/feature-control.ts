@@ -34,8 +34,8 @@ export interface FeatureUpdates {
 export interface FeatureContext {
   readonly nodeId: number;
   readonly kraftVersion: number;
-  /** The IDs of the voters listed in `controller.quorum.voters`. */
-  readonly staticVoterIds: readonly number[];
+  /** The latest voters, whether or not that change is committed. */
+  readonly voterIds: readonly number[];
   /** The value of `min.insync.replicas` in the node's static configuration. */
   readonly minInsyncReplicas: number;
 }
@@ -110,7 +110,7 @@ function checkUpdate(
 
 function whyUnsupported(
   state: MetadataImage,
-  { nodeId, staticVoterIds }: FeatureContext,
+  { nodeId, voterIds }: FeatureContext,
   feature: string,
   level: number,
 ): string | undefined {
@@ -123,7 +123,7 @@ function whyUnsupported(
     firstOutOfRange('controller', otherControllers, feature, level) ??
     firstUnregistered(
       state,
-      staticVoterIds.filter((id) => id !== nodeId),
+      voterIds.filter((id) => id !== nodeId),
     )
   );
 }

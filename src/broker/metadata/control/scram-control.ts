@@ -12,6 +12,7 @@ import { needsMetadataVersion } from '../releases.ts';
 import { ATOMIC, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_ITERATIONS = 16384;
+const MAX_SALT_BYTES = 1024;
 
 export function alterScramCredentials(
   state: MetadataImage,
@@ -66,15 +67,24 @@ function invalidDeletion(state: MetadataImage, { name, mechanism }: ScramDeletio
   return refusal('RESOURCE_NOT_FOUND', `${problem}: '${abridged(name)}' has none for ${mechanismOf(mechanism)!.name}.`);
 }
 
-function invalidUpsertion({ name, mechanism, iterations }: ScramUpsertion): KafkaError | undefined {
+function invalidUpsertion(upsertion: ScramUpsertion): KafkaError | undefined {
+  const { name, mechanism, iterations, salt, saltedPassword } = upsertion;
   const error = invalidUser(name, mechanism);
   if (error !== undefined) return error;
-  const { minIterations } = mechanismOf(mechanism)!;
-  if (iterations >= minIterations && iterations <= MAX_ITERATIONS) return undefined;
-  return refusal(
-    'UNACCEPTABLE_CREDENTIAL',
-    `The credential of '${abridged(name)}' has ${iterations} iterations. Use ${minIterations} to ${MAX_ITERATIONS}.`,
-  );
+
+  const { minIterations, keyBytes } = mechanismOf(mechanism)!;
+  const unacceptable = (fault: string): KafkaError =>
+    refusal('UNACCEPTABLE_CREDENTIAL', `The credential of '${abridged(name)}' has ${fault}.`);
+  if (iterations < minIterations || iterations > MAX_ITERATIONS) {
+    return unacceptable(`${iterations} iterations. Use ${minIterations} to ${MAX_ITERATIONS}`);
+  }
+  if (salt.length > MAX_SALT_BYTES) {
+    return unacceptable(`a salt of ${salt.length} bytes. Use at most ${MAX_SALT_BYTES}`);
+  }
+  if (saltedPassword.length !== keyBytes) {
+    return unacceptable(`a salted password of ${saltedPassword.length} bytes, where its mechanism gives ${keyBytes}`);
+  }
+  return undefined;
 }
 
 function invalidUser(name: string, mechanism: number): KafkaError | undefined {

@@ -3,6 +3,7 @@
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { invalidTopicName } from '../../../../protocol/topic-name.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
@@ -26,6 +27,9 @@ import { isActive } from './partition-situation.ts';
 import { placeReplicas, replicasByDefault } from './replica-placement.ts';
 import { MIN_ISR, safeDefaultMinIsr } from './topic-configs.ts';
 import { CaseTwins, CollidingNames, isMetadataTopic } from './topic-names.ts';
+
+/** The limit of most file systems. */
+const MAX_FILE_NAME_LENGTH = 255;
 
 type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
 
@@ -416,6 +420,15 @@ function morePartitions(
     throw new KafkaError(
       'INVALID_REQUEST',
       `Cannot add partitions to ${name}: all tiered records would become unreachable.`,
+    );
+  }
+
+  // A new topic has too few partitions to reach this limit.
+  if (partitionName({ topic: name, partition: count - 1 }).length > MAX_FILE_NAME_LENGTH) {
+    throw new KafkaError(
+      'INVALID_PARTITIONS',
+      `With ${count} partitions, the directories of '${name}' would have names of more than ${MAX_FILE_NAME_LENGTH} ` +
+        'characters. Use fewer partitions, or a topic with a shorter name.',
     );
   }
 

@@ -8,7 +8,7 @@ import { TestCluster, uuid } from './test-cluster.ts';
 
 const OLD = 30;
 const NEW = 33;
-const STATIC_QUORUM = { nodeId: 1, kraftVersion: 0, staticVoterIds: [1, 2], minInsyncReplicas: 1 };
+const STATIC_QUORUM = { nodeId: 1, kraftVersion: 0, voterIds: [1, 2], minInsyncReplicas: 1 };
 
 function supporting(maxSupportedVersion: number) {
   return supportedFeatures.map((each) => (each.name === METADATA_VERSION ? { ...each, maxSupportedVersion } : each));
@@ -64,7 +64,7 @@ it('enabling eligible leader replicas sets min.insync.replicas for the cluster a
   cluster.start(1);
   cluster.alterConfig('1', 'min.insync.replicas', '3');
 
-  const context = { ...STATIC_QUORUM, staticVoterIds: [1], minInsyncReplicas: 2 };
+  const context = { ...STATIC_QUORUM, voterIds: [1], minInsyncReplicas: 2 };
   const updates = [{ feature: ELR_VERSION, level: 1, upgradeType: UpgradeType.UPGRADE }];
   cluster.apply(updateFeatures(cluster.state, context, { updates, validateOnly: false }));
   const minIsr = (name: string) => cluster.state.configs(ConfigResourceType.BROKER, name).get('min.insync.replicas');
