@@ -27,6 +27,12 @@ export const knownDifferences = new Map([
     'subscriptions of a new client (GetTelemetrySubscriptions v0)',
     'Apache Kafka 4.4.0 serves the telemetry APIs although it does not advertise them (KAFKA-21711)',
   ],
+  ...named('Apache Kafka 4.4.0 refuses a match pattern that contains = (KAFKA-21041)', [
+    'alter a subscription: match=client_id=a=b (IncrementalAlterConfigs v1)',
+  ]),
+  ...named('Apache Kafka 4.4.0 returns INVALID_REQUEST instead of STREAMS_INVALID_TOPOLOGY_EPOCH (KAFKA-21370)', [
+    'streams group life: joins with a different topology (StreamsGroupHeartbeat v1)',
+  ]),
   ['null records (Produce v9)', 'Apache Kafka fails internally and never responds; Samsa returns INVALID_RECORD'],
   [
     'version 4 (Fetch v4)',

@@ -229,6 +229,7 @@ export interface BrokerContext extends ControllerContext {
    */
   readonly clientMetrics: {
     readonly isConfigured: boolean;
+    checkAdvertised(): void;
     readonly maxBytes: number;
     subscribe(clientInstanceId: string, client: ClientDescription): Promise<InstanceSubscription>;
     push(push: Push, client: ClientDescription): Promise<void>;

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { freePort } from '../../../compat-tests/harness/ports.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
@@ -226,9 +227,9 @@ describe('the controller quorum', () => {
     expect(await removed(voter.replicaDirectoryId)).toMatchObject({ errorCode: ErrorCode.VOTER_NOT_FOUND });
   });
 
-  it('stores the listener endpoints that a voter reports', async () => {
+  it('stores the listener endpoints that a voter reports, if it can be reached there', async () => {
     const api = [updateRaftVoterRequest, updateRaftVoterResponse] as const;
-    const listeners = [{ name: 'CONTROLLER', host: 'elsewhere', port: 12 }];
+    const listeners = [{ name: 'CONTROLLER', host: 'localhost', port: port() }];
     const kRaftVersionFeature = { minSupportedVersion: 0, maxSupportedVersion: 1 };
     const update = { clusterId: null, currentLeaderEpoch: epoch, voterId: 1, kRaftVersionFeature };
     const response = await controller.request(api, 0, {
@@ -238,6 +239,12 @@ describe('the controller quorum', () => {
     });
     expect(response).toMatchObject({ errorCode: ErrorCode.NONE, currentLeader: { leaderId: 1, leaderEpoch: epoch } });
     expect((await described()).nodes).toEqual([{ nodeId: 1, listeners }]);
+    const unreachable = await controller.request(api, 0, {
+      ...update,
+      listeners: [{ name: 'CONTROLLER', host: '127.0.0.1', port: await freePort() }],
+      voterDirectoryId: voter.replicaDirectoryId,
+    });
+    expect(unreachable.errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
     // Send more endpoints than fit in one log batch. The request must be rejected, and the node must keep running.
     const many = Array.from({ length: 1200 }, (_, i) => ({
       name: `${i}${'x'.repeat(4000)}`,
