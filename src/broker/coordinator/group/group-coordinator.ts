@@ -14,7 +14,7 @@ import type { Change, MetadataImage, TopicImage } from '../../metadata/image/ima
 import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
 import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
-import { asCoordinatorError, rethrowForHeartbeat, toCoordinatorError } from '../runtime/errors.ts';
+import { asCoordinatorError, rethrowForCommit, rethrowForHeartbeat, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter, TransactionEnd } from '../runtime/partition-writer.ts';
 import { stateUsage } from '../runtime/state-limits.ts';
 import { LATEST } from '../runtime/timeline.ts';
@@ -246,7 +246,8 @@ export class GroupCoordinator implements Coordinator {
           ? syncGroup(state.classic, request, reply)
           : syncConsumerGroup(state, group, request, reply);
       },
-      (error) => ({ error }),
+      // Classic consumers fail if SyncGroup reports that the coordinator is loading, but they retry a JoinGroup.
+      (error) => ({ error: error === 'COORDINATOR_LOAD_IN_PROGRESS' ? 'REBALANCE_IN_PROGRESS' : error }),
     );
   }
 
@@ -293,7 +294,9 @@ export class GroupCoordinator implements Coordinator {
 
   /** Resolves with an error code (or NONE) for each offset. */
   commitOffsets(request: CommitRequest): Promise<ErrorName[]> {
-    return this.#write(request.groupId, 'commit-offsets', (state) => commitOffsets(state, request));
+    return this.#write(request.groupId, 'commit-offsets', (state) => commitOffsets(state, request)).catch(
+      rethrowForCommit,
+    );
   }
 
   /**
@@ -311,7 +314,7 @@ export class GroupCoordinator implements Coordinator {
         ({ state }) => commitTransactionalOffsets(state, request),
       );
     } catch (failure) {
-      throw asCoordinatorError(failure);
+      return rethrowForCommit(asCoordinatorError(failure));
     }
   }
 

@@ -3,9 +3,8 @@ import { logList } from '../../../common/platform/logging/log-list.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
 import type { Offset } from '../runtime/timeline.ts';
 import type { ClassicGroup } from './classic/group.ts';
-import { prepareRebalance, restartSession } from './classic/rebalance.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
-import { downgradeSoon } from './consumer/migration.ts';
+import { downgradeSoon } from './consumer/downgrade.ts';
 import { consumerSessions } from './consumer/sessions.ts';
 import type { Group, GroupType } from './group.ts';
 import {
@@ -64,8 +63,7 @@ export class GroupShard implements Shard<GroupRecord> {
 
   onLoaded(): void {
     this.#isLoaded = true;
-    const { groups, classic, config } = this.state;
-    for (const [groupId, saved] of groups.entries()) {
+    for (const [groupId, saved] of this.state.groups.entries()) {
       if (saved.type === 'consumer') {
         consumerSessions.restart(this.state, saved);
         // The previous coordinator may have stopped before it could downgrade this group to a classic group, so check
@@ -74,11 +72,8 @@ export class GroupShard implements Shard<GroupRecord> {
       }
       if (saved.type === 'share') shareSessions.restart(this.state, saved);
       if (saved.type === 'streams') streamsSessions.restart(this.state, saved);
-      if (saved.type !== 'classic' || saved.metadata === null || saved.metadata.members.length === 0) continue;
-      const group = classic.get(groupId)!;
-      for (const member of group.members()) restartSession(classic, group, member);
-      if (group.size > config.maxSize) prepareRebalance(classic, group, `${group.size} members exceed group.max.size`);
     }
+    this.#restoreClassicGroups();
     this.state.newTopicsOffset = this.state.image().offset;
     scheduleExpiry(this.state);
     renewOffsets(this.state);
@@ -91,6 +86,16 @@ export class GroupShard implements Shard<GroupRecord> {
     const { groups, classic } = this.state;
     for (const { groupId } of classic.liveGroups()) if (groups.get(groupId)?.type !== 'classic') this.#drop(groupId);
     for (const group of groups.values()) if (group instanceof ModernGroup) group.onReverted();
+    // An upgrade that was reverted has dropped its classic group from memory.
+    this.#restoreClassicGroups();
+  }
+
+  /** Restores the classic groups that have members, whose sessions must expire even if no request arrives. */
+  #restoreClassicGroups(): void {
+    const { groups, classic } = this.state;
+    for (const [groupId, saved] of groups.entries()) {
+      if (saved.type === 'classic' && saved.metadata?.members.length) classic.get(groupId);
+    }
   }
 
   onStopping(): void {

@@ -14,6 +14,7 @@ import { RAISE_STATE_LIMIT } from '../runtime/state-limits.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineMap } from '../runtime/timeline.ts';
 import { ClassicAsGroup } from './classic/classic-as-group.ts';
 import { ClassicGroups } from './classic/classic-groups.ts';
+import { resume } from './classic/rebalance.ts';
 import type { GroupCoordinatorConfig } from './config.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
 import type { Group, GroupType } from './group.ts';
@@ -106,6 +107,7 @@ export class GroupState {
         const saved = this.groups.get(groupId);
         return saved?.type === 'classic' ? saved.metadata : undefined;
       },
+      onRestored: (group) => resume(this.classic, group),
     });
   }
 

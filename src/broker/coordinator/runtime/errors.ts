@@ -39,6 +39,17 @@ export function rethrowForHeartbeat(failure: Error): never {
   throw new KafkaError('INVALID_REQUEST', `The group cannot store this heartbeat: ${cause.message}. ${fix}`, { cause });
 }
 
+/**
+ * Rethrows the failure of an offset commit, whose offsets must all fit in one batch.
+ * @param failure an error returned by `asCoordinatorError`
+ */
+export function rethrowForCommit(failure: Error): never {
+  const { cause } = failure;
+  const isTooLarge =
+    cause instanceof KafkaError && ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE'].includes(cause.error);
+  throw isTooLarge ? new KafkaError('INVALID_COMMIT_OFFSET_SIZE', cause.message, { cause }) : failure;
+}
+
 export function notCoordinator(what: string): KafkaError {
   return new KafkaError('NOT_COORDINATOR', `this broker does not coordinate ${what}`);
 }

@@ -135,6 +135,17 @@ describe('JoinGroup', () => {
     expect(await fixture.heartbeat(leader, generationId)).toBe('NONE');
   });
 
+  it('completes the rebalance at once if the last awaited member is refused for the size of the group', async () => {
+    const fixture = await GroupFixture.elected({ maxSize: 2 });
+    const { leader } = await fixture.stable(1);
+    const { memberId: third } = await fixture.join();
+    const joins = [fixture.joinWithId()];
+    await settled();
+    joins.push(fixture.join({ memberId: leader }));
+    expect((await fixture.join({ memberId: third })).error).toBe('GROUP_MAX_SIZE_REACHED');
+    expect(await outcome(Promise.all(joins))).toMatchObject([{ error: 'NONE' }, { error: 'NONE' }]);
+  });
+
   it('starts a rebalance for a new member, and removes members that do not rejoin in time', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId } = await fixture.stable(2, { rebalanceTimeoutMs: 8000 });

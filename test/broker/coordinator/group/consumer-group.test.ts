@@ -252,8 +252,51 @@ describe('a consumer group', () => {
   });
 
   it('falls back to the default assignor if members prefer one that this broker does not have', async () => {
-    const fixture = await ConsumerFixture.start({ orders: 2 }, { consumerAssignors: ['uniform', 'theirs'] });
-    expect(assignmentOf(await fixture.enter('a', { serverAssignor: 'theirs' }))).toBe('orders 0 1');
+    const fixture = await ConsumerFixture.start();
+    await fixture.enter('a', { serverAssignor: 'range' });
+    const next = await ConsumerFixture.start({ orders: 6 }, { consumerAssignors: ['uniform'] }, fixture.writer);
+    expect((await next.coordinator.describeConsumerGroup(GROUP)).assignorName).toBe('uniform');
+  });
+
+  it('breaks a tie between assignors by their configured order', async () => {
+    const fixture = await ConsumerFixture.start();
+    await fixture.enter('a', { serverAssignor: 'range' });
+    await fixture.enter('b', { serverAssignor: 'uniform' });
+    expect((await fixture.coordinator.describeConsumerGroup(GROUP)).assignorName).toBe('uniform');
+    await fixture.enter('c', { serverAssignor: 'range' });
+    expect((await fixture.coordinator.describeConsumerGroup(GROUP)).assignorName).toBe('range');
+  });
+
+  it('reassigns the partitions of a member that changes to a pattern that matches nothing', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 2 });
+    await fixture.enter('a');
+    const b = await fixture.enter('b', { subscribedTopicRegex: 'orders' });
+    const targetOfA = async () => {
+      const { memberEpoch } = await fixture.enter('a');
+      return assignmentOf(await fixture.report('a', memberEpoch, ''));
+    };
+    await expect.poll(targetOfA).toMatch(/^orders \d$/);
+
+    await fixture.beat('b', b.memberEpoch, { subscribedTopicRegex: 'nothing', topicPartitions: [] });
+    await expect.poll(targetOfA).toBe('orders 0 1');
+  });
+
+  it('does not let a member change its instance ID', async () => {
+    const fixture = await ConsumerFixture.start();
+    await fixture.enter('static', { instanceId: 'one' });
+    await fixture.enter('dynamic');
+    expect(await fixture.refusal(fixture.enter('static', { instanceId: 'two' }))).toBe('INVALID_REQUEST');
+    expect(await fixture.refusal(fixture.enter('dynamic', { instanceId: 'two' }))).toBe('INVALID_REQUEST');
+    expect(await fixture.refusal(fixture.enter('static', { instanceId: 'one' }))).toBe('NONE');
+  });
+
+  it('does not pass the pattern of a static member on to its successor', async () => {
+    const fixture = await ConsumerFixture.start();
+    await fixture.enter('old', { instanceId: 'i', subscribedTopicRegex: 'pay.*' });
+    await fixture.beat('old', -2, { instanceId: 'i' });
+    await fixture.enter('new', { instanceId: 'i' });
+    const { members } = await fixture.coordinator.describeConsumerGroup(GROUP);
+    expect(members).toMatchObject([{ subscribedTopicNames: ['orders'], subscribedTopicRegex: '' }]);
   });
 
   // The interval must not be too short, because librdkafka also uses it as the timeout for its next heartbeat request.

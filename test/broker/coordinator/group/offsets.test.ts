@@ -138,7 +138,8 @@ describe('an offset commit', () => {
     expect(await told(new KafkaError('NOT_ENOUGH_REPLICAS', ''))).toBe('COORDINATOR_NOT_AVAILABLE');
     expect(await told(new KafkaError('NOT_LEADER_OR_FOLLOWER', ''))).toBe('NOT_COORDINATOR');
     expect(await told(new KafkaError('KAFKA_STORAGE_ERROR', ''))).toBe('NOT_COORDINATOR');
-    expect(await told(new KafkaError('MESSAGE_TOO_LARGE', ''))).toBe('UNKNOWN_SERVER_ERROR');
+    expect(await told(new KafkaError('MESSAGE_TOO_LARGE', ''))).toBe('INVALID_COMMIT_OFFSET_SIZE');
+    expect(await told(new KafkaError('RECORD_LIST_TOO_LARGE', ''))).toBe('INVALID_COMMIT_OFFSET_SIZE');
     expect(await fixture.committed()).toEqual({ 'orders-0': 1 });
     fixture.writer.commitsAtOnce = false;
     const late = fixture.commit({ 'orders-0': 3 });

@@ -8,6 +8,14 @@ import { errorOf, GROUP, GroupFixture } from '../support/group-fixture.ts';
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 describe('transactional offsets', () => {
+  it('are refused as too large if they do not fit in a batch', async () => {
+    const fixture = await GroupFixture.elected();
+    fixture.writer.largestBatchBytes = 1000;
+    expect(await fixture.commitInTransaction({ 'orders-0': 1 }, { metadata: 'x'.repeat(1000) })).toEqual({
+      'orders-0': 'INVALID_COMMIT_OFFSET_SIZE',
+    });
+  });
+
   it('take effect when the transaction commits', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });

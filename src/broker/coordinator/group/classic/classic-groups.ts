@@ -26,6 +26,8 @@ export interface ClassicGroupsOptions {
    * there is no such classic group.
    */
   saved(groupId: string): GroupMetadataValue | null | undefined;
+  /** Called when a group has been restored from its record. */
+  onRestored(group: ClassicGroup): void;
 }
 
 /** The in-memory classic groups of one __consumer_offsets partition. */
@@ -38,11 +40,11 @@ export class ClassicGroups {
   readonly config: GroupCoordinatorConfig;
   /**
    * Member epochs from before a downgrade to classic, keyed by group ID and member ID. Until the next generation
-   * starts, members can use them to commit offsets and revoke partitions. The group's record stores a later generation,
-   * so members still rejoin after a coordinator failover.
+   * starts, members can use them to commit offsets and revoke partitions.
    */
   readonly formerEpochs = new Map<string, ReadonlyMap<string, number>>();
   readonly saved: ClassicGroupsOptions['saved'];
+  readonly #onRestored: ClassicGroupsOptions['onRestored'];
   readonly #live = new Map<string, ClassicGroup>();
 
   constructor(options: ClassicGroupsOptions) {
@@ -53,6 +55,7 @@ export class ClassicGroups {
     this.random = options.random;
     this.config = options.config;
     this.saved = options.saved;
+    this.#onRestored = options.onRestored;
   }
 
   /** Returns the group, restoring it from its record if it is not in memory. */
@@ -62,7 +65,9 @@ export class ClassicGroups {
     const saved = this.saved(groupId);
     if (saved === undefined) return undefined;
     const group = this.peek(groupId, saved);
-    if (saved !== null) this.#live.set(groupId, group);
+    if (saved === null) return group;
+    this.#live.set(groupId, group);
+    this.#onRestored(group);
     return group;
   }
 

@@ -73,6 +73,7 @@ export function groupFromRecord(groupId: string, value: GroupMetadataValue): Cla
         rebalanceTimeoutMs: member.rebalanceTimeout === -1 ? member.sessionTimeout : member.rebalanceTimeout,
         sessionTimeoutMs: member.sessionTimeout,
         assignment: member.assignment,
+        isRestored: true,
       }),
   );
   return new ClassicGroup({

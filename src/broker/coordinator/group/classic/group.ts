@@ -1,6 +1,6 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { MemberProtocol } from '../requests.ts';
-import { type ClassicMember, EMPTY_ASSIGNMENT, type Join } from './member.ts';
+import type { ClassicMember, Join } from './member.ts';
 import { CONSUMER_PROTOCOL_TYPE, commonProtocols, electProtocol, subscribedTopics } from './protocols.ts';
 import { type ClassicState, VALID_PREDECESSORS } from './states.ts';
 
@@ -242,10 +242,6 @@ export class ClassicGroup {
     this.transition(this.size === 0 ? 'EMPTY' : 'COMPLETING_REBALANCE', nowMs);
     this.#learnTopics();
     this.pendingSync.clear();
-  }
-
-  clearAssignments(): void {
-    for (const member of this.#members.values()) member.assignment = EMPTY_ASSIGNMENT;
   }
 
   #learnTopics(): void {

@@ -10,11 +10,11 @@ import {
   completeJoinIfAllJoined,
   generationFor,
   joinedResult,
-  prepareRebalance,
   rebalanceOrCompleteJoin,
   restartSession,
   startPendingSession,
 } from './rebalance.ts';
+import { needsNewAssignment, respondAfterWrite, withStoredId } from './static-members.ts';
 
 /** The member ID sent by a client that has not been assigned one yet. */
 const NO_MEMBER_ID = '';
@@ -46,11 +46,37 @@ export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
 function joinExistingGroup(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
   const { memberId, protocolType } = join;
   if (!hasCapacityFor(groups, group, memberId)) {
+    groups.timers.cancel(sessionTimer(group.groupId, memberId));
     group.remove(memberId);
-    return reject(join, 'GROUP_MAX_SIZE_REACHED', NO_MEMBER_ID);
+    reject(join, 'GROUP_MAX_SIZE_REACHED', NO_MEMBER_ID);
+    return completeJoinIfAllJoined(groups, group);
   }
-  if (!group.accepts(protocolType, join.protocols)) return reject(join, 'INCONSISTENT_GROUP_PROTOCOL', memberId);
-  return memberId === NO_MEMBER_ID ? joinAsNew(groups, group, join) : joinAsKnown(groups, group, join);
+  if (!group.accepts(protocolType, join.protocols)) return joinWithOtherProtocols(groups, group, join);
+  return admit(groups, group, join);
+}
+
+function admit(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
+  return join.memberId === NO_MEMBER_ID ? joinAsNew(groups, group, join) : joinAsKnown(groups, group, join);
+}
+
+/**
+ * Handles a member that has no protocol in common with the group. That is fatal for it, so it must be certain, and only
+ * one protocol of each restored member is known. If they are the obstacle, the member retries until they have rejoined.
+ */
+function joinWithOtherProtocols(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
+  const { memberId, groupInstanceId, protocolType, protocols } = join;
+  const fits = (members: readonly ClassicMember[]): boolean =>
+    protocols.some(({ name }) => members.every((member) => member.supports(name)));
+  const members = group.members();
+  const known = members.filter(({ isRestored }) => !isRestored);
+  if (protocolType !== group.protocolType || known.length === members.length || !fits(known)) {
+    return reject(join, 'INCONSISTENT_GROUP_PROTOCOL', memberId);
+  }
+
+  const ownId = groupInstanceId === null ? memberId : group.staticMemberId(groupInstanceId);
+  if (fits(members.filter((member) => member.memberId !== ownId))) return admit(groups, group, join);
+  reject(join, 'COORDINATOR_LOAD_IN_PROGRESS', memberId);
+  return rebalanceOrCompleteJoin(groups, group, 'the protocols of the restored members are unknown');
 }
 
 /**
@@ -80,7 +106,7 @@ function joinAsNew(groups: ClassicGroups, group: ClassicGroup, join: Join): Grou
   if (groupInstanceId !== null) {
     const current = group.staticMemberId(groupInstanceId);
     if (current !== undefined) return joinAsKnownInstance(groups, group, join, current, memberId);
-    return addMember(groups, group, join, memberId);
+    return withStoredId(groups, join, memberId, (held) => addMember(groups, group, held, memberId));
   }
   if (!join.requiresKnownMemberId) return addMember(groups, group, join, memberId);
   group.pendingJoin.add(memberId);
@@ -171,21 +197,25 @@ function joinAsKnownInstance(
   const old = group.member(oldMemberId)!;
   old.respondToJoin({ error: 'FENCED_INSTANCE_ID', memberId: oldMemberId });
   old.respondToSync({ error: 'FENCED_INSTANCE_ID' });
-  const member = new ClassicMember({ ...old, memberId: newMemberId });
+  const member = new ClassicMember({ ...old, memberId: newMemberId, protocols: join.protocols });
   group.replaceStatic(oldMemberId, member);
   groups.timers.cancel(sessionTimer(group.groupId, oldMemberId));
-  group.update(member, join);
-  restartSession(groups, group, member);
+  const enter = (request: Join): void => {
+    group.update(member, request);
+    restartSession(groups, group, member);
+  };
 
-  if (group.isIn('COMPLETING_REBALANCE')) {
-    // Start a new rebalance, because the leader may already be assigning partitions to the old member ID.
-    return prepareRebalance(groups, group, `instance ${old.groupInstanceId} rejoined as ${newMemberId}`);
+  if (group.isIn('STABLE') && group.electProtocol() === group.protocolName && !needsNewAssignment(group, old, member)) {
+    return respondAfterWrite(join, (held) => {
+      enter(held);
+      return keepGeneration(groups, group, held, { old, member, leaderBefore });
+    });
   }
-  if (!group.isIn('STABLE')) return completeJoinIfAllJoined(groups, group);
-  if (group.electProtocol() !== group.protocolName) {
-    return rebalanceOrCompleteJoin(groups, group, `instance ${old.groupInstanceId} rejoined with different protocols`);
-  }
-  return keepGeneration(groups, group, join, { old, member, leaderBefore });
+  // A rebalance that is completing starts again, because the leader may be assigning partitions to the old member ID.
+  return withStoredId(groups, join, newMemberId, (held) => {
+    enter(held);
+    return rebalanceOrCompleteJoin(groups, group, `instance ${old.groupInstanceId} rejoined as ${newMemberId}`);
+  });
 }
 
 interface Replacement {
@@ -201,13 +231,15 @@ function keepGeneration(
   join: Join,
   { old, member, leaderBefore }: Replacement,
 ): GroupDecision {
+  const { groupId, generationId } = group;
   const assignments = new Map(group.members().map(({ memberId, assignment }) => [memberId, assignment]));
 
   return {
     records: [groupRecord(group, assignments)],
     response: undefined,
     onCompleted: (error) => {
-      const { groupId } = group;
+      // If a rebalance has started meanwhile, the member is part of it.
+      if (!group.isIn('STABLE') || group.generationId !== generationId) return;
       if (error !== null) {
         groups.logger.warn(
           { groupId, err: error },
@@ -218,7 +250,6 @@ function keepGeneration(
           group.replaceStatic(member.memberId, old);
           restartSession(groups, group, old);
         }
-        join.reply({ error: toCoordinatorError(error), memberId: '' });
         return;
       }
 

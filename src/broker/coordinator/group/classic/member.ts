@@ -20,6 +20,7 @@ export interface ClassicMemberInit {
   readonly rebalanceTimeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly assignment?: Buffer;
+  readonly isRestored?: boolean;
 }
 
 /** A member of a classic group, with its pending requests. */
@@ -33,12 +34,15 @@ export class ClassicMember {
   protocols: readonly MemberProtocol[];
   rebalanceTimeoutMs: number;
   sessionTimeoutMs: number;
+  /** The last assignment. It outlasts rebalances, because a cooperative member keeps reading its partitions. */
   assignment: Buffer;
   /**
    * True until the member completes its first join. Until then, the client does not know its member ID and cannot send
    * heartbeats.
    */
   isNew = false;
+  /** True if the member was restored from a record, which has only the elected protocol, and has not rejoined. */
+  isRestored: boolean;
   awaitingJoin: Reply<JoinResult> | null = null;
   awaitingSync: Reply<SyncResult> | null = null;
 
@@ -52,6 +56,7 @@ export class ClassicMember {
     this.rebalanceTimeoutMs = init.rebalanceTimeoutMs;
     this.sessionTimeoutMs = init.sessionTimeoutMs;
     this.assignment = init.assignment ?? EMPTY_ASSIGNMENT;
+    this.isRestored = init.isRestored ?? false;
   }
 
   /**
@@ -60,6 +65,7 @@ export class ClassicMember {
    */
   update(join: Join): void {
     this.protocols = join.protocols;
+    this.isRestored = false;
     this.rebalanceTimeoutMs = join.rebalanceTimeoutMs;
     this.sessionTimeoutMs = join.sessionTimeoutMs;
     this.respondToJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: this.memberId });

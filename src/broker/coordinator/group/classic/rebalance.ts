@@ -1,5 +1,6 @@
 /** Rebalances a classic group by waiting for the members to join and then for the leader's assignment. */
 
+import assert from 'node:assert';
 import type { ErrorName } from '../../../../../protocol/errors.ts';
 import type { Generation, JoinResult } from '../requests.ts';
 import {
@@ -17,6 +18,20 @@ import type { ClassicMember } from './member.ts';
 /** How long the initial rebalance waits for members that have their ID, and how often it looks for them. */
 const PENDING_WAIT_MS = 100;
 const PENDING_INTERVAL_MS = 10;
+
+/** Starts the timers of a group that was restored from its record, and a rebalance if the record calls for one. */
+export function resume(groups: ClassicGroups, group: ClassicGroup): void {
+  const members = group.members();
+  for (const member of members) restartSession(groups, group, member);
+
+  // Starting a rebalance produces no records to write, because no member has rejoined yet.
+  if (group.leaderId === null && members.length > 0) {
+    group.leaderId = members[0]!.memberId;
+    prepareRebalance(groups, group, 'the group was downgraded from consumer to classic');
+  } else if (group.size > groups.config.maxSize) {
+    prepareRebalance(groups, group, `${group.size} members exceed group.max.size`);
+  }
+}
 
 // Session timers
 
@@ -188,6 +203,7 @@ function becomeEmpty(groups: ClassicGroups, group: ClassicGroup): GroupDecision 
 
 function announceGeneration(groups: ClassicGroups, group: ClassicGroup): void {
   const { groupId, generationId } = group;
+  assert(group.member(group.leaderId ?? '')?.awaitingJoin, 'a generation starts without a leader that has joined');
   groups.logger.info({ groupId, generationId, members: group.size }, 'all members have joined');
   for (const member of group.members()) {
     member.respondToJoin(joinedResult(group, member.memberId));
@@ -238,7 +254,6 @@ function expireSync(groups: ClassicGroups, groupId: string, generationId: number
 
 /** Abandons the assignment for this generation and fails all pending SyncGroup requests with `error`. */
 export function failSyncs(groups: ClassicGroups, group: ClassicGroup, error: ErrorName): void {
-  group.clearAssignments();
   for (const member of group.members()) {
     const wasWaiting = member.respondToSync({ error });
     if (wasWaiting) restartSession(groups, group, member);

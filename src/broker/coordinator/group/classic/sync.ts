@@ -20,6 +20,9 @@ export function syncGroup(groups: ClassicGroups, request: SyncRequest, reply: Re
   } catch (failure) {
     return reject(reply, toKafkaError(failure).error);
   }
+  if (request.generationId === groups.formerEpochs.get(group.groupId)?.get(member.memberId)) {
+    return reject(reply, 'REBALANCE_IN_PROGRESS');
+  }
   if (request.generationId !== group.generationId) return reject(reply, 'ILLEGAL_GENERATION');
   if (disagrees(request.protocolType, group.protocolType) || disagrees(request.protocolName, group.protocolName)) {
     return reject(reply, 'INCONSISTENT_GROUP_PROTOCOL');

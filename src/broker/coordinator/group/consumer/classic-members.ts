@@ -11,28 +11,27 @@ import { abridged } from '../../../../common/text/wording.ts';
 import type { Join, Reply } from '../classic/member.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/protocols.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { MemberState } from '../modern/current-assignment.ts';
+import { MemberState, partitionsOf } from '../modern/current-assignment.ts';
 import { checkMissingTopics, checkSize, replaceStatic, type Sender, staticMember } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import type { HeartbeatRequest, MemberIdentity, SyncRequest, SyncResult } from '../requests.ts';
 import { decodeSubscription, encodeAssignment, toTopicIds } from './classic-protocol.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import type { Subscription } from './consumer-records.ts';
-import { downgradeSoon } from './migration.ts';
+import { downgradeSoon } from './downgrade.ts';
 import { progress } from './progress.ts';
-import { consumerSessions, startStepTimer, stepTimer } from './sessions.ts';
+import { consumerSessions, endSteps, startStep } from './sessions.ts';
+import { hasNewTopicMetadata } from './subscriptions.ts';
 
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 
 /**
  * Handles a JoinGroup request from a classic protocol member of a consumer group.
- * @throws INCONSISTENT_GROUP_PROTOCOL, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID
+ * @throws the errors of `checkProtocols`, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID
  */
 export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join: Join): GroupWrite<void> {
   const { groupId, groupInstanceId, protocols, reply } = join;
-  if (state.config.consumerMigrationPolicy === 'disabled' || !accepts(group, join)) {
-    throw inconsistent(`The member's protocols are incompatible with group ${groupId}.`);
-  }
+  checkProtocols(state, group, join);
 
   const isNew = join.memberId === '';
   const memberId = isNew ? randomUuid(state.random) : join.memberId;
@@ -48,30 +47,48 @@ export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join:
   checkMissingTopics(state.image(), group, sender, subscription);
 
   const { current } = progress(state, group, { sender, subscription, reported }, records);
+  // Start the session now, because the member stays in the group if the write times out and is committed later.
+  consumerSessions.start(state, groupId, memberId, subscription);
+  if (sender.replaced !== null) downgradeSoon(state, groupId);
   return {
     records,
     response: undefined,
     onCompleted: (error) => {
       if (error !== null) return;
 
-      consumerSessions.start(state, groupId, memberId, subscription);
-      // The member must send SyncGroup within its rebalance timeout.
-      startStepTimer(state, groupId, memberId, subscription.rebalanceTimeoutMs);
+      endSteps(state, groupId, memberId);
+      startStep(state, groupId, memberId, 'SyncGroup', subscription);
 
       const { name: protocolName } = protocols[0]!;
       const generation = { generationId: current.epoch, protocolType: CONSUMER_PROTOCOL_TYPE, protocolName };
       reply({ error: 'NONE', memberId, generation: { ...generation, leader: '', members: [] } });
-      if (sender.replaced !== null) downgradeSoon(state, groupId);
     },
   };
 }
 
-function accepts(group: ConsumerGroup, { protocolType, protocols }: Join): boolean {
-  if (protocolType !== CONSUMER_PROTOCOL_TYPE) return false;
-  const others = [...group.members.values()].flatMap(({ subscription }) => subscription.classicMemberMetadata ?? []);
-  return protocols.some(({ name }) =>
-    others.every(({ supportedProtocols }) => supportedProtocols.some((protocol) => protocol.name === name)),
-  );
+/**
+ * The classic members must have a protocol in common, which the group needs when it is downgraded.
+ * @throws INCONSISTENT_GROUP_PROTOCOL, COORDINATOR_LOAD_IN_PROGRESS
+ */
+function checkProtocols(state: GroupState, group: ConsumerGroup, join: Join): void {
+  const { groupId, memberId, groupInstanceId, protocolType, protocols } = join;
+  const fits = (members: readonly ConsumerMember[]): boolean =>
+    protocols.some(({ name }) => members.every((member) => supports(member, name)));
+
+  if (state.config.consumerMigrationPolicy !== 'disabled' && protocolType === CONSUMER_PROTOCOL_TYPE) {
+    const ownId = (groupInstanceId === null ? undefined : group.instance(groupInstanceId)?.memberId) ?? memberId;
+    const others = [...group.members.values()].filter((member) => member.memberId !== ownId);
+    if (fits(others)) return;
+    // Members that have not rejoined since the upgrade may have been restored with only one of their protocols.
+    if (fits(others.filter(({ current }) => current.epoch >= group.epochs().epoch))) {
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `Group ${groupId} is waiting for its members to rejoin.`);
+    }
+  }
+  throw inconsistent(`The member's protocols are incompatible with group ${groupId}.`);
+}
+
+function supports({ subscription }: ConsumerMember, protocolName: string): boolean {
+  return subscription.classicMemberMetadata?.supportedProtocols.some(({ name }) => name === protocolName) ?? true;
 }
 
 function senderOf(
@@ -124,7 +141,12 @@ export function syncConsumerGroup(
   const { memberId, current, subscription } = classicMember(group, request);
   const { name, metadata } = subscription.classicMemberMetadata!.supportedProtocols[0]!;
   const { protocolType, protocolName } = request;
-  if ((protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE || (protocolName ?? name) !== name) {
+  const hasOtherName = (protocolName ?? name) !== name;
+  // If the group was downgraded and upgraded since the member joined, another of its protocols may have been stored.
+  if (hasOtherName && current.epoch < group.epochs().epoch) {
+    throw rejoinRequired(state, groupId, memberId, subscription);
+  }
+  if ((protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE || hasOtherName) {
     throw inconsistent(
       `member ${abridged(memberId)} joined with protocol ${abridged(name)}; sync with the same protocol name and type`,
     );
@@ -132,9 +154,8 @@ export function syncConsumerGroup(
   if (group.epochs().assignmentEpoch > current.epoch && current.state !== MemberState.UNREVOKED_PARTITIONS) {
     throw rejoinRequired(state, groupId, memberId, subscription);
   }
-  const assigned = new Map(Array.from(current.assigned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));
-  const assignment = encodeAssignment(state.image(), assigned, metadata);
-  state.timers.cancel(stepTimer(groupId, memberId));
+  const assignment = encodeAssignment(state.image(), partitionsOf(current.assigned), metadata);
+  endSteps(state, groupId, memberId);
   consumerSessions.start(state, groupId, memberId, subscription);
   return {
     ...NOTHING,
@@ -160,9 +181,13 @@ export function heartbeatToConsumerGroup(
     // Force a rejoin even if the new assignment is not ready. When all members use the classic protocol, the assignment
     // is computed only when a JoinGroup request arrives.
     current.epoch < group.epochs().epoch ||
+    // These members have no leader that watches the topics. The JoinGroup request bumps the group epoch.
+    hasNewTopicMetadata(state, group) ||
     current.state === MemberState.UNREVOKED_PARTITIONS ||
     (current.state === MemberState.UNRELEASED_PARTITIONS && !isWaiting(group, member));
   if (hasNextStep) throw rejoinRequired(state, group.groupId, memberId, subscription);
+  // An earlier heartbeat may have asked the member to rejoin, for a reason that has gone, in a response that was lost.
+  endSteps(state, group.groupId, memberId, ['JoinGroup']);
   return NOTHING;
 }
 
@@ -176,14 +201,8 @@ function isWaiting(group: ConsumerGroup, { memberId, current }: ConsumerMember):
   );
 }
 
-function rejoinRequired(
-  state: GroupState,
-  groupId: string,
-  memberId: string,
-  { rebalanceTimeoutMs }: Subscription,
-): KafkaError {
-  const isStarted = state.timers.has(stepTimer(groupId, memberId));
-  if (!isStarted) startStepTimer(state, groupId, memberId, rebalanceTimeoutMs);
+function rejoinRequired(state: GroupState, groupId: string, memberId: string, subscription: Subscription): KafkaError {
+  startStep(state, groupId, memberId, 'JoinGroup', subscription);
   return new KafkaError('REBALANCE_IN_PROGRESS', `Member ${memberId} must rejoin group ${groupId}.`);
 }
 

@@ -20,7 +20,7 @@ import type { ReportedPartitions } from '../modern/current-assignment.ts';
  */
 const LATEST_VERSION = 3;
 
-type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
+export type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 
 /** @throws DecodeError */
 export function decodeSubscription(metadata: Buffer): Decoded<typeof consumerProtocolSubscription> {

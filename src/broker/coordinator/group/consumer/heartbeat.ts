@@ -15,11 +15,11 @@ import { checkMissingTopics, checkSize, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { leaveGroup } from './leave.ts';
-import { upgraded } from './migration.ts';
 import { progress } from './progress.ts';
 import { checkHeartbeat, type Heartbeat, type HeartbeatClient, type HeartbeatResult } from './request.ts';
-import { consumerSessions } from './sessions.ts';
+import { consumerSessions, endSteps } from './sessions.ts';
 import { refreshPatterns, updatedSubscription } from './subscriptions.ts';
+import { upgraded } from './upgrade.ts';
 
 /**
  * Handles a ConsumerGroupHeartbeat request.
@@ -47,7 +47,7 @@ function continueMembership(
   patternError: KafkaError | null,
 ): GroupWrite<HeartbeatResult> {
   const { groupId, memberId, memberEpoch, topicPartitions: reported } = request;
-  const { group, records: ofType } = groupFor(state, request);
+  const { group, records: ofType, isUpgrade = false } = groupFor(state, request);
   const records: ModernRecord[] = [];
   const sender = senderOf(group, request, reported, records);
   checkSize(group, sender, state.config.consumerMaxSize);
@@ -56,9 +56,13 @@ function continueMembership(
   if (patternError !== null && !group.overview().patterns.has(request.subscribedTopicRegex ?? '')) throw patternError;
   checkMissingTopics(state.image(), group, sender, subscription);
   state.checkGroupLimit(group.groupId);
-  const { epoch, current } = progress(state, group, { sender, subscription, reported }, records);
+  const { epoch, current } = progress(state, group, { sender, subscription, reported, isUpgrade }, records);
   refreshPatterns(state, group, subscription.subscribedTopicRegex, client);
-  if (ofType.length > 0) consumerSessions.restart(state, group);
+  if (isUpgrade) {
+    consumerSessions.restart(state, group);
+    // A member may still have these timers from before a downgrade.
+    for (const id of group.members.keys()) endSteps(state, groupId, id);
+  }
   consumerSessions.start(state, groupId, memberId, subscription);
 
   const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null;
@@ -85,12 +89,12 @@ function continueMembership(
 function groupFor(
   state: GroupState,
   { groupId, memberEpoch }: Heartbeat,
-): { readonly group: ConsumerGroup; readonly records: readonly GroupRecord[] } {
+): { readonly group: ConsumerGroup; readonly records: readonly GroupRecord[]; readonly isUpgrade?: boolean } {
   const group = state.group(groupId);
   if (group instanceof ConsumerGroup) return { group, records: [] };
   const isJoining = memberEpoch === JOIN_GROUP_MEMBER_EPOCH;
   if (!isJoining || (group !== undefined && group.type !== 'classic')) throw state.notFound(groupId, 'consumer');
-  if (group?.isEmpty() === false) return upgraded(state, groupId);
+  if (group?.isEmpty() === false) return { ...upgraded(state, groupId), isUpgrade: true };
   return { group: new ConsumerGroup(groupId, state.registry), records: group?.tombstones() ?? [] };
 }
 

@@ -7,7 +7,7 @@ import type { ModernRecord } from '../modern/modern-records.ts';
 import type { LeavingMember } from '../requests.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import { assignmentRecord, epochRecord, memberTombstones, patternRecord } from './consumer-records.ts';
-import { downgradeSoon } from './migration.ts';
+import { downgradeSoon } from './downgrade.ts';
 import type { Heartbeat, HeartbeatResult } from './request.ts';
 import { metadataHashOf } from './subscriptions.ts';
 

@@ -32,6 +32,8 @@ export interface MemberUpdate {
   /** The member's updated subscription; the same object as before if nothing changed. */
   readonly subscription: Subscription;
   readonly reported: ReportedPartitions | null;
+  /** Whether this update has converted a classic group, which then needs a new assignment. */
+  readonly isUpgrade?: boolean;
 }
 
 /**
@@ -41,7 +43,7 @@ export interface MemberUpdate {
 export function progress(
   state: GroupState,
   group: ConsumerGroup,
-  { sender: { member: before, replaced }, subscription, reported }: MemberUpdate,
+  { sender: { member: before, replaced }, subscription, reported, isUpgrade = false }: MemberUpdate,
   records: ModernRecord[],
 ): { readonly epoch: number; readonly current: CurrentAssignment } {
   const { groupId } = group;
@@ -50,7 +52,7 @@ export function progress(
   const next: Next = { group, member: { ...before, subscription }, replacedId: replaced?.memberId ?? null };
   const hasNewNames = !isDeepStrictEqual(before.subscription.subscribedTopicNames, subscription.subscribedTopicNames);
   const hasNewPattern = (before.subscription.subscribedTopicRegex ?? '') !== (subscription.subscribedTopicRegex ?? '');
-  const epoch = updatedEpoch(state, next, before, hasNewNames, records);
+  const epoch = updatedEpoch(state, next, before, hasNewNames || isUpgrade, records);
   const target = updatedTarget(state, next, epoch, consumerAssigning(state, next), records);
   return { epoch, current: updatedAssignment(state, next, target, hasNewNames || hasNewPattern, reported, records) };
 }
@@ -60,18 +62,17 @@ function updatedEpoch(
   state: GroupState,
   next: Next,
   { subscription: was }: ConsumerMember,
-  hasNewNames: boolean,
+  needsAssignment: boolean,
   records: ModernRecord[],
 ): number {
   const { group, member } = next;
   const { subscription: is } = member;
   const { epoch, metadataHash: oldHash } = group.epochs();
-  const hasOtherTopics =
-    changePattern(group, was.subscribedTopicRegex, is.subscribedTopicRegex, records) || hasNewNames;
+  const hasOtherTopics = changePattern(group, was.subscribedTopicRegex, is.subscribedTopicRegex, records);
   const hasNewAssignor =
     was.serverAssignor !== is.serverAssignor &&
     preferredAssignor(state, group.members.values()) !== preferredAssignor(state, nextMembers(next).values());
-  const isNeeded = hasOtherTopics || hasNewAssignor;
+  const isNeeded = needsAssignment || hasOtherTopics || hasNewAssignor;
   const isChecked = group.checkedTopicsVersion === state.topicsVersion;
   if (!isNeeded && isChecked) return epoch;
 

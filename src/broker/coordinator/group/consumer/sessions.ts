@@ -1,6 +1,7 @@
 import type { GroupState } from '../group-state.ts';
 import { Sessions, timerKey } from '../modern/sessions.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
+import type { Subscription } from './consumer-records.ts';
 import { removeMembers } from './leave.ts';
 
 export const consumerSessions = new Sessions<ConsumerMember, ConsumerGroup>({
@@ -10,12 +11,28 @@ export const consumerSessions = new Sessions<ConsumerMember, ConsumerGroup>({
   remove: removeMembers,
 });
 
-/** The key of the timer that limits how long a classic protocol member may take to send JoinGroup or SyncGroup. */
-export function stepTimer(groupId: string, memberId: string): string {
-  return timerKey('step', groupId, memberId);
+/** The request that a classic protocol member must send next, within its rebalance timeout. */
+type Step = 'JoinGroup' | 'SyncGroup';
+
+/** Starts the timer for a step, unless it is running. */
+export function startStep(
+  state: GroupState,
+  groupId: string,
+  memberId: string,
+  step: Step,
+  { rebalanceTimeoutMs }: Subscription,
+): void {
+  const key = timerKey(step, groupId, memberId);
+  if (state.timers.has(key)) return;
+  const reason = `it did not send ${step} in time`;
+  consumerSessions.removeAfter(state, key, rebalanceTimeoutMs, { groupId, memberId, reason });
 }
 
-export function startStepTimer(state: GroupState, groupId: string, memberId: string, timeoutMs: number): void {
-  const reason = 'it did not send JoinGroup or SyncGroup in time';
-  consumerSessions.removeAfter(state, stepTimer(groupId, memberId), timeoutMs, { groupId, memberId, reason });
+export function endSteps(
+  state: GroupState,
+  groupId: string,
+  memberId: string,
+  steps: readonly Step[] = ['JoinGroup', 'SyncGroup'],
+): void {
+  for (const step of steps) state.timers.cancel(timerKey(step, groupId, memberId));
 }

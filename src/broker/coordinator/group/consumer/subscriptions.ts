@@ -3,10 +3,17 @@
  * resolved to topic names in the background.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
-import { type ConsumerGroup, type ConsumerMember, type Patterns, topicsOf } from './consumer-group.ts';
+import {
+  type ConsumerGroup,
+  type ConsumerMember,
+  NEW_SUBSCRIPTION,
+  type Patterns,
+  topicsOf,
+} from './consumer-group.ts';
 import { epochRecord, patternRecord, type ResolvedPattern, type Subscription } from './consumer-records.ts';
 import type { Heartbeat, HeartbeatClient } from './request.ts';
 import { resolvePatterns } from './topic-patterns.ts';
@@ -23,17 +30,19 @@ const NO_VERSION = -1;
 
 /**
  * Returns the member's updated subscription, or the same object if nothing changed. Request fields that are null or −1
- * keep their previous values.
+ * keep their previous values, but a member that joins states all of its topics. It may be replacing a static member
+ * that had others.
  */
 export function updatedSubscription(old: Subscription, request: Heartbeat, client: HeartbeatClient): Subscription {
   const names = request.subscribedTopicNames;
+  const before = request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH ? NEW_SUBSCRIPTION : old;
   const updated: Subscription = {
     instanceId: request.instanceId ?? old.instanceId,
     rackId: request.rackId ?? old.rackId,
     clientId: client.clientId,
     clientHost: client.clientHost,
-    subscribedTopicNames: names === null ? old.subscribedTopicNames : [...new Set(names)].sort(),
-    subscribedTopicRegex: request.subscribedTopicRegex ?? old.subscribedTopicRegex,
+    subscribedTopicNames: names === null ? before.subscribedTopicNames : [...new Set(names)].sort(),
+    subscribedTopicRegex: request.subscribedTopicRegex ?? before.subscribedTopicRegex,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs === -1 ? old.rebalanceTimeoutMs : request.rebalanceTimeoutMs,
     serverAssignor: request.serverAssignor ?? old.serverAssignor,
     classicMemberMetadata: null,
@@ -55,6 +64,14 @@ export function topicIdsOf(image: MetadataImage, patterns: Patterns, subscriptio
 /** The hash of all subscribed topics. If it changes, the group needs a new assignment. */
 export function metadataHashOf(state: GroupState, patterns: Patterns, members: Iterable<ConsumerMember>): bigint {
   return state.metadataHash(topicsOf(patterns, members));
+}
+
+/** Whether subscribed topics were created, changed or deleted since the group epoch was last bumped. */
+export function hasNewTopicMetadata(state: GroupState, group: ConsumerGroup): boolean {
+  if (group.checkedTopicsVersion === state.topicsVersion) return false;
+  if (state.metadataHash(group.overview().topics) !== group.epochs().metadataHash) return true;
+  group.checkedTopicsVersion = state.topicsVersion;
+  return false;
 }
 
 /**
@@ -125,7 +142,8 @@ function resolvedRecords(state: GroupState, groupId: string, found: Map<string, 
   let hasChanged = false;
   for (const [pattern, resolved] of found) {
     if (!patterns.has(pattern)) continue;
-    hasChanged ||= !isDeepStrictEqual(group.patterns.get(pattern)?.topics ?? [], resolved.topics);
+    // A new pattern is a change even if it matches nothing, because its members may have given up other topics for it.
+    hasChanged ||= !isDeepStrictEqual(group.patterns.get(pattern)?.topics, resolved.topics);
     records.push(patternRecord(groupId, pattern, resolved));
   }
   const next = { get: (pattern: string) => found.get(pattern) ?? group.patterns.get(pattern) };

@@ -4,6 +4,7 @@ import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../../common/collections/safe-keys.ts';
 import type { Assignor, GroupSpec, MemberSpec } from '../assignors/assignor.ts';
 import { rangeAssignor } from '../assignors/range.ts';
+import { withSingleOwners } from '../assignors/single-owners.ts';
 import { uniformAssignor } from '../assignors/uniform.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
@@ -12,30 +13,23 @@ import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import { topicIdsOf } from './subscriptions.ts';
 
 const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map(
-  [uniformAssignor, rangeAssignor].map((assignor) => [assignor.name, assignor]),
+  [uniformAssignor, rangeAssignor].map((assignor) => [assignor.name, withSingleOwners(assignor)]),
 );
 
 /** The size limit for an urgent assignment, which is computed at once: members × topics + members + partitions. */
 const MAX_URGENT_WORK = 20_000;
 
-/** Returns the assignor that most members prefer, or the default assignor if no member has a preference. */
-export function preferredAssignor(state: GroupState, members: Iterable<ConsumerMember>): string {
-  const votes = new Map<string, number>();
-  let preferred = state.config.consumerAssignors[0]!;
-  let maxVotes = 0;
+/**
+ * Returns the configured assignor that most members prefer. The order in `group.consumer.assignors` breaks a tie. A
+ * stored preference for an assignor that is not configured on this broker does not count.
+ */
+export function preferredAssignor({ config }: GroupState, members: Iterable<ConsumerMember>): string {
+  const votes = new Map<string | null, number>();
   for (const { subscription } of members) {
-    const { serverAssignor: name } = subscription;
-    // Ignore unknown assignors. The member's preference may have been stored by a previous coordinator that supported
-    // an assignor this broker does not have.
-    if (name === null || !ASSIGNORS.has(name)) continue;
-    const count = (votes.get(name) ?? 0) + 1;
-    votes.set(name, count);
-    if (count > maxVotes) {
-      preferred = name;
-      maxVotes = count;
-    }
+    votes.set(subscription.serverAssignor, (votes.get(subscription.serverAssignor) ?? 0) + 1);
   }
-  return preferred;
+  const votesFor = (name: string): number => votes.get(name) ?? 0;
+  return config.consumerAssignors.reduce((best, name) => (votesFor(name) > votesFor(best) ? name : best));
 }
 
 /** Computes the target assignment with the members' preferred assignor. */

@@ -57,6 +57,10 @@ export interface ReconciledMember {
   isFree(topicId: string, partition: number): boolean;
 }
 
+export function partitionsOf(owned: OwnedPartitions): Assignment {
+  return new Map(Array.from(owned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));
+}
+
 /** Whether the member has reached its target assignment for `targetEpoch`. */
 export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: number): boolean {
   return state === MemberState.STABLE && epoch === targetEpoch;

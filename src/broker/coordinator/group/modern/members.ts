@@ -1,5 +1,6 @@
 /** Finds or creates the member that sent a heartbeat and checks its epoch, following Kafka's rules. */
 
+import assert from 'node:assert';
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { abridged } from '../../../../common/text/wording.ts';
@@ -24,7 +25,7 @@ export interface Sender<M extends ModernMember> {
 
 /**
  * Resolves the member that sent a heartbeat. If it replaces a static member, appends the necessary records.
- * @throws UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, UNRELEASED_INSTANCE_ID, FENCED_INSTANCE_ID
+ * @throws UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, UNRELEASED_INSTANCE_ID, FENCED_INSTANCE_ID, INVALID_REQUEST
  */
 export function senderOf<M extends ModernMember>(
   group: ModernGroup<M>,
@@ -38,11 +39,17 @@ export function senderOf<M extends ModernMember>(
     checkEpoch(group, member, memberEpoch, reported);
     return { member, replaced: null };
   }
+  const known = group.members.get(memberId);
+  if (known !== undefined && instanceId !== null && instanceId !== known.subscription.instanceId) {
+    throw invalidRequest(
+      `member ${abridged(memberId)} did not join with group.instance.id ${abridged(instanceId)}, and cannot change to it; join with a new member ID`,
+    );
+  }
   const existing = instanceId === null ? undefined : group.instance(instanceId);
-  // Allow a static member to retry its join if the first response was lost. Apache Kafka rejects such a retry with an
+  // Allow a static member to retry its join if the first response was lost. Apache Kafka 4.4.0 rejects such a retry with an
   // error that the client treats as fatal.
   if (existing === undefined || existing.memberId === memberId) {
-    return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
+    return { member: known ?? group.newMember(memberId), replaced: null };
   }
   if (!group.usesClassicProtocol(existing) && existing.current.epoch !== LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
     const message = `group.instance.id ${abridged(String(instanceId))} is in use by member ${abridged(existing.memberId)}; give each instance its own ID, or wait until that member leaves or its session expires`;
@@ -70,6 +77,7 @@ export function replaceStatic<M extends ModernMember>(
   records: ModernRecord[],
 ): Sender<M> {
   const { groupId, records: make } = group;
+  assert(!group.members.has(memberId), 'a static member is replaced by an existing member');
   const member = { ...replaced, memberId, current: { ...replaced.current, epoch: 0, previousEpoch: 0 } };
   records.push(
     ...make.memberTombstones(groupId, replaced.memberId),

@@ -61,7 +61,7 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
 
   /**
    * Starts or replaces the timer named `key`, which removes the member when it fires. If `epoch` is given, the member
-   * is removed only if it is still at that epoch.
+   * is removed only if it is still revoking partitions at that epoch. The revocation may have been reverted.
    */
   removeAfter(
     state: GroupState,
@@ -73,7 +73,8 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
       const group = this.#rules.find(state, groupId);
       const member = group?.members.get(memberId);
       if (group === undefined || member === undefined) return NOTHING;
-      if (epoch !== undefined && epoch !== member.current.epoch) return NOTHING;
+      const isRevoking = member.current.epoch === epoch && member.current.state === MemberState.UNREVOKED_PARTITIONS;
+      if (epoch !== undefined && !isRevoking) return NOTHING;
       state.logger.info({ groupId, memberId }, `removing member from group: ${reason}`);
       return { records: this.#rules.remove(state, group, [member]), response: undefined };
     };
