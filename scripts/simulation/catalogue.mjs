@@ -77,6 +77,11 @@ export const simulations = {
   },
   queues: { does: 'a share group whose workers and brokers fail', seeds: 1000, short: '--seeds 20' },
   fairness: { does: 'share group members that fall behind on several partitions', seeds: 1000, short: '--seeds 50' },
+  groups: {
+    does: 'classic and KIP-848 consumers in one group, while topics change and the coordinator fails',
+    seeds: 10000,
+    short: '--seeds 500',
+  },
   topics: { does: 'topics are created while nodes crash', seeds: 1000, short: '--seeds 20' },
   producers: { does: 'idempotent producers, and partitions with one replica', seeds: 1000, short: '--seeds 20' },
   quorum: { does: 'three controllers with their own files and connections', seeds: 1000, short: '--seeds 20' },

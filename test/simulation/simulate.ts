@@ -5,6 +5,8 @@
  */
 
 import { inspect } from 'node:util';
+import { runConsumerGroup } from '../broker/coordinator/support/group-simulation.ts';
+import { plantedGroupBugs } from '../broker/coordinator/support/planted-group-bugs.ts';
 import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
@@ -62,6 +64,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   scheduler: runScheduler,
   mirror: runMirror,
   copies: runQueueCopies,
+  groups: runConsumerGroup,
   topics: runCreatedTopics,
   producers: runIdempotentProducers,
   quorum: runQuorum,
@@ -80,6 +83,7 @@ if (kind === 'planted') {
     ...plantedFairnessBugs,
     ...plantedSchedulerBugs,
     ...plantedTierBugs,
+    ...plantedGroupBugs,
     ...plantedMirrorBugs,
     ...plantedCopyBugs,
     ...plantedBalancingBugs,

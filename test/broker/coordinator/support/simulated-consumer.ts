@@ -1,68 +1,52 @@
-import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
+import { type ErrorName, type KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Timer } from '../../../../src/common/platform/clock.ts';
-import type { Random } from '../../../../src/common/platform/random.ts';
-import type { ConsumerFixture } from './consumer-fixture.ts';
-import type { HandlerResponse, Protocol, Sender } from './simulated-protocols.ts';
+import type { HandlerResponse, Protocol } from './simulated-protocols.ts';
+import type { Sender, SimulatedMember, Subscription, World } from './simulated-world.ts';
 
 const SESSION_MS = 45_000;
 const RETRY_MS = 100;
 /** Errors after which the member must drop its partitions and rejoin. */
-const FENCED: ReadonlySet<ErrorName> = new Set(['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND']);
-
-export interface Troubles {
-  /** The fraction of responses that are lost. */
-  lostResponses: number;
-  /** The maximum time that a simulated consumer takes to give up revoked partitions. */
-  revocationMs: number;
-}
-
-/** The state that all simulated members share during one simulation run. */
-export interface World {
-  readonly fixture: ConsumerFixture;
-  readonly protocol: Protocol;
-  readonly random: Random;
-  readonly troubles: Troubles;
-  /** Called when a member has taken ownership of partitions. */
-  onChange(): void;
-}
+const FENCED: ReadonlySet<ErrorName> = new Set(['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID']);
+const RETRIABLE: ReadonlySet<ErrorName> = new Set([
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'COORDINATOR_NOT_AVAILABLE',
+  'NOT_COORDINATOR',
+]);
 
 /**
  * Simulates a Java consumer or Kafka Streams member. Like them, it gives up revoked partitions before it takes
  * ownership of new ones, and reports each change to the coordinator.
  */
-export class SimulatedConsumer {
+export class SimulatedConsumer implements SimulatedMember {
   readonly sender: Sender;
-  /** The partitions or tasks that the member owns. */
   readonly owned = new Set<string>();
   isAlive = true;
   /** Injects a bug: if true, the member reports that it has given up revoked partitions, but keeps reading them. */
   keepsPartitions = false;
-  readonly #fixture: ConsumerFixture;
   readonly #protocol: Protocol;
-  readonly #random: Random;
-  readonly #troubles: Troubles;
-  readonly #onChange: () => void;
+  readonly #world: World;
+  /** Whether the member's predecessor may still hold the instance ID, in which case the broker must refuse the join. */
+  readonly #mayBeRefused: boolean;
   #epoch = 0;
   #assigned: readonly string[] = [];
   #isRevoking = false;
   #sendsAll = true;
+  #isWaiting = false;
   #heardMs: number;
   #timer: Timer | undefined;
 
-  constructor(sender: Sender, { fixture, protocol, random, troubles, onChange }: World) {
+  constructor(sender: Sender, protocol: Protocol, world: World) {
     this.sender = sender;
     this.#protocol = protocol;
-    this.#fixture = fixture;
-    this.#random = random;
-    this.#troubles = troubles;
-    this.#onChange = onChange;
-    this.#heardMs = fixture.clock.monotonic();
+    this.#world = world;
+    this.#mayBeRefused = sender.instanceId !== null && world.heldInstances.has(sender.instanceId);
+    if (sender.instanceId !== null) world.heldInstances.add(sender.instanceId);
+    this.#heardMs = world.fixture.clock.monotonic();
     this.#beatAfter(0);
   }
 
-  /** Whether the member's session is still alive on the broker. */
   get isInSession(): boolean {
-    return this.isAlive && this.#fixture.clock.monotonic() - this.#heardMs < SESSION_MS;
+    return this.isAlive && this.#world.fixture.clock.monotonic() - this.#heardMs < SESSION_MS;
   }
 
   die(): void {
@@ -71,43 +55,60 @@ export class SimulatedConsumer {
     this.#timer?.cancel();
   }
 
-  /**
-   * Leaves the group.
-   * @param leavingEpoch the member epoch to send: -1 to leave permanently, or -2 for a static member that will rejoin
-   */
-  async leave(leavingEpoch = -1): Promise<void> {
-    const epoch = this.#epoch;
+  subscribe(subscription: Subscription): void {
+    this.sender.subscription = subscription;
+    this.#sendsAll = true;
+  }
+
+  async leave(willReturn: boolean): Promise<void> {
+    const { instanceId } = this.sender;
+    const epoch = willReturn && instanceId !== null ? -2 : -1;
     this.die();
-    if (epoch > 0) await this.#protocol.beat(this.#fixture, this.sender, leavingEpoch, null).catch(() => {});
+    await this.#protocol.beat(this.#world.fixture, this.sender, epoch, null).then(
+      () => this.#world.heldInstances.delete(instanceId ?? ''),
+      () => {},
+    );
   }
 
   #beatAfter(delayMs: number): void {
     this.#timer?.cancel();
-    this.#timer = this.#fixture.clock.after(delayMs, () => void this.#beat());
+    this.#timer = this.#world.fixture.clock.after(delayMs, () => void this.#beat());
   }
 
   async #beat(): Promise<void> {
-    const sentMs = this.#fixture.clock.monotonic();
+    if (this.#isWaiting) return;
+    const { fixture, random, troubles } = this.#world;
+    const sentMs = fixture.clock.monotonic();
     const reported = this.keepsPartitions ? this.#assigned : this.owned;
+    const sentAll = this.#sendsAll;
     let response: HandlerResponse;
+    this.#sendsAll = false;
+    this.#isWaiting = true;
     try {
-      response = await this.#protocol.beat(this.#fixture, this.sender, this.#epoch, this.#sendsAll ? reported : null);
+      response = await this.#protocol.beat(fixture, this.sender, this.#epoch, sentAll ? reported : null);
     } catch (failure) {
-      if (this.isAlive) this.#refused(toKafkaError(failure).error);
+      if (this.isAlive) this.#refused(toKafkaError(failure));
       return;
+    } finally {
+      this.#isWaiting = false;
     }
     if (!this.isAlive) return;
     this.#heardMs = sentMs;
-    if (this.#random.float() < this.#troubles.lostResponses) {
+    const isLost = random.float() < troubles.lostResponses;
+    if (response.assigned !== null) {
+      this.#world.log(
+        `${this.sender.memberId} gets [${response.assigned}] in epoch ${response.memberEpoch}${isLost ? ', lost' : ''}`,
+      );
+    }
+    if (isLost) {
       // Simulate both kinds of client: after a timeout, the Java client sends all heartbeat fields again, whereas
       // librdkafka resends the same request.
-      this.#sendsAll ||= this.#random.float() < 0.5;
+      this.#sendsAll ||= sentAll || random.float() < 0.5;
       this.#beatAfter(RETRY_MS);
       return;
     }
-    this.#sendsAll = false;
     this.#epoch = response.memberEpoch;
-    this.#beatAfter(response.heartbeatIntervalMs);
+    this.#beatAfter(this.#sendsAll ? 0 : response.heartbeatIntervalMs);
     if (response.assigned === null) return;
     this.#assigned = response.assigned;
     this.#promote();
@@ -119,15 +120,19 @@ export class SimulatedConsumer {
     const promoted = this.#assigned.filter((item) => item.startsWith('a') && this.owned.has(`s${item.slice(1)}`));
     if (promoted.length === 0) return;
     for (const item of promoted) this.owned.add(item).delete(`s${item.slice(1)}`);
-    this.#onChange();
+    this.#world.onChange();
     this.#sendsAll = true;
   }
 
-  #refused(error: ErrorName): void {
+  #refused({ error, message }: KafkaError): void {
+    this.#world.log(`${this.sender.memberId} heartbeat in epoch ${this.#epoch}: ${error}`);
     if (FENCED.has(error)) {
+      this.#world.onFenced(this, error);
       this.owned.clear();
       this.#assigned = [];
       this.#epoch = 0;
+    } else if (!RETRIABLE.has(error) && !(error === 'UNRELEASED_INSTANCE_ID' && this.#mayBeRefused)) {
+      this.#world.onFatal(this, `${error}: ${message}`);
     }
     this.#sendsAll = true;
     this.#beatAfter(RETRY_MS);
@@ -141,7 +146,7 @@ export class SimulatedConsumer {
       return;
     }
     this.#isRevoking = true;
-    this.#fixture.clock.after(Math.floor(this.#random.float() * this.#troubles.revocationMs), () => {
+    this.#world.fixture.clock.after(Math.floor(this.#world.random.float() * this.#world.troubles.revocationMs), () => {
       this.#isRevoking = false;
       if (!this.isAlive) return;
       if (!this.keepsPartitions) for (const partition of revoked) this.owned.delete(partition);
@@ -152,7 +157,7 @@ export class SimulatedConsumer {
   /** Takes ownership of newly assigned partitions, and reports the full assignment to the coordinator. */
   #take(): void {
     for (const partition of this.#assigned) this.owned.add(partition);
-    this.#onChange();
+    this.#world.onChange();
     this.#sendsAll = true;
     this.#beatAfter(0);
   }

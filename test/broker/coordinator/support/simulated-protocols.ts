@@ -1,14 +1,9 @@
 /** Adapters for the group protocols that `SimulatedConsumer` supports. */
 import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
-import { type ConsumerFixture, parsePartitions, textOf } from './consumer-fixture.ts';
+import { type ConsumerFixture, textOf, topicId } from './consumer-fixture.ts';
 import { GROUP } from './group-fixture.ts';
+import { parsePartition, type Sender, type SimulatedTopics } from './simulated-world.ts';
 import { internal, reportOf, StreamsMembers, tasksOf, topologyOf, withGroupConfigs } from './streams-fixture.ts';
-
-export interface Sender {
-  readonly memberId: string;
-  readonly instanceId: string | null;
-  readonly processId: string;
-}
 
 export interface HandlerResponse {
   readonly memberEpoch: number;
@@ -17,11 +12,9 @@ export interface HandlerResponse {
   readonly assigned: readonly string[] | null;
 }
 
-/** The partition count of each topic. `store` is the changelog topic of the streams tasks that read `orders`. */
-export type Topics = Record<'orders' | 'payments' | 'store', number>;
-
 /** An adapter for one group protocol. An "item" is whatever the protocol assigns to members: a partition or a task. */
 export interface Protocol {
+  readonly type: 'consumer' | 'streams';
   readonly config: Partial<GroupCoordinatorConfig>;
   /**
    * Sends a heartbeat.
@@ -40,7 +33,7 @@ export interface Protocol {
    */
   claimsOf(sender: Sender, item: string): string[];
   /** Returns all partitions or tasks that must have an owner once the group is stable. */
-  allItems(topics: Topics, members: readonly Sender[]): string[];
+  allItems(topics: SimulatedTopics, members: readonly Sender[]): string[];
   /** Changes one of the group's configs. `choice` selects the change. */
   reconfigure(choice: number): void;
 }
@@ -51,17 +44,21 @@ const numbered = (prefix: string, count: number): string[] => Array.from({ lengt
 export function consumerProtocol(): Protocol {
   const configs = { 'consumer.assignment.interval.ms': 0 };
   return {
+    type: 'consumer',
     config: withGroupConfigs(configs),
-    async beat(fixture, { memberId, instanceId }, epoch, owned) {
-      const byTopic = new Map<string, string[]>();
-      for (const name of owned ?? []) {
-        const [topic, partition] = name.split('-');
-        byTopic.set(topic!, [...(byTopic.get(topic!) ?? [topic!]), partition!]);
-      }
-      const topicPartitions = parsePartitions(Array.from(byTopic.values(), (words) => words.join(' ')).join(', '));
+    async beat(fixture, { memberId, instanceId, subscription }, epoch, owned) {
+      const byLabel = Map.groupBy(owned ?? [], (item) => item.split('-')[0]!);
+      const topicPartitions = Array.from(byLabel, ([label, items]) => ({
+        topicId: topicId(label),
+        partitions: items.map((item) => parsePartition(item).partition),
+      }));
+      const isPattern = typeof subscription === 'string';
+      // When it joins, the Java consumer omits the pattern that it does not have.
+      const noPattern = epoch === 0 ? null : '';
       const report = owned && {
         rebalanceTimeoutMs: 60_000,
-        subscribedTopicNames: ['orders', 'payments'],
+        subscribedTopicNames: isPattern ? [] : [...subscription],
+        subscribedTopicRegex: isPattern ? subscription : noPattern,
         topicPartitions,
       };
       const response = await fixture.beat(memberId, epoch, { instanceId, ...report });
@@ -70,9 +67,12 @@ export function consumerProtocol(): Protocol {
       );
       return { ...response, assigned: assigned ?? null };
     },
-    describe: ({ coordinator }) => coordinator.describeConsumerGroup(GROUP),
+    describe: ({ coordinator }) => coordinator.describeConsumerGroup(GROUP).catch(() => coordinator.describe(GROUP)),
     claimsOf: (_sender, item) => [item],
-    allItems: ({ orders, payments }) => [...numbered('orders-', orders), ...numbered('payments-', payments)],
+    allItems(topics, members) {
+      const names = new Set(members.flatMap(({ subscription }) => topics.resolve(subscription)));
+      return [...names].flatMap((name) => topics.partitionsOf(name));
+    },
     reconfigure(choice) {
       configs['consumer.assignment.interval.ms'] = choice * 1000;
     },
@@ -88,6 +88,7 @@ const TOPOLOGY = topologyOf(
 export function streamsProtocol(): Protocol {
   const configs = { 'streams.num.standby.replicas': 1, 'streams.initial.rebalance.delay.ms': 0 };
   return {
+    type: 'streams',
     config: withGroupConfigs(configs),
     async beat(fixture, { memberId, instanceId, processId }, epoch, owned) {
       const first = epoch === 0 ? { rebalanceTimeoutMs: 60_000, topology: TOPOLOGY, processId } : null;
@@ -100,7 +101,7 @@ export function streamsProtocol(): Protocol {
       const directory = `the state of task ${item.slice(1)} in ${processId}`;
       return item.startsWith('a') ? [item, directory] : [directory];
     },
-    allItems({ orders, payments }, members) {
+    allItems({ counts: { orders = 0, payments = 0 } }, members) {
       const numProcesses = new Set(members.map(({ processId }) => processId)).size;
       const length = Math.min(configs['streams.num.standby.replicas'], numProcesses - 1);
       const standbys = Array.from({ length }, () => numbered('s0_', orders));
