@@ -375,6 +375,12 @@ const features: Suites = {
     files: ['features/groups/groups.test.ts'],
     short: '--short',
   },
+  'group-migration': {
+    does: 'Java and librdkafka consumers change their group protocol and back, one at a time under load',
+    tier: 'nightly',
+    files: ['features/groups/migration.test.ts'],
+    short: '--short',
+  },
   reset: {
     does: "Java's consumers, Kafka Streams and a queue worker stay connected while a test broker or cluster is reset",
     tier: 'nightly',

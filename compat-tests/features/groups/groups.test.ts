@@ -8,12 +8,10 @@
  */
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { beforeAll, beforeEach, describe, test } from 'vitest';
-import { type Command, outputOf, samsaCommand, samsaScript } from '../../harness/commands.ts';
+import { type Command, outputOf, samsaCommand } from '../../harness/commands.ts';
 import { isShort, step, useCluster } from '../../harness/suite.ts';
-import { findDoubles, installMembers, type Member, type MemberClient, startMember, Watch } from './members.ts';
+import { findDoubles, installMembers, type Member, type MemberClient, produce, startMember, Watch } from './members.ts';
 
 type MemberKind = `${MemberClient} ${'consumer' | 'classic'}`;
 type GroupName = 'consumer' | 'classic' | 'mixed';
@@ -62,23 +60,6 @@ const samsa = (...args: string[]) => outputOf(samsaCommand(...args, '-b', cluste
 async function listed(name: string) {
   const groups: { group: string; type: string; coordinator: number }[] = JSON.parse(await samsa('group', 'list'));
   return groups.find(({ group }) => group === name)!;
-}
-
-/** Produces numbered records to all partitions until `stop` is called, which resolves with the record count. */
-function produce(topic: string) {
-  const args = [samsaScript(), 'produce', topic, '-K', ':', '-b', cluster.address];
-  const child = spawn(process.execPath, args, { stdio: ['pipe', 'ignore', 'inherit'] });
-  const exited = once(child, 'exit');
-  let count = 0;
-  const timer = setInterval(() => child.stdin.write(`${count}:${count++}\n`), 25);
-  return {
-    async stop() {
-      clearInterval(timer);
-      child.stdin.end();
-      assert.deepEqual(await exited, [0, null]);
-      return count;
-    },
-  };
 }
 
 /** All offset commits of a group, in order, read from the coordinator's log. */
@@ -161,7 +142,7 @@ describe.each<GroupName>(isShort ? ['mixed'] : ['consumer', 'classic', 'mixed'])
 
   beforeAll(async () => {
     await samsa('topic', 'create', name, '--partitions', String(PARTITIONS), '--replication-factor', '3');
-    producer = produce(name);
+    producer = produce(cluster.address, name);
     return () => Promise.all([end(running, 'kill'), producer.stop()]);
   });
 

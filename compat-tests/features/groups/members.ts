@@ -1,7 +1,9 @@
 /** Group members running as child processes, and a checker for their timestamped events. */
+import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { type Command, typescript } from '../../harness/commands.ts';
+import { type Command, samsaScript, typescript } from '../../harness/commands.ts';
 import { folder, goBuild, pythonWith } from '../../harness/install.ts';
 import { compileJava, quickJvm } from '../../harness/java/jvm.ts';
 
@@ -165,6 +167,23 @@ export function startMember(name: string, watch: Watch, [command, ...args]: Comm
     async kill() {
       child.kill('SIGKILL');
       await closed;
+    },
+  };
+}
+
+/** Produces numbered records to all partitions until `stop` is called, which resolves with the record count. */
+export function produce(address: string, topic: string) {
+  const args = [samsaScript(), 'produce', topic, '-K', ':', '-b', address];
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'ignore', 'inherit'] });
+  const exited = once(child, 'exit');
+  let count = 0;
+  const timer = setInterval(() => child.stdin.write(`${count}:${count++}\n`), 25);
+  return {
+    async stop() {
+      clearInterval(timer);
+      child.stdin.end();
+      assert.deepEqual(await exited, [0, null]);
+      return count;
     },
   };
 }
