@@ -21,7 +21,7 @@ export interface TestBroker {
    */
   connect(listener?: string): Promise<RawClient>;
   stop(): Promise<void>;
-  /** Restarts the broker on the same directory. */
+  /** Restarts the broker on the same directory. Resolves when its coordinators have loaded their state. */
   restart(settings?: Record<string, string>): Promise<TestBroker>;
 }
 
@@ -75,6 +75,8 @@ export async function startTestBroker(
     await stop();
     await rm(dir, { recursive: true, force: true });
   });
+  // FindCoordinator waits only briefly for a coordinator that is loading, and raw clients do not retry.
+  await broker.coordinatorsLoaded();
   const { port } = broker.boundListeners[0]!;
   return {
     broker,

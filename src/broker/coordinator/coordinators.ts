@@ -88,6 +88,10 @@ export class Coordinators {
     await this.#loads.get(partitionName({ topic, partition }));
   }
 
+  async allLoaded(): Promise<void> {
+    await Promise.all(this.#loads.values());
+  }
+
   /** Loads a coordinator's partition in the background after this broker becomes its leader. */
   elect({ topic, coordinator }: RegisteredCoordinator, partition: number, leaderEpoch: number): void {
     const election = coordinator.elect(partition, leaderEpoch).catch((err: unknown) => {

@@ -143,6 +143,11 @@ export class Broker {
     return this.#opened.parts.metadata.appliedImage().offset;
   }
 
+  /** Resolves when the coordinators have loaded the partitions that this broker leads. Startup does not wait for it. */
+  coordinatorsLoaded(): Promise<void> {
+    return this.#opened.parts.coordinators.allLoaded();
+  }
+
   /**
    * Sends a heartbeat to the controller immediately. Resolves to true if this broker can reach the leaders of all the
    * partitions that it replicates.

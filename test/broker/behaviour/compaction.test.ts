@@ -22,7 +22,6 @@ async function commit(client: RawClient, group: string, committedOffset: number)
 }
 
 async function committed(client: RawClient, group: string): Promise<number | undefined> {
-  await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: [group] });
   const { groups } = await client.request(api.offsetFetch, 8, {
     groups: [{ groupId: group, topics: [{ name: 'orders', partitionIndexes: [0] }] }],
   });

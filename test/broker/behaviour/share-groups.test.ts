@@ -62,7 +62,6 @@ it('a client can access only the groups and topics it is authorized for, and can
   const assigned = async () => (await admin.request(heartbeat, 1, join('read', 'secret'))).assignment?.topicPartitions;
   await expect.poll(assigned, { interval: 5 }).toHaveLength(1);
   const client = await (await samsa.restart(STANDARD)).connect();
-  await client.request(api.findCoordinator, 4, { coordinatorKeys: ['mine'] });
 
   const beats = [join('theirs', 'jobs'), join('read', 'jobs', 'secret')].map((body) =>
     client.request(heartbeat, 1, body),

@@ -142,7 +142,6 @@ describe('shutdown', () => {
     expect(errors.slice(0, responded.length)).toEqual(responded);
 
     const again = await (await samsa.restart()).connect();
-    await again.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['readers'] });
     const { groups } = await again.request(api.offsetFetch, 8, {
       groups: [{ groupId: 'readers', topics: [{ name: 'orders', partitionIndexes: [0] }] }],
     });

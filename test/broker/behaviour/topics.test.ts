@@ -254,7 +254,6 @@ describe('coordinators', () => {
     expect(committed.topics[0]?.partitions[0]?.errorCode).toBe(0);
     const restarted = await samsa.restart();
     const again = await restarted.connect();
-    await again.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
     const { groups } = await again.request(api.offsetFetch, 8, {
       groups: [{ groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }] }],
     });

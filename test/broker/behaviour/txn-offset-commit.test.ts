@@ -155,8 +155,6 @@ describe('TxnOffsetCommit', () => {
     await commit(producer, 5);
     const restarted = await samsa.restart();
     client = await restarted.connect();
-    // FindCoordinator responds only after the groups are loaded.
-    await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['billing'] });
     expect(await committed()).toBe('UNSTABLE_OFFSET_COMMIT');
     await end(producer, 5);
     expect(await committed()).toBe(5);
