@@ -86,7 +86,8 @@ describe.each(options.brokers.split(',').map(kindOf))('%s', (kind) => {
     assert.equal((await running).code, 0, (await running).err);
     for (const topic of ['orders', 'orders-eu']) {
       await waitForOutput(describing(topic), /Partition: 0\s.*Isr: \d,\d,\d\s[\s\S]*Partition: 1\s.*Isr: \d,\d,\d\s/);
-      await waitForOutput(describing(topic), /^(?=.*min.insync.replicas=2)(?=.*retention.ms=86400000)/);
+      await waitForOutput(describing(topic), /retention.ms=86400000/);
+      await waitForOutput(configsOf(`topics --entity-name ${topic} --all`), /^ *min.insync.replicas=2 /m);
     }
     await waitForOutput('kafka-get-offsets --topic orders --partitions 0', /orders:0:31/);
     await ok('topic alter orders* -r 1');

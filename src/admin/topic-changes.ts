@@ -7,6 +7,7 @@
 
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
+import { DESCRIBE_BROKER_STATUS } from '../../protocol/samsa/schema/describe-broker-status.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { unlessDeleted } from '../client/errors.ts';
 import { alterConfigs, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
@@ -228,21 +229,29 @@ async function configsFor(cluster: Cluster, topic: string, request: TopicChangeR
     described.find(({ name, configSource }) => name === key && configSource === ConfigSource.TOPIC_CONFIG)?.value ??
     null;
 
-  const { value, synonyms = [] } = described.find(({ name }) => name === MIN_ISR) ?? {};
-  const before = Number(value ?? 1);
-  const inherited = synonyms.find(({ source }) => source !== ConfigSource.TOPIC_CONFIG)?.value ?? 1;
-  const effective = (): number => (wanted.has(MIN_ISR) ? Number(wanted.get(MIN_ISR) ?? inherited) : before);
+  const { synonyms = [] } = described.find(({ name }) => name === MIN_ISR) ?? {};
+  // A default that the brokers derive follows the replica count by itself, so only a configured value counts here.
+  const configured = synonyms.find(
+    ({ source }) => source !== ConfigSource.TOPIC_CONFIG && source !== ConfigSource.DEFAULT_CONFIG,
+  );
+  const inherited = configured?.value ?? 1;
   const own = ownValue(MIN_ISR);
+  const before = Number(own ?? inherited);
+  const override = (): string | null => (wanted.has(MIN_ISR) ? (wanted.get(MIN_ISR) ?? null) : own);
+  const effective = (): number => Number(override() ?? inherited);
   const pending = ownValue(PENDING_MIN_ISR);
   if (factor !== undefined && !wanted.has(MIN_ISR)) {
     if (pending !== null) wanted.set(MIN_ISR, pending === NO_OVERRIDE ? null : pending);
     const isShrinking = sizes.some((size) => size > factor);
     const following = followingMinIsr(effective(), factor, isShrinking);
-    if (following !== effective()) wanted.set(MIN_ISR, `${following}`);
+    // Samsa raises its default by itself, and a cluster-wide 1 there is the operator's choice.
+    const isSamsa = (await cluster.any()).versionOf(DESCRIBE_BROKER_STATUS[0]) !== undefined;
+    const isLeftAlone = isSamsa && override() === null && following > effective();
+    if (following !== effective() && !isLeftAlone) wanted.set(MIN_ISR, `${following}`);
   }
 
   const after = effective();
-  const ownAfter = wanted.has(MIN_ISR) ? (wanted.get(MIN_ISR) ?? null) : own;
+  const ownAfter = override();
   // A leader caps `min.insync.replicas` at the partition's replica count, and that count includes new replicas that are
   // not yet in sync.
   const during = sizes.reduce((min, size) => Math.min(min, size, after), before);

@@ -141,7 +141,7 @@ test('an operation is previewed, continues after its page is closed, and can be 
     await dialog.getByLabel('Replicas').fill('3');
     await dialog.getByLabel('Throttle').fill('1');
     await page.keyboard.press('Enter');
-    await dialog.getByText('bulk: min.insync.replicas default → 2').waitFor();
+    await dialog.getByText('bulk: replicas 1 → 3').waitFor();
     assert.notEqual((await get('cluster/operation')).operation?.title, 'Change of bu*');
     await seriousOn(page, 'the preview of an operation');
     await dialog.getByRole('button', { name: 'Change', exact: true }).click();

@@ -48,7 +48,12 @@ export function brokerDefault(settings: Settings, name: TopicKey): string | null
   return findTopicKey(name)?.default ?? null;
 }
 
-export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string, string>): LogConfig {
+/** @param derivesMinIsr whether the broker derives the minimum ISR of topics that do not set their own */
+export function logConfigFor(
+  broker: BrokerConfig,
+  overrides: ReadonlyMap<string, string>,
+  derivesMinIsr = false,
+): LogConfig {
   const { settings } = broker;
   const number = (name: ImplementedTopicKey): number => Number(topicValue(settings, overrides, name).value);
   const text = (name: ImplementedTopicKey): string => topicValue(settings, overrides, name).text;
@@ -93,6 +98,7 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
     fileDeleteDelayMs: number('file.delete.delay.ms'),
     preallocate: topicValue(settings, overrides, 'preallocate').value === true,
     minInsyncReplicas: number('min.insync.replicas'),
+    derivesMinIsr: derivesMinIsr && !overrides.has('min.insync.replicas'),
     throttledReplicas: {
       leader: splitList(text('leader.replication.throttled.replicas')),
       follower: splitList(text('follower.replication.throttled.replicas')),

@@ -1,4 +1,4 @@
-import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -40,8 +40,9 @@ import type { LogConfig } from '../log/log-config.ts';
 import { replicasByDefault } from '../metadata/control/replica-placement.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
 import { type Configs, type MetadataImage, storedConfigs } from '../metadata/image/image.ts';
+import { effectiveMinIsr, hasDerivedMinIsr, isMinIsrChosen, MIN_ISR, type Replicas } from '../metadata/min-isr.ts';
 import { cleanerConfig } from './component-options.ts';
-import { growingTopics, safeMinInsyncReplicas } from './coordinator-topics.ts';
+import { growingTopics } from './coordinator-topics.ts';
 
 /** Apache Kafka applies the listener configs at runtime. It accepts the authorizer configs, and ignores them. */
 const RESTART_REQUIRED = ['listeners', 'listener.security.protocol.map', ...AUTHORIZER_KEYS];
@@ -113,7 +114,7 @@ export class ConfigView {
       numPartitions,
       defaultReplicationFactor: this.#config.original(DEFAULT_REPLICAS) === undefined ? null : defaultReplicationFactor,
       minInsyncReplicas,
-      safeMinInsyncReplicas: safeMinInsyncReplicas(this.#config),
+      isMinIsrSet: this.#config.original(MIN_ISR) !== undefined,
       uncleanLeaderElectionEnable,
       leaderImbalanceCheckIntervalMs: this.#config.autoLeaderRebalanceEnable
         ? this.#config.leaderImbalanceCheckIntervalSeconds * 1000
@@ -144,10 +145,34 @@ export class ConfigView {
     const { byOverrides } = this.#logConfigs;
     // Clients cache a schema ID forever, so a power failure must not make the registry issue it again.
     const own = topic === current.schemaRegistryTopic ? new Map([['flush.messages', '1'], ...overrides]) : overrides;
-    const config = getOrInsert(byOverrides, own, () => logConfigFor(current, own));
+    const config = getOrInsert(byOverrides, own, () => logConfigFor(current, own, this.#derivesMinIsr()));
     // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
     if (config.tiering === null || !staysLocal(topic)) return config;
-    return logConfigFor(current, new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]));
+    return logConfigFor(current, new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]), this.#derivesMinIsr());
+  }
+
+  /** Whether this broker derives the minimum ISR of topics that do not set their own. */
+  #derivesMinIsr(): boolean {
+    const image = this.#image();
+    const isChosen =
+      hasMinIsrOfOne(this.#config) || (image !== undefined && isMinIsrChosen(image, this.#config.nodeId));
+    return this.current().samsaSafeMinInsyncReplicas && !isChosen;
+  }
+
+  /** Reports a derived minimum ISR as the default. If the partitions differ, the topic shows the lower value. */
+  #withDerivedMinIsr(entries: ConfigEntry[], partitions: readonly Replicas[]): ConfigEntry[] {
+    const config = { minInsyncReplicas: this.current().minInsyncReplicas, derivesMinIsr: this.#derivesMinIsr() };
+    const [first] = partitions;
+    if (first === undefined || !partitions.every((each) => hasDerivedMinIsr(config, each))) return entries;
+
+    const value = String(effectiveMinIsr(config, first));
+    const derived = { name: MIN_ISR, value, source: ConfigSource.DEFAULT_CONFIG };
+    return entries.map((entry) => {
+      if (entry.name !== MIN_ISR) return entry;
+      const own = entry.synonyms.find(({ source }) => source === ConfigSource.TOPIC_CONFIG);
+      if (own !== undefined) return { ...entry, synonyms: [own, derived] };
+      return { ...entry, value, configSource: derived.source, isDefault: true, synonyms: [derived] };
+    });
   }
 
   /**
@@ -232,11 +257,13 @@ export class ConfigView {
   describeNewTopic(
     name: string,
     wanted: readonly { readonly name: string; readonly value: string | null }[],
+    replicationFactor: number,
   ): ConfigEntry[] {
     const named = new Map<string, string>(this.#image()?.configs(ConfigResourceType.TOPIC, name) ?? []);
     for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
     const overrides = newTopicOverrides(this.current(), name, named);
-    const entries = this.#describeOverrides(overrides);
+    const partition = { replicas: Array.from({ length: replicationFactor }, (_, id) => id), addingReplicas: [] };
+    const entries = this.#withDerivedMinIsr(this.#describeOverrides(overrides), [partition]);
     return this.#dialect?.describe(ConfigResourceType.TOPIC, entries, overrides) ?? entries;
   }
 
@@ -312,10 +339,12 @@ export class ConfigView {
     const reason = invalidTopicName(name);
     if (reason !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', reason);
     const image = this.#image();
-    if (image?.topicsByName.has(name) !== true) {
+    const topic = image?.topicsByName.get(name);
+    if (image === undefined || topic === undefined) {
       throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);
     }
-    return this.#describedTopic(image.configs(ConfigResourceType.TOPIC, name));
+    const entries = this.#describedTopic(image.configs(ConfigResourceType.TOPIC, name));
+    return this.#withDerivedMinIsr(entries, [...topic.partitions.values()]);
   }
 
   #describedTopic(configs: Configs): ConfigEntry[] {
@@ -450,6 +479,15 @@ export class ConfigView {
       throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
     }
   }
+}
+
+function hasMinIsrOfOne(config: BrokerConfig): boolean {
+  return config.original(MIN_ISR) !== undefined && config.minInsyncReplicas === 1;
+}
+
+/** Whether a broker with this static configuration derives the minimum ISR, unless a dynamic config says otherwise. */
+export function offersDerivedMinIsr(config: BrokerConfig): boolean {
+  return config.samsaSafeMinInsyncReplicas && !hasMinIsrOfOne(config);
 }
 
 function catalogueKey(resourceType: number, key: string): { readonly type: string } | undefined {

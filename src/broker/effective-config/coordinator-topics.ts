@@ -40,14 +40,6 @@ export function growingTopics(config: BrokerConfig): GrowingTopic[] {
     });
 }
 
-/**
- * Returns the default `min.insync.replicas` for topics with three or more replicas, or undefined if the node's
- * configuration replaces that default.
- */
-export function safeMinInsyncReplicas(config: BrokerConfig): number | undefined {
-  return config.samsaSafeMinInsyncReplicas && config.original('min.insync.replicas') === undefined ? 2 : undefined;
-}
-
 export function offsetsTopic(config: BrokerConfig): CoordinatorTopic {
   return {
     name: GROUP_METADATA_TOPIC,

@@ -90,8 +90,9 @@ export const createTopics = handler({
         };
       }
 
-      const wanted = [...(configsOf.get(name) ?? []), ...(topic.addedConfigs ?? [])];
-      const configs = apiVersion < FIRST_VERSION_WITH_CONFIGS ? [] : broker.describeNewTopic(name, wanted);
+      const wanted = configsOf.get(name) ?? [];
+      const configs =
+        apiVersion < FIRST_VERSION_WITH_CONFIGS ? [] : broker.describeNewTopic(name, wanted, topic.replicationFactor);
       return { name, topicId, errorMessage: null, numPartitions, replicationFactor, configs };
     });
     return { topics };

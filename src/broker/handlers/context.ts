@@ -191,6 +191,7 @@ export interface ControllerContext {
   describeNewTopic(
     name: string,
     wanted: readonly { readonly name: string; readonly value: string | null }[],
+    replicationFactor: number,
   ): ConfigEntry[];
   /** Handles the request inside an envelope. Throws `KafkaError` if the request is not forwardable. */
   dispatchForwarded(frame: Buffer, context: RequestContext): Promise<readonly MessagePart[]>;

@@ -62,6 +62,8 @@ export interface LogConfig {
   readonly preallocate: boolean;
   /** `min.insync.replicas` */
   readonly minInsyncReplicas: number;
+  /** Whether nobody has chosen `min.insync.replicas`, so that the replica count may raise it. */
+  readonly derivesMinIsr: boolean;
   /** `leader.replication.throttled.replicas` and its follower counterpart: `*`, or `partition:broker` pairs. */
   readonly throttledReplicas: Readonly<Record<'leader' | 'follower', readonly string[]>>;
   /** The tiered storage settings, or null if `remote.storage.enable` is false. */
@@ -131,6 +133,7 @@ export const defaultLogConfig: LogConfig = {
   fileDeleteDelayMs: 60_000,
   preallocate: false,
   minInsyncReplicas: 1,
+  derivesMinIsr: false,
   throttledReplicas: { leader: [], follower: [] },
   tiering: null,
   mirror: null,

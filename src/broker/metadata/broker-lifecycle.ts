@@ -1,4 +1,5 @@
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { DERIVED_MIN_ISR_FEATURE } from '../../../protocol/samsa/features.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { retry } from '../../common/async/retry.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -32,6 +33,8 @@ export interface BrokerLifecycleOptions {
   readonly sessionTimeoutMs: number;
   /** `initial.broker.registration.timeout.ms`. */
   readonly registrationTimeoutMs: number;
+  /** Whether the static configuration lets this broker derive the minimum ISR, which the controller must know. */
+  readonly derivesMinIsr?: boolean;
   /** Whether a log directory is cordoned, meaning that no new replicas may be placed in it. */
   readonly isCordoned: (logDir: string) => boolean;
   readonly clock: Clock;
@@ -131,7 +134,7 @@ export class BrokerLifecycle {
       rack,
       previousBrokerEpoch: this.#previousEpoch,
       incarnationId: randomUuid(random),
-      features: supportedFeatures,
+      features: this.#options.derivesMinIsr ? [...supportedFeatures, DERIVED_MIN_ISR_FEATURE] : supportedFeatures,
       directories: logDirs.map((path) => directoryIds.get(path)!),
     };
     this.#epoch = await this.#register(registration);

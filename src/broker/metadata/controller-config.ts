@@ -34,11 +34,8 @@ export interface ControllerConfig {
   readonly defaultReplicationFactor: number | null;
   /** The value of `min.insync.replicas` in the node's static configuration. */
   readonly minInsyncReplicas: number;
-  /**
-   * A safer `min.insync.replicas` for new topics. It is stored in a new topic's configs if the topic's replication
-   * factor is higher than this value and its minimum ISR would otherwise be lower. If undefined, nothing is stored.
-   */
-  readonly safeMinInsyncReplicas?: number | undefined;
+  /** Whether that value is set explicitly. */
+  readonly isMinIsrSet?: boolean;
   /** The value of `unclean.leader.election.enable` in the node's static configuration. */
   readonly uncleanLeaderElectionEnable: boolean;
   /** The interval between automatic preferred leader elections; null disables them. */

@@ -22,8 +22,6 @@ export interface CreatedTopic {
   readonly error: KafkaError | null;
   readonly numPartitions: number;
   readonly replicationFactor: number;
-  /** Configs that the controller stores in addition to the requested ones. */
-  readonly addedConfigs?: CreatableTopic['configs'];
 }
 
 export type TopicReference = { readonly name: string } | { readonly topicId: string };

@@ -10,6 +10,7 @@ import { type BrokerConnection, BrokerSessions } from './broker-sessions.ts';
 import { inBatches } from './control/batches.ts';
 import { checkRegistration, fenceBroker, registerBroker, unregisterBroker } from './control/broker-control.ts';
 import { brokerHeartbeat } from './control/broker-heartbeat.ts';
+import { initialConfigs } from './control/config-control.ts';
 import {
   ATOMIC,
   type Decision,
@@ -27,7 +28,6 @@ import { electPreferredLeaders, electUncleanLeaders } from './control/leader-ele
 import { fenceMirrorCoordinator } from './control/mirror-control.ts';
 import { assertPartitionInvariants } from './control/partition-invariants.ts';
 import { expiredTokens } from './control/token-control.ts';
-import { isElrEnabled, MIN_ISR } from './control/topic-configs.ts';
 import { UncleanRecovery } from './control/unclean-recovery.ts';
 import { replaceUnreachableLeaders, unreachableBrokers } from './control/unreachable-leaders.ts';
 import type { Controller } from './controller.ts';
@@ -432,16 +432,9 @@ export class QuorumController implements Controller {
     const { image } = builder.build(this.#state);
     const writer = new RecordWriter(image);
     const records: MetadataRecord[] = [...features];
-    if (isElrEnabled(image)) {
-      // While eligible leader replicas are enabled, the cluster-level `min.insync.replicas` must be stored in the
-      // metadata.
+    for (const [name, value] of initialConfigs(image, this.#options.config)) {
       records.push(
-        writer.write('ConfigRecord', {
-          resourceType: ConfigResourceType.BROKER,
-          resourceName: '',
-          name: MIN_ISR,
-          value: String(this.#options.config.minInsyncReplicas),
-        }),
+        writer.write('ConfigRecord', { resourceType: ConfigResourceType.BROKER, resourceName: '', name, value }),
       );
     }
     if (writer.metadataVersion >= MetadataVersion.TRANSACTIONS) {

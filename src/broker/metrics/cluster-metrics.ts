@@ -1,9 +1,10 @@
-import { ConfigResourceType, NO_LEADER } from '../../../protocol/constants.ts';
+import { NO_LEADER } from '../../../protocol/constants.ts';
 import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
-import { isReplicaOffline, type MetadataImage } from '../metadata/image/image.ts';
+import { enforcedMinIsr } from '../metadata/control/topic-configs.ts';
+import { isReplicaOffline } from '../metadata/image/image.ts';
+import { MIN_ISR } from '../metadata/min-isr.ts';
 import type { ObservedNode } from './observed-parts.ts';
 
-const MIN_ISR = 'min.insync.replicas';
 /** The numeric value of RUNNING in Kafka's `BrokerState` enum. */
 const RUNNING = 3;
 
@@ -23,7 +24,6 @@ export async function clusterMetrics({
   const replicaCounts: Sample[] = [];
 
   for (const { name, partitions } of image.topicsByName.values()) {
-    const minIsr = minInSyncReplicas(image, name, config.minInsyncReplicas);
     let replicasOfTopic = 0;
     for (const partition of partitions.values()) {
       if (slices.isOver) await slices.pause();
@@ -42,7 +42,7 @@ export async function clusterMetrics({
       if (isr.length < replicas.length - addingReplicas.length) counts.underReplicated++;
       replicasOfTopic += replicas.length;
 
-      const aboveMinIsr = isr.length - Math.min(minIsr, replicas.length);
+      const aboveMinIsr = isr.length - enforcedMinIsr(image, config, name, partition, [leader]);
       if (aboveMinIsr < 0) counts.underMinIsr++;
       if (aboveMinIsr <= 0) {
         const labels = { topic: name, partition: partition.partition };
@@ -153,17 +153,6 @@ function partitionMetrics(underMinIsr: Sample[], atMinIsr: Sample[], replicaCoun
       replicaCounts,
     ),
   ];
-}
-
-/**
- * Returns the topic's `min.insync.replicas`. If the topic does not set it, falls back to the cluster-wide default and
- * then to the broker's config.
- */
-function minInSyncReplicas(image: MetadataImage, topic: string, ofBroker: number): number {
-  const set =
-    image.configs(ConfigResourceType.TOPIC, topic).get(MIN_ISR) ??
-    image.configs(ConfigResourceType.BROKER, '').get(MIN_ISR);
-  return set === undefined ? ofBroker : Number(set);
 }
 
 export function quorumMetrics({ config, metadata }: Pick<ObservedNode, 'config' | 'metadata'>): MetricFamily[] {

@@ -80,7 +80,7 @@ export function controllerContext(
     supportedFeatures: featuresFor,
     configRules: view.controllerConfig,
     describeConfigs: (resourceType, resourceName) => view.describe(resourceType, resourceName),
-    describeNewTopic: (name, wanted) => view.describeNewTopic(name, wanted),
+    describeNewTopic: (name, wanted, replicationFactor) => view.describeNewTopic(name, wanted, replicationFactor),
   };
 }
 

@@ -6,6 +6,7 @@ import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ControllerAddress } from '../config/quorum-config.ts';
 import { raftConfig, snapshotConfig } from '../effective-config/component-options.ts';
+import { offersDerivedMinIsr } from '../effective-config/config-view.ts';
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
 import { voterAt } from '../metadata/directories/write-metadata.ts';
 import { MetadataNode } from '../metadata/metadata-node.ts';
@@ -149,6 +150,7 @@ export function brokerLife(
     heartbeatIntervalMs: config.brokerHeartbeatIntervalMs,
     sessionTimeoutMs: config.brokerSessionTimeoutMs,
     registrationTimeoutMs: config.initialBrokerRegistrationTimeoutMs,
+    derivesMinIsr: offersDerivedMinIsr(config),
     isCordoned: (logDir) => view.isCordoned(logDir),
     logger: loggers.named('samsa.broker'),
   });

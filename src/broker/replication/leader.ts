@@ -5,6 +5,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { UnknownProducers } from '../log/admission/unknown-producers.ts';
 import type { Log } from '../log/log.ts';
 import { type BrokerRegistration, hasOnlineDirectory, type PartitionRegistration } from '../metadata/image/image.ts';
+import { effectiveMinIsr } from '../metadata/min-isr.ts';
 import { type FollowerFetch, FollowerProgress } from './follower-progress.ts';
 import type { TotalTraffic } from './traffic.ts';
 
@@ -230,9 +231,8 @@ export class Leader {
     return this.#proposed !== undefined && this.#proposed.length > isr.length ? this.#proposed : isr;
   }
 
-  /** The effective `min.insync.replicas`: the configured value, capped at the number of replicas. */
   get #minIsr(): number {
-    return Math.min(this.#replica.log.config.minInsyncReplicas, this.#followers.length + 1);
+    return effectiveMinIsr(this.#replica.log.config, this.#registration);
   }
 
   /** @throws NOT_ENOUGH_REPLICAS if fewer replicas are in sync than the topic requires for an acknowledgement */

@@ -199,11 +199,10 @@ export class Partition {
 
   /** Applies the partition's latest metadata, switching this replica between leader and follower if necessary. */
   update(registration: PartitionRegistration): void {
-    const { partitionEpoch, leaderEpoch, replicas } = this.#registration;
+    const { partitionEpoch, leaderEpoch } = this.#registration;
     // Ignore outdated metadata. This replica may already have a newer state from the controller's response to an ISR
     // change.
-    if (registration.partitionEpoch < partitionEpoch) return;
-    if (registration.partitionEpoch === partitionEpoch && registration.replicas === replicas) return;
+    if (registration.partitionEpoch < partitionEpoch || registration === this.#registration) return;
     this.#registration = registration;
     if (registration.leaderEpoch !== leaderEpoch || !this.#isAssigned) this.#takeRole();
     else if (this.#leader !== undefined) {
@@ -272,10 +271,13 @@ export class Partition {
 
   /**
    * Applies the controller's response to an ISR change. A response for another leader epoch is ignored, because the
-   * metadata update will deliver that state.
+   * metadata update will deliver that state. So is a smaller ISR: the controller may have kept the removed replicas
+   * eligible under a higher minimum ISR, which this broker learns only from the metadata.
    */
   readonly #onIsr = ({ leaderEpoch, partitionEpoch, isr }: AlteredIsr): void => {
-    if (leaderEpoch === this.leaderEpoch) this.update({ ...this.#registration, partitionEpoch, isr });
+    if (leaderEpoch !== this.leaderEpoch || partitionEpoch <= this.partitionEpoch) return;
+    if (isr.length < this.#registration.isr.length) return;
+    this.update({ ...this.#registration, partitionEpoch, isr });
   };
 
   /** Called when the log goes offline. Completes all waiting requests. */

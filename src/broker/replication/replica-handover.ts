@@ -7,6 +7,7 @@ import type { Log } from '../log/log.ts';
 import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
 import { DirectoryId, type MetadataImage, type PartitionRegistration } from '../metadata/image/image.ts';
+import { effectiveMinIsr } from '../metadata/min-isr.ts';
 
 /**
  * How often the broker checks whether to take replicas offline or bring them back online. These checks start the first
@@ -86,11 +87,12 @@ export class ReplicaHandovers {
    * Whether a follower should leave the ISR, because only then may it refetch its missing oldest segments (ADR 0161).
    * The other replicas must be able to commit records without it.
    */
-  #mustRefetch(log: Log, { leader, isr, replicas }: PartitionRegistration): boolean {
+  #mustRefetch(log: Log, registration: PartitionRegistration): boolean {
+    const { leader, isr, replicas } = registration;
     const { clock, nodeId } = this.#options;
     const { missingHead } = log;
     if (missingHead === undefined || leader === nodeId) return false;
-    if (isr.length < replicas.length || isr.length <= log.config.minInsyncReplicas) return false;
+    if (isr.length < replicas.length || isr.length <= effectiveMinIsr(log.config, registration)) return false;
     const nowMs = clock.monotonic();
     const { sinceMs } = missingHead;
     // Each follower waits a little longer than the one before it, so that two of them do not leave together.
@@ -153,11 +155,9 @@ function changedAssignments(
  * Whether this replica's last records can be committed only if it is in the ISR. Retention deletes only committed
  * segments, so if the disks of all replicas are full, none of them could free space otherwise.
  */
-function isNeededToCommit(log: Log, { isr, replicas }: PartitionRegistration, nodeId: number): boolean {
-  const others = isr.filter((replica) => replica !== nodeId);
-  return (
-    others.length < Math.min(log.config.minInsyncReplicas, replicas.length) && log.highWatermark < log.logEndOffset
-  );
+function isNeededToCommit(log: Log, registration: PartitionRegistration, nodeId: number): boolean {
+  const others = registration.isr.filter((replica) => replica !== nodeId);
+  return others.length < effectiveMinIsr(log.config, registration) && log.highWatermark < log.logEndOffset;
 }
 
 /**

@@ -10,7 +10,7 @@ import { mirrorTopicCatalogue } from './mirror-keys.ts';
 export const PENDING_MIN_ISR = 'samsa.pending.min.insync.replicas';
 
 /**
- * The broker config that gives new topics a `min.insync.replicas` of 2. A cluster stores a cluster-wide
+ * The broker config that derives the default `min.insync.replicas` from the replica count. A cluster stores a cluster-wide
  * `min.insync.replicas` even if nobody has chosen one (KIP-966), so choosing 1 also sets this config to false.
  */
 export const SAFE_MIN_ISR = 'samsa.safe.min.insync.replicas';

@@ -196,6 +196,9 @@ describe('ISR shrinking', () => {
     leader.shrinkIsr();
     expect([isrOf(replicas), leader.log.highWatermark]).toEqual([[[1, 2]], 0]);
     await replicas.decideIsr();
+    // Unlike in Kafka, the smaller ISR applies only once it arrives with the metadata.
+    expect(leader.log.highWatermark).toBe(0);
+    leader.update(replicas.registration);
     expect(leader.log.highWatermark).toBe(10);
   });
 
@@ -254,14 +257,15 @@ describe('ISR shrinking', () => {
 describe('a leader', () => {
   it('ignores metadata older than the controller’s response (IgnoreLeaderPartitionStateChangeWithOlderPartitionEpoch)', async () => {
     const replicas = await withTen(2);
-    const old = replicas.registration;
     await replicas.clock.advance(MAX_LAG_MS + 1);
     replicas.leader.shrinkIsr();
     await replicas.decideIsr();
-    await replicas.append('w');
-    replicas.leader.update({ ...old, isr: [1, 2], replicas: [1, 2] });
-    await replicas.append('x');
-    expect(replicas.leader.log.highWatermark).toBe(12);
+    const old = replicas.registration;
+    replicas.leader.update(old);
+    await replicas.fetch(2, { fetchOffset: 10 });
+    await replicas.decideIsr();
+    replicas.leader.update(old);
+    expect(replicas.leader.leader.isInSync(2)).toBe(true);
   });
 
   it('logs an ISR change with the partition, the old ISR and the new ISR', async () => {

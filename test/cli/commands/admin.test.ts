@@ -66,22 +66,23 @@ test('topic alter changes either all of the topics that match a pattern or none 
   await fails('topic alter orders typo* -p 4', 1, 'no topic matches typo*');
   const change = 'topic alter orders* -p 4 -r 3 -c retention.ms=5000';
   const { stdout } = await samsa(`${change} --dry-run`);
-  expect(stdout).toContain(
-    'orders: partitions 2 → 4, replicas 1 → 3, retention.ms default → 5000, min.insync.replicas default → 2\n',
-  );
+  expect(stdout).toContain('orders: partitions 2 → 4, replicas 1 → 3, retention.ms default → 5000\n');
   expect(await topic('orders')).toMatchObject({ partitions: [{}, {}] });
   expect((await topic('orders')).configs).toEqual({});
 
   expect(await json(change)).toMatchObject({ changed: true, topics: [{ topic: 'orders' }, { topic: 'orders.eu' }] });
   const partitions = Array(4).fill({ isr: expect.stringMatching(/^\d,\d,\d$/) });
-  const configs = { 'retention.ms': '5000', 'min.insync.replicas': '2' };
+  const configs = { 'retention.ms': '5000' };
   for (const name of ['orders', 'orders.eu']) await becomes(name, { partitions, configs });
+  expect((await topic('orders')).configs).toEqual(configs);
+  expect((await samsa('config get topic orders min.insync.replicas')).stdout).toContain('min.insync.replicas=2');
   await becomes('other', { partitions: [{ replicas: expect.stringMatching(/^\d$/) }] });
   expect((await samsa(change)).stdout).toBe('orders: no change\norders.eu: no change\ndone\n');
 
   await json('topic alter orders -r 2 --unset retention.ms');
   await becomes('orders', { partitions: Array(4).fill({ replicas: expect.stringMatching(/^\d,\d$/) }) });
-  expect((await topic('orders')).configs).toEqual({ 'min.insync.replicas': '1' });
+  expect((await topic('orders')).configs).toEqual({});
+  expect((await samsa('config get topic orders min.insync.replicas')).stdout).toContain('min.insync.replicas=1');
 });
 
 test('reassignments can be given as arguments or in a file, and elect restores the preferred leaders', async () => {

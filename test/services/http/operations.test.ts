@@ -32,16 +32,13 @@ test('operations can be previewed, and keep running after the request that start
   const { call, shows, ends } = await started(3);
   expect(await call('GET', '/cluster/operation')).toEqual({ status: 200, operation: null });
   const wish = { topics: ['ord*'], replicationFactor: 3, configs: { 'retention.ms': '1 hour' } };
-  const configs = [
-    { name: 'retention.ms', from: null, to: '3600000' },
-    { name: 'min.insync.replicas', from: null, to: '2' },
-  ];
+  const configs = [{ name: 'retention.ms', from: null, to: '3600000' }];
   const topics = [{ topic: 'orders', partitions: null, replicationFactor: { from: 1, to: 3 }, configs }];
   expect(await call('PATCH', '/topics', { ...wish, preview: true })).toMatchObject({ topics, changed: false });
   expect(await call('GET', '/topics/orders')).toMatchObject({ replicationFactor: 1 });
   expect(await call('PATCH', '/topics', wish)).toMatchObject({ status: 202, state: 'running' });
   await shows('/cluster/operation', { operation: { state: 'done', moves: 1, done: 1, error: null } });
-  await shows('/topics/orders', { replicationFactor: 3, configs: { 'min.insync.replicas': '2' } });
+  await shows('/topics/orders', { replicationFactor: 3, configs: { 'retention.ms': '3600000' } });
 
   const file = {
     version: 1,

@@ -14,9 +14,10 @@ import type { ControllerConfig } from '../controller-config.ts';
 import type { AlterConfigsResource, AlteredConfigs, LegacyAlterConfigsResource } from '../controller-requests.ts';
 import { type Configs, configKey, type MetadataImage, storedConfigs } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
+import { MIN_ISR } from '../min-isr.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 import { checkMirrorTransition } from './mirror-control.ts';
-import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
+import { isElrEnabled } from './topic-configs.ts';
 
 const MAX_VALUE_BYTES = 32767;
 
@@ -235,12 +236,24 @@ export function alterResource(
     // Broker configs are written even if unchanged, so that the broker reloads any files that the configs refer to.
     if (resourceType !== ConfigResourceType.BROKER && (stored.get(name) ?? null) === value) continue;
     records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
-    touchesMinIsr ||= name === MIN_ISR;
+    touchesMinIsr ||= name === MIN_ISR || name === SAFE_MIN_ISR;
   }
   if (touchesMinIsr && isElrEnabled(state)) {
     return records.concat(elrChanges(state, resourceType === ConfigResourceType.TOPIC ? resourceName : ''));
   }
   return records;
+}
+
+/** The cluster-wide configs of a new cluster. Eligible leader replicas need a stored `min.insync.replicas` (KIP-966). */
+export function initialConfigs(
+  state: MetadataImage,
+  { minInsyncReplicas, isMinIsrSet }: Pick<ControllerConfig, 'minInsyncReplicas' | 'isMinIsrSet'>,
+): Configs {
+  const configs = new Map<string, string>();
+  if (!isElrEnabled(state)) return configs;
+  configs.set(MIN_ISR, String(minInsyncReplicas));
+  if (isMinIsrSet && minInsyncReplicas === 1) configs.set(SAFE_MIN_ISR, 'false');
+  return configs;
 }
 
 /**

@@ -14,8 +14,9 @@ import {
 } from '../features.ts';
 import { configResource, type MetadataImage, type SupportedFeature } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
+import { MIN_ISR } from '../min-isr.ts';
 import { type Decision, RecordWriter } from './decision.ts';
-import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
+import { isElrEnabled } from './topic-configs.ts';
 
 export interface FeatureUpdate {
   readonly feature: string;

@@ -16,13 +16,14 @@ import {
   type TopicImage,
 } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
+import { MIN_ISR } from '../min-isr.ts';
 import { alterResource } from './config-control.ts';
 import { RecordWriter } from './decision.ts';
 import { DirectoryPlacement } from './directory-placement.ts';
 import { partitionChange } from './partition-change.ts';
 import { isActive, partitionSituation } from './partition-situation.ts';
 import { type Assignment, reassignment } from './reassignment.ts';
-import { configuredMinIsr, defaultMinIsr, effectiveMinIsr, MIN_ISR, safeDefaultMinIsr } from './topic-configs.ts';
+import { configuredMinIsr, defaultMinIsr } from './topic-configs.ts';
 
 /**
  * Returns the additional records that a metadata change requires. They must be written in the same batch as the change,
@@ -42,8 +43,8 @@ export function followingChanges(
     const growth = brokers.size > 0 || isNew ? grow(state, config, growing, topic) : [];
     const isDone = change?.before != null && isGrowing(change.before) && !isGrowing(topic);
     // Apache Kafka may have stored a `min.insync.replicas` value that exceeds the topic's replica count.
-    const isTooHigh =
-      brokers.size > 0 && effectiveMinIsr(state, config, growing.name) < configuredMinIsr(state, config, growing.name);
+    const replicaCount = topic.partitions.get(0)?.replicas.length ?? Number.POSITIVE_INFINITY;
+    const isTooHigh = brokers.size > 0 && replicaCount < configuredMinIsr(state, config, growing.name);
     if (growth.length === 0 && !isNew && !isDone && !isTooHigh) return [];
     return [...minIsrChange(state, config, growing, topic), ...growth];
   });
@@ -68,10 +69,9 @@ function minIsrChange(
   { partitions }: TopicImage,
 ): MetadataRecord[] {
   const inUse = Math.min(...[...partitions.values()].map((partition) => settledReplicas(partition).length));
-  const own = minInsyncReplicas ?? safeDefaultMinIsr(state, config, inUse) ?? null;
-  const wanted = own ?? defaultMinIsr(state, config);
+  const wanted = minInsyncReplicas ?? defaultMinIsr(state, config);
   const highest = inUse < replicationFactor ? Math.max(1, inUse - 1) : wanted;
-  const value = wanted > highest ? highest : own;
+  const value = wanted > highest ? highest : minInsyncReplicas;
   const changes = new Map([[MIN_ISR, value === null ? null : String(value)]]);
   return alterResource(state, config, {
     resourceType: ConfigResourceType.TOPIC,

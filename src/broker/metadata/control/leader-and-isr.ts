@@ -9,7 +9,7 @@ import type { MetadataRecord } from '../image/records.ts';
 import { RecordWriter } from './decision.ts';
 import { partitionChange } from './partition-change.ts';
 import { hasDirectory, isActive } from './partition-situation.ts';
-import { effectiveMinIsr, isElrEnabled, uncleanElectionEnabled } from './topic-configs.ts';
+import { enforcedMinIsr, isElrEnabled, uncleanElectionEnabled } from './topic-configs.ts';
 
 const NO_BROKER = -1;
 
@@ -28,12 +28,10 @@ export function leaderAndIsrChanges(
   const records: MetadataRecord[] = [];
 
   let topicName: string | undefined;
-  let minIsr = 1;
   let uncleanElection = false;
   for (const [topic, partition] of partitions) {
     if (topic.name !== topicName) {
       topicName = topic.name;
-      minIsr = effectiveMinIsr(state, config, topic.name);
       uncleanElection = uncleanElectionEnabled(state, config, topic.name);
     }
 
@@ -48,7 +46,7 @@ export function leaderAndIsrChanges(
         (replica === add || isActive(state, replica)) &&
         hasDirectory(state, replica, partition),
       election: uncleanElection ? 'unclean' : 'online',
-      minIsr,
+      minIsr: (assignment) => enforcedMinIsr(state, config, topic.name, assignment),
       elrEnabled,
       metadataVersion: writer.metadataVersion,
       mayRemove: () => false,

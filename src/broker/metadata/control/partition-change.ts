@@ -40,8 +40,8 @@ export interface PartitionSituation {
    * elected.
    */
   readonly uncleanLeader?: number | undefined;
-  /** The topic's effective `min.insync.replicas`. */
-  readonly minIsr: number;
+  /** Returns the minimum ISR that the partition has with these replicas. */
+  readonly minIsr: (assignment: Assignment) => number;
   readonly elrEnabled: boolean;
   readonly metadataVersion: number;
   /** The target assignment. Defaults to the current replicas. */
@@ -69,9 +69,10 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
   const completed = completion(situation, wanted);
   const assignment = completed ?? wanted;
   const targetIsr = completed?.isr ?? situation.targetIsr;
+  const minIsr = situation.minIsr(assignment);
 
   let isr = targetIsr;
-  let elr = eligibleReplicas(situation, assignment.replicas, targetIsr);
+  let elr = elrEnabled && isr.length < minIsr ? eligibleReplicas(situation, assignment.replicas, isr) : [];
   const { leader, unclean } = elect(situation, assignment.replicas, isr, elr);
   const leaderChanges = leader !== partition.leader;
   if (leaderChanges && unclean) {
@@ -81,7 +82,7 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
     isr = [leader];
     // If the minimum ISR is 1, the new leader can commit records on its own, so the other eligible replicas may fall
     // behind and must leave the ELR.
-    elr = situation.minIsr > 1 ? elr.filter((replica) => replica !== leader) : [];
+    elr = minIsr > 1 ? elr.filter((replica) => replica !== leader) : [];
   }
 
   // If eligible leader replicas (ELR) are disabled, the last in-sync replica stays in the ISR, so that it can be
@@ -154,8 +155,7 @@ function eligibleReplicas(
   replicas: readonly number[],
   targetIsr: readonly number[],
 ): readonly number[] {
-  const { partition, minIsr, uncleanShutdownReplicas, elrEnabled } = situation;
-  if (!elrEnabled || targetIsr.length >= minIsr) return [];
+  const { partition, uncleanShutdownReplicas } = situation;
   const candidates = new Set([...partition.elr, ...partition.isr]);
   return [...candidates]
     .filter((replica) => replicas.includes(replica) && !targetIsr.includes(replica))

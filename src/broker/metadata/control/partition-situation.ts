@@ -7,7 +7,7 @@ import { METADATA_VERSION } from '../features.ts';
 import { hasOnlineDirectory, type MetadataImage, type PartitionRegistration, type TopicImage } from '../image/image.ts';
 import { DirectoryPlacement } from './directory-placement.ts';
 import type { PartitionSituation } from './partition-change.ts';
-import { effectiveMinIsr, isElrEnabled, uncleanElectionEnabled } from './topic-configs.ts';
+import { enforcedMinIsr, isElrEnabled, uncleanElectionEnabled } from './topic-configs.ts';
 
 /**
  * Describes the partition's current state; the caller adds the desired changes. Partitions in the same request share a
@@ -27,7 +27,7 @@ export function partitionSituation(
     uncleanShutdownReplicas: [],
     isAcceptableLeader: (replica) => isActive(state, replica) && hasDirectory(state, replica, partition),
     election: uncleanElectionEnabled(state, config, topic.name) ? 'unclean' : 'online',
-    minIsr: effectiveMinIsr(state, config, topic.name),
+    minIsr: (assignment) => enforcedMinIsr(state, config, topic.name, assignment),
     elrEnabled: isElrEnabled(state),
     metadataVersion: state.features.get(METADATA_VERSION) ?? 0,
     // Only a caller that knows which records the replicas hold may complete a removal.

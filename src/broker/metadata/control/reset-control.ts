@@ -9,8 +9,8 @@ import { quotaEntityParts } from '../image/client-quotas.ts';
 import { configResource, type MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { securityRecords } from '../image/security-records.ts';
+import { initialConfigs } from './config-control.ts';
 import { ATOMIC, type Decision, RecordWriter } from './decision.ts';
-import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
 
 /**
  * Removes topics, configs, client quotas, SCRAM users, ACLs and delegation tokens, and restores the values of a freshly
@@ -18,7 +18,7 @@ import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
  */
 export function resetMetadata(
   state: MetadataImage,
-  { minInsyncReplicas }: Pick<ControllerConfig, 'minInsyncReplicas'>,
+  config: Pick<ControllerConfig, 'minInsyncReplicas' | 'isMinIsrSet'>,
 ): Decision<string[]> {
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
@@ -31,11 +31,11 @@ export function resetMetadata(
     // Skip the configs of existing topics, because removing a topic also removes its configs.
     if (resourceType === ConfigResourceType.TOPIC && state.topicsByName.has(resourceName)) continue;
 
-    for (const [name, before] of configs) {
-      // While eligible leader replicas (KIP-966) are enabled, the cluster-level `min.insync.replicas` must remain in
-      // the metadata.
-      const isKept = resourceType === ConfigResourceType.BROKER && resourceName === '' && name === MIN_ISR;
-      const value = isKept && isElrEnabled(state) ? String(minInsyncReplicas) : null;
+    const isClusterWide = resourceType === ConfigResourceType.BROKER && resourceName === '';
+    const initial = isClusterWide ? initialConfigs(state, config) : new Map<string, string>();
+    for (const name of new Set([...configs.keys(), ...initial.keys()])) {
+      const before = configs.get(name);
+      const value = initial.get(name) ?? null;
       if (value !== before) records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
     }
   }

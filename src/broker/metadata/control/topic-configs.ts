@@ -3,19 +3,21 @@
  * the node's dynamic config, the dynamic cluster-wide default, and finally the static config.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
-import { SAFE_MIN_ISR } from '../../../common/config/topic-keys.ts';
+import { DERIVED_MIN_ISR_FEATURE } from '../../../../protocol/samsa/features.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { ELR_VERSION, METADATA_VERSION, MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';
+import { effectiveMinIsr, isMinIsrChosen, MIN_ISR, type Replicas } from '../min-isr.ts';
 
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable';
-export const MIN_ISR = 'min.insync.replicas';
 
-function effective(state: MetadataImage, config: ControllerConfig, topic: string, key: string): string | undefined {
+type NodeConfig = Pick<ControllerConfig, 'nodeId' | 'minInsyncReplicas'>;
+
+function effective(state: MetadataImage, config: NodeConfig, topic: string, key: string): string | undefined {
   return state.configs(ConfigResourceType.TOPIC, topic).get(key) ?? altered(state, config, key);
 }
 
-function altered(state: MetadataImage, { nodeId }: ControllerConfig, key: string): string | undefined {
+function altered(state: MetadataImage, { nodeId }: NodeConfig, key: string): string | undefined {
   return (
     state.configs(ConfigResourceType.BROKER, String(nodeId)).get(key) ??
     state.configs(ConfigResourceType.BROKER, '').get(key)
@@ -27,29 +29,29 @@ export function defaultMinIsr(state: MetadataImage, config: ControllerConfig): n
   return Number(altered(state, config, MIN_ISR) ?? config.minInsyncReplicas);
 }
 
-/**
- * Returns the `min.insync.replicas` that stores every acknowledged record on two replicas. Returns undefined if the user
- * has chosen a default, or if the topic would then reject writes with one replica down (ADR 0061).
- */
-export function safeDefaultMinIsr(
-  state: MetadataImage,
-  config: ControllerConfig,
-  replicas: number,
-): number | undefined {
-  const { safeMinInsyncReplicas: minIsr } = config;
-  if (minIsr === undefined || replicas <= minIsr || defaultMinIsr(state, config) >= minIsr) return undefined;
-  return altered(state, config, SAFE_MIN_ISR)?.trim().toLowerCase() === 'false' ? undefined : minIsr;
-}
-
-export function configuredMinIsr(state: MetadataImage, config: ControllerConfig, topic: string): number {
+export function configuredMinIsr(state: MetadataImage, config: NodeConfig, topic: string): number {
   return Number(effective(state, config, topic, MIN_ISR) ?? config.minInsyncReplicas);
 }
 
-/** The configured minimum ISR, capped at the topic's replication factor. */
-export function effectiveMinIsr(state: MetadataImage, config: ControllerConfig, topic: string): number {
-  const minIsr = configuredMinIsr(state, config, topic);
-  const replicas = state.topicsByName.get(topic)?.partitions.get(0)?.replicas.length ?? minIsr;
-  return Math.min(minIsr, replicas);
+/**
+ * Returns the minimum ISR that each of `leaders` enforces. Assuming more would keep replicas eligible that lack
+ * committed records, and Apache Kafka does not derive a default.
+ */
+export function enforcedMinIsr(
+  state: MetadataImage,
+  config: NodeConfig,
+  topic: string,
+  partition: Replicas,
+  leaders = partition.replicas,
+): number {
+  const derives = (id: number): boolean => {
+    // An unregistered broker cannot lead. Once it has registered, its election computes the value again.
+    const broker = state.brokers.get(id);
+    if (broker === undefined) return true;
+    return broker.features.some(({ name }) => name === DERIVED_MIN_ISR_FEATURE.name) && !isMinIsrChosen(state, id);
+  };
+  const derivesMinIsr = !state.configs(ConfigResourceType.TOPIC, topic).has(MIN_ISR) && leaders.every(derives);
+  return effectiveMinIsr({ minInsyncReplicas: configuredMinIsr(state, config, topic), derivesMinIsr }, partition);
 }
 
 export function uncleanElectionEnabled(state: MetadataImage, config: ControllerConfig, topic: string): boolean {

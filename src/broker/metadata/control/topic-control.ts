@@ -25,7 +25,6 @@ import { DirectoryPlacement } from './directory-placement.ts';
 import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
 import { isActive } from './partition-situation.ts';
 import { placeReplicas, replicasByDefault } from './replica-placement.ts';
-import { MIN_ISR, safeDefaultMinIsr } from './topic-configs.ts';
 import { CaseTwins, CollidingNames, isMetadataTopic } from './topic-names.ts';
 
 /** The limit of most file systems. */
@@ -89,13 +88,10 @@ function createTopic(
   const topicId = randomUuid(random);
   const writer = new RecordWriter(state);
   const replicationFactor = replicas[0]?.length ?? 0;
-  const addedConfigs = safeMinIsr(state, config, topic, replicationFactor);
 
-  const resource = { resourceType: ConfigResourceType.TOPIC, resourceName: topic.name };
   const records = [
     writer.write('TopicRecord', { name: topic.name, topicId }),
     ...configRecords,
-    ...addedConfigs.map((added) => writer.write('ConfigRecord', { ...resource, ...added })),
     ...replicas.map((assigned, partition) => newPartition(state, writer, topicId, partition, assigned, directories)),
   ];
 
@@ -105,7 +101,6 @@ function createTopic(
     error: null,
     numPartitions: replicas.length,
     replicationFactor,
-    ...(addedConfigs.length > 0 ? { addedConfigs } : {}),
   };
   return { records, response };
 }
@@ -142,18 +137,6 @@ function checkNewTopicName(state: MetadataImage, name: string, existing: Collidi
         'which metric names do not distinguish. Choose another name.',
     );
   }
-}
-
-/** Returns the `min.insync.replicas` to store for a new topic that does not set its own. */
-function safeMinIsr(
-  state: MetadataImage,
-  config: ControllerConfig,
-  { configs }: CreatableTopic,
-  replicationFactor: number,
-): { name: string; value: string }[] {
-  const minIsr = safeDefaultMinIsr(state, config, replicationFactor);
-  if (minIsr === undefined) return [];
-  return configs.some(({ name }) => name === MIN_ISR) ? [] : [{ name: MIN_ISR, value: String(minIsr) }];
 }
 
 function newTopicConfigs(state: MetadataImage, config: ControllerConfig, topic: CreatableTopic): MetadataRecord[] {

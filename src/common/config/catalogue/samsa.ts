@@ -425,7 +425,7 @@ export const samsaKeys = {
     default: 'true',
     update: 'cluster-wide',
     description:
-      'Whether a new topic with three or more replicas gets `min.insync.replicas=2`, unless that is set explicitly. Setting the cluster-wide `min.insync.replicas` to 1 turns it off.',
+      'Whether `min.insync.replicas` defaults to 2 for partitions with three or more replicas. Setting the cluster-wide `min.insync.replicas` to 1 turns it off.',
   },
   'samsa.scheduler.max.bytes': {
     type: 'LONG',

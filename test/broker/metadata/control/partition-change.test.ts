@@ -42,7 +42,7 @@ function change(partition: PartitionRegistration, more: Partial<PartitionSituati
     uncleanShutdownReplicas: [],
     election: 'online',
     isAcceptableLeader: (replica) => replica !== 3,
-    minIsr: 2,
+    minIsr: () => 2,
     elrEnabled: true,
     metadataVersion: NEW_CLUSTER_VERSION,
     ...more,
@@ -167,12 +167,15 @@ describe('eligible leader replicas', () => {
   const nobody = { isAcceptableLeader: () => false };
 
   it('are the replicas that leave the ISR while it is below min.insync.replicas', () => {
-    expect(change(four, { targetIsr: [1, 2], minIsr: 3 })).toEqual({ isr: [1, 2], eligibleLeaderReplicas: [3, 4] });
+    expect(change(four, { targetIsr: [1, 2], minIsr: () => 3 })).toEqual({
+      isr: [1, 2],
+      eligibleLeaderReplicas: [3, 4],
+    });
   });
 
   it('are cleared when the ISR reaches min.insync.replicas', () => {
     const partition = registration({ ...four, isr: [1, 2], elr: [3] });
-    expect(change(partition, { targetIsr: [1, 2, 3], minIsr: 3 })).toEqual({
+    expect(change(partition, { targetIsr: [1, 2, 3], minIsr: () => 3 })).toEqual({
       isr: [1, 2, 3],
       eligibleLeaderReplicas: [],
     });
@@ -180,12 +183,14 @@ describe('eligible leader replicas', () => {
 
   it('stay the same when another replica joins the ISR', () => {
     const partition = registration({ ...four, isr: [1], elr: [3] });
-    expect(change(partition, { targetIsr: [1, 4], minIsr: 3 })).toEqual({ isr: [1, 4] });
+    expect(change(partition, { targetIsr: [1, 4], minIsr: () => 3 })).toEqual({ isr: [1, 4] });
   });
 
   it('do not include a replica whose broker had an unclean shutdown', () => {
     const partition = registration({ ...four, isr: [1], elr: [2, 3] });
-    expect(change(partition, { uncleanShutdownReplicas: [3], minIsr: 3 })).toEqual({ eligibleLeaderReplicas: [2] });
+    expect(change(partition, { uncleanShutdownReplicas: [3], minIsr: () => 3 })).toEqual({
+      eligibleLeaderReplicas: [2],
+    });
   });
 
   it('exclude a replica that a reassignment removes', () => {
@@ -203,33 +208,33 @@ describe('eligible leader replicas', () => {
 
   it('can be elected when the ISR is empty', () => {
     const partition = registration({ ...four, isr: [1], elr: [3] });
-    const withoutLeader = { targetIsr: [], isAcceptableLeader: (replica: number) => replica !== 1, minIsr: 3 };
+    const withoutLeader = { targetIsr: [], isAcceptableLeader: (replica: number) => replica !== 1, minIsr: () => 3 };
     expect(change(partition, withoutLeader)).toEqual({ leader: 3, isr: [3], eligibleLeaderReplicas: [1] });
   });
 
   it('include all replicas if they all go offline; the last known leader is recorded at the same time', () => {
-    const gone = change(four, { ...nobody, targetIsr: [], minIsr: 3 });
+    const gone = change(four, { ...nobody, targetIsr: [], minIsr: () => 3 });
     expect(gone).toEqual({ leader: -1, isr: [], eligibleLeaderReplicas: [1, 2, 3, 4], lastKnownElr: [1] });
     const partition = registration({ ...four, isr: [], elr: [1, 2, 3, 4], leader: -1, lastKnownElr: [1] });
-    expect(change(partition, { ...nobody, uncleanShutdownReplicas: [2], minIsr: 3 })).toEqual({
+    expect(change(partition, { ...nobody, uncleanShutdownReplicas: [2], minIsr: () => 3 })).toEqual({
       eligibleLeaderReplicas: [1, 3, 4],
     });
   });
 
   it('that are all unavailable for election cause the last known leader to be recorded, even if that leader stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
-    expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
+    expect(change(partition, { ...nobody, minIsr: () => 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });
 
   it('take precedence over the last known leader, which is elected only when none are left, and only through unclean recovery unless it is the only replica', () => {
     const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
     const elected = { leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] };
-    expect(change(partition, { ...everyone, minIsr: 3 })).toBeUndefined();
-    expect(change(partition, { ...everyone, minIsr: 3, uncleanLeader: 1 })).toEqual(elected);
+    expect(change(partition, { ...everyone, minIsr: () => 3 })).toBeUndefined();
+    expect(change(partition, { ...everyone, minIsr: () => 3, uncleanLeader: 1 })).toEqual(elected);
     expect(change({ ...partition, replicas: [1] }, everyone)).toEqual(elected);
-    expect(change(partition, { ...nobody, minIsr: 3, uncleanLeader: 1 })).toBeUndefined();
+    expect(change(partition, { ...nobody, minIsr: () => 3, uncleanLeader: 1 })).toBeUndefined();
     const eligible = { ...partition, elr: [3] };
-    expect(change(eligible, { minIsr: 3 })).toBeUndefined();
+    expect(change(eligible, { minIsr: () => 3 })).toBeUndefined();
   });
 
   it('are cleared after an unclean election', () => {

@@ -1,0 +1,40 @@
+/** The minimum ISR of a partition, for the controller and the leaders alike (ADR 0061). */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { SAFE_MIN_ISR } from '../../common/config/topic-keys.ts';
+import type { MetadataImage, PartitionRegistration } from './image/image.ts';
+
+export const MIN_ISR = 'min.insync.replicas';
+
+/** Stores every acknowledged record twice. It applies only with more replicas than that, so that one may be down. */
+const DERIVED_MIN_ISR = 2;
+
+export interface MinIsrConfig {
+  /** The value of `min.insync.replicas` by Kafka's rules. */
+  readonly minInsyncReplicas: number;
+  /** Whether a value of 1 is only Kafka's default, so that the replica count decides. */
+  readonly derivesMinIsr: boolean;
+}
+
+export type Replicas = Pick<PartitionRegistration, 'replicas' | 'addingReplicas'>;
+
+/** Replicas that are still being added do not count, or writes would fail until they have caught up. */
+export function hasDerivedMinIsr(config: MinIsrConfig, { replicas, addingReplicas }: Replicas): boolean {
+  const isDefault = config.derivesMinIsr && config.minInsyncReplicas < DERIVED_MIN_ISR;
+  return isDefault && replicas.length - addingReplicas.length > DERIVED_MIN_ISR;
+}
+
+/** As in Kafka, a configured value is capped at the partition's replica count. */
+export function effectiveMinIsr(config: MinIsrConfig, partition: Replicas): number {
+  if (hasDerivedMinIsr(config, partition)) return DERIVED_MIN_ISR;
+  return Math.min(config.minInsyncReplicas, partition.replicas.length);
+}
+
+/**
+ * Whether the dynamic configs show that the user has chosen this broker's minimum ISR. The cluster-wide value cannot
+ * show that, because it is stored even if nobody has chosen it (KIP-966).
+ */
+export function isMinIsrChosen(image: MetadataImage, brokerId: number): boolean {
+  const own = image.configs(ConfigResourceType.BROKER, String(brokerId));
+  const isSafe = own.get(SAFE_MIN_ISR) ?? image.configs(ConfigResourceType.BROKER, '').get(SAFE_MIN_ISR);
+  return own.has(MIN_ISR) || isSafe?.trim().toLowerCase() === 'false';
+}
