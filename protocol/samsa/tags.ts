@@ -23,4 +23,6 @@ export const TAGS = {
   asksCoverage: 10_000,
   coverage: 10_000,
   isUnfiltered: 10_001,
+  // PartitionRecord
+  formerReplicas: 10_000,
 } as const;

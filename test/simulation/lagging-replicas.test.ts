@@ -8,7 +8,7 @@ import { TransactionalProducer } from '../../src/client/transactions/transaction
 import { dump } from '../broker/log/compaction/fixture.ts';
 import * as api from '../support/apis.ts';
 import { reassign } from '../support/reassign.ts';
-import { imageOf } from './broker-cluster.ts';
+import { imageOf, SOON_MS } from './broker-cluster.ts';
 import { ObservedCluster } from './observed-cluster.ts';
 
 it('tombstones and transaction markers outlast delete.retention.ms until every replica has them', async () => {
@@ -52,16 +52,19 @@ it('tombstones and transaction markers outlast delete.retention.ms until every r
   for (const id of [1, 2]) expect(await stored(id)).not.toMatch(/deleted|\[5:marker/);
 });
 
-it('a key stays deleted if its partition is reassigned away from a broker that is down, and back', async () => {
-  const world = await ObservedCluster.start([1, 2], {
+/** A compacted partition in which the key `deleted` has a value. */
+async function compacted(replicas: number[], settings = {}, brokers = replicas) {
+  const world = new ObservedCluster(1);
+  await world.boot(brokers, [1], {
     'log.cleaner.enable': 'true',
     'log.cleaner.backoff.ms': '100',
     'log.cleanup.policy': 'compact',
     'log.cleaner.delete.retention.ms': '1000',
     'log.cleaner.min.cleanable.ratio': '0',
     'log.roll.ms': '100',
-    'min.insync.replicas': '1',
+    ...settings,
   });
+  await world.createOrders(replicas);
   const write = async (key: string, value: string | null) => {
     await world.finish(new Producer(world.client).send('orders', [{ key, value }]));
     await world.run(500);
@@ -69,22 +72,52 @@ it('a key stays deleted if its partition is reassigned away from a broker that i
   const overwriteOften = async () => {
     for (let round = 0; round < 8; round++) await write('other', String(round));
   };
-  const assign = (replicas: number[]) =>
-    world.finish(reassign(world.client, 'orders', [{ partitionIndex: 0, replicas }]));
+  const assign = (to: number[]) =>
+    world.finish(reassign(world.client, 'orders', [{ partitionIndex: 0, replicas: to }]));
+  const stored = async (id: number) => (await world.finish(dump(world.log(id)))).join();
   await write('deleted', 'old');
-  const machine = world.machines[1]!;
-  machine.kill();
-  await world.untilIsr(1);
+  return { world, write, overwriteOften, assign, stored };
+}
 
-  await assign([1]);
+it.each([false, true])(
+  'a key stays deleted if its partition is reassigned away from a broker that is down, and back (from a snapshot: %s)',
+  async (fromSnapshot) => {
+    const settings = fromSnapshot ? { 'metadata.log.max.record.bytes.between.snapshots': '1' } : {};
+    const { world, write, overwriteOften, assign, stored } = await compacted([1, 2], settings);
+    await world.kill(2);
+    await assign([1]);
+    if (fromSnapshot) {
+      await world.run(1000);
+      world.restart(world.node(1));
+      await world.until('broker 1 is back', () => world.nodes.length === 1, SOON_MS);
+    }
+    await write('deleted', null);
+    await overwriteOften();
+    expect(await stored(1)).toContain('deleted=null');
+
+    await assign([1, 2]);
+    world.start(world.machines[1]!);
+    await world.untilIsr(2);
+    await overwriteOften();
+    for (const id of [1, 2]) expect(await stored(id)).not.toContain('deleted');
+  },
+);
+
+it('a broker that is down does not keep the tombstones of a partition that it never held', async () => {
+  const { world, write, overwriteOften, stored } = await compacted([1, 2], {}, [1, 2, 3]);
+  await world.kill(3);
   await write('deleted', null);
   await overwriteOften();
-  await assign([1, 2]);
-  world.start(machine);
-  await world.untilIsr(2);
-  await overwriteOften();
+  expect(await stored(1)).not.toContain('deleted');
+});
 
-  for (const id of [1, 2]) expect((await world.finish(dump(world.log(id)))).join()).not.toContain('deleted');
+it('tombstones expire while a replica is down with samsa.log.cleaner.wait.for.replicas=false', async () => {
+  const settings = { 'samsa.log.cleaner.wait.for.replicas': 'false' };
+  const { world, write, overwriteOften, stored } = await compacted([1, 2], settings);
+  await world.kill(2);
+  await write('deleted', null);
+  await overwriteOften();
+  expect(await stored(1)).not.toContain('deleted');
 });
 
 it("copied offsets are not lost at a coordinator that has yet to see their topic's re-creation", async () => {

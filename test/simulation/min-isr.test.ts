@@ -3,11 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { ALTER_CONFIGS } from '../../protocol/schema/33-alter-configs.ts';
+import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
+import { removeNode } from '../../src/admin/nodes/removal.ts';
+import { changeTopics, planTopicChanges } from '../../src/admin/topic-changes.ts';
 import { throwIfFailed } from '../../src/client/errors.ts';
 import { alterConfigs, describeConfigs } from '../../src/client/resources/configs.ts';
 import * as api from '../support/apis.ts';
 import { reassign } from '../support/reassign.ts';
-import { imageOf, SOON_MS } from './broker-cluster.ts';
+import { imageOf } from './broker-cluster.ts';
 import { ObservedCluster } from './observed-cluster.ts';
 
 const MIN_ISR = 'min.insync.replicas';
@@ -32,11 +35,6 @@ async function described(world: ObservedCluster) {
   return (await world.finish(describeConfigs(world.client, TOPIC))).find(({ name }) => name === MIN_ISR);
 }
 
-async function kill(world: ObservedCluster, id: number) {
-  world.node(id).machine.kill();
-  await world.until(`broker ${id} is fenced`, () => imageOf(world.node(1)).brokers.get(id)!.fenced, SOON_MS);
-}
-
 async function assign(world: ObservedCluster, replicas: number[]) {
   await world.finish(reassign(world.client, 'orders', [{ partitionIndex: 0, replicas }]));
   await world.run(2000);
@@ -45,8 +43,8 @@ async function assign(world: ObservedCluster, replicas: number[]) {
 /** Starts three replicas, of which only the leader is left. */
 async function withLeaderAlone(settings = {}) {
   const world = await ObservedCluster.start([1, 2, 3], settings);
-  await kill(world, 3);
-  await kill(world, 2);
+  await world.kill(3);
+  await world.kill(2);
   return world;
 }
 
@@ -78,7 +76,7 @@ describe('the default min.insync.replicas', () => {
   it('yields to a cluster-wide 3 that is set later', async () => {
     const world = await ObservedCluster.start([1, 2, 3]);
     await set(world, CLUSTER, MIN_ISR, '3');
-    await kill(world, 3);
+    await world.kill(3);
     await expect(world.produce('a')).rejects.toMatchObject(REFUSED);
     expect(await described(world)).toMatchObject({ value: '3' });
   });
@@ -117,7 +115,7 @@ describe('the default min.insync.replicas', () => {
     world.start(world.machines[1]!);
     await world.untilIsr(2);
     await assign(world, [1, 2]);
-    await kill(world, 2);
+    await world.kill(2);
     await world.produce('a');
     expect(world.registration.elr).toEqual([]);
     expect(await described(world)).toMatchObject({ value: '1' });
@@ -126,15 +124,15 @@ describe('the default min.insync.replicas', () => {
   it('rises to 2 only once the added replicas are in sync', async () => {
     const world = await ObservedCluster.start([1, 2, 3]);
     await assign(world, [1]);
-    await kill(world, 2);
-    await kill(world, 3);
+    await world.kill(2);
+    await world.kill(3);
     await assign(world, [1, 2, 3]);
     await world.produce('a');
 
     for (const machine of world.machines.slice(1)) world.start(machine);
     await world.untilIsr(3);
-    await kill(world, 3);
-    await kill(world, 2);
+    await world.kill(3);
+    await world.kill(2);
     await expect(world.produce('b')).rejects.toMatchObject(REFUSED);
   });
 });
@@ -155,8 +153,8 @@ it('a leader that has yet to see a higher minimum commits nothing that an eligib
 it('DeleteRecords does not wait for a replica that is down once min.insync.replicas is 1', async () => {
   const world = await ObservedCluster.start([1, 2, 3]);
   await world.produce('a');
-  await kill(world, 3);
-  await kill(world, 2);
+  await world.kill(3);
+  await world.kill(2);
   const deleteRecords = async () => {
     const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: 1 }] }];
     const link = await world.finish(world.client.any());
@@ -165,4 +163,24 @@ it('DeleteRecords does not wait for a replica that is down once min.insync.repli
   expect(await deleteRecords()).toMatchObject({ errorCode: ErrorCode.REQUEST_TIMED_OUT });
   await set(world, CLUSTER, MIN_ISR, '1');
   expect(await deleteRecords()).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 1 });
+});
+
+it('health names the cure for a new topic that waits for brokers that were switched off', async () => {
+  const world = new ObservedCluster(1);
+  await world.boot([1, 2, 3], [1]);
+  await world.kill(3);
+  await world.kill(2);
+  await world.finish(world.createTopic(world.node(1), 'orders', -1, {}, 1));
+  await world.run(100);
+  await expect(world.produce('a')).rejects.toMatchObject(REFUSED);
+  const { findings } = await world.finish(clusterHealth(world.client, 5000));
+  expect(findings.map(({ advice }) => advice).join()).toMatch(/samsa topic alter TOPIC -r 1.*samsa cluster remove 2/);
+
+  const options = { signal: new AbortController().signal, onEvent: () => {}, bytesPerSecond: 1e9, wait: true };
+  const request = { topics: ['orders'], replicationFactor: 1, configs: {} };
+  const plan = await world.finish(planTopicChanges(world.client, request));
+  await world.finish(changeTopics(world.client, request, plan, options));
+  for (const id of [2, 3]) await world.finish(removeNode(world.client, id, options));
+  await world.produce('a');
+  expect(await world.findings()).not.toContainEqual(expect.stringContaining('down'));
 });

@@ -30,12 +30,16 @@ export class ObservedCluster extends BrokerCluster {
     const world = new ObservedCluster(1);
     world.diskBytes = diskBytes;
     await world.boot([...new Set([1, ...replicas])].sort(), [1], settings);
+    await world.createOrders(replicas);
+    return world;
+  }
+
+  async createOrders(replicas: readonly number[]): Promise<void> {
     const assignments = [{ partitionIndex: 0, brokerIds: replicas }];
     const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments }];
-    const link = await world.finish(world.client.any());
-    throwIfFailed((await world.finish(link.send(api.createTopics, { topics }))).topics[0]!);
-    await world.run(100);
-    return world;
+    const link = await this.finish(this.client.any());
+    throwIfFailed((await this.finish(link.send(api.createTopics, { topics }))).topics[0]!);
+    await this.run(100);
   }
 
   get client(): Cluster {
@@ -76,6 +80,12 @@ export class ObservedCluster extends BrokerCluster {
     const client = this.newClient({ 'bootstrap.servers': 'node1:9092' });
     const { findings } = await this.finish(clusterHealth(client, 5000).finally(() => client.close()));
     return findings.flatMap(({ status, text }) => (status === 'ok' ? [] : [text]));
+  }
+
+  /** Kills a broker, and resolves once the controller has fenced it. */
+  async kill(id: number): Promise<void> {
+    this.node(id).machine.kill();
+    await this.until(`broker ${id} is fenced`, () => imageOf(this.node(1)).brokers.get(id)!.fenced, SOON_MS);
   }
 
   untilIsr(size: number): Promise<void> {

@@ -1,4 +1,5 @@
 /** The records of the cluster metadata log. `apiKey` is the record type. */
+import { TAGS } from '../../samsa/tags.ts';
 import {
   array,
   bool,
@@ -95,6 +96,14 @@ export const partitionRecord = message({
       entityType: 'brokerId',
     }),
     lastKnownElr: array('2+', 'int32', { nullable: '2+', tagged: '2+', tag: 2, default: null, entityType: 'brokerId' }),
+    // Samsa's own, and only in snapshots: the brokers that the partition was reassigned away from.
+    formerReplicas: array('0+', 'int32', {
+      tagged: '0+',
+      tag: TAGS.formerReplicas,
+      nullable: '0+',
+      default: null,
+      ignorable: true,
+    }),
   },
 });
 

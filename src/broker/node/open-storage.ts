@@ -126,11 +126,12 @@ function openLogs(
     isCordoned: (logDir) => view.isCordoned(logDir) || diskSpaces.get(logDir)?.isFull === true,
     cleaner: config.logCleanerEnable ? () => view.cleanerConfig() : null,
     isUnderReplicated: ({ topic, partition }) => {
+      if (!view.current().samsaLogCleanerWaitForReplicas) return false;
       const { topicsByName, brokers } = metadata.image();
       const registration = topicsByName.get(topic)?.partitions.get(partition);
       if (registration === undefined || registration.isr.length < registration.replicas.length) return true;
-      // Any broker that is down may still have the log of a former replica, which a reassignment would use again.
-      return [...brokers.values()].some(({ fenced }) => fenced);
+      // A former replica that is down may still have its log, which a reassignment would use again.
+      return registration.formerReplicas.some((id) => brokers.get(id)?.fenced === true);
     },
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
     largeAppendBytes: config.samsaLogJournalMaxAppendBytes,

@@ -84,6 +84,7 @@ describe('a data directory written by Apache Kafka', () => {
       isr: [1],
       elr: [],
       lastKnownElr: [],
+      formerReplicas: [],
     });
     expect(partition?.leaderRecoveryState).toBe(0);
     const state = readFileSync(join(test.logDir, '__cluster_metadata-0', 'quorum-state'), 'utf8');

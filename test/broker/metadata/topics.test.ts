@@ -59,6 +59,7 @@ describe('createTopics', () => {
       leaderRecoveryState: 0,
       elr: [],
       lastKnownElr: [],
+      formerReplicas: [],
     });
   });
 

@@ -57,6 +57,7 @@ function responseTo({ topics }: PartitionAlterations, error: ErrorName = 'NONE')
         leaderRecoveryState: 0,
         elr: [],
         lastKnownElr: [],
+        formerReplicas: [],
       };
       return { partitionIndex, error, partition: error === 'NONE' ? partition : null };
     }),

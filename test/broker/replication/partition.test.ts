@@ -25,6 +25,7 @@ const ledIn = (leaderEpoch: number): PartitionRegistration => ({
   leaderRecoveryState: 0,
   elr: [],
   lastKnownElr: [],
+  formerReplicas: [],
 });
 
 /** Creates a partition leader in epoch 1 whose disk writes the test can delay. */

@@ -67,6 +67,7 @@ export function ledBy(replicas: readonly number[], leaderEpoch: number): Partiti
     leaderRecoveryState: 0,
     elr: [],
     lastKnownElr: [],
+    formerReplicas: [],
   };
 }
 

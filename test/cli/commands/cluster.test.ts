@@ -162,7 +162,7 @@ test('a partition with fewer in-sync replicas than min.insync.replicas is report
 test('a failed disk is not reported as a lagging replica, and an offline broker is reported even if it hosts no replicas', () => {
   const failed = { ...partition(1, [1, 2, 3], [1, 3]), offlineReplicas: [2] };
   expect(partitionFindings([topic('orders', failed)], NONE, brokers([1, 2, 3], [4]))).toMatchObject([
-    { status: 'warning', text: 'broker 4 is down', advice: expect.stringContaining('keeps all tombstones') },
+    { status: 'warning', text: 'broker 4 is down', advice: expect.stringContaining('keep their tombstones') },
     { status: 'problem', text: expect.stringContaining('broker 2 has 1 offline replica') },
   ]);
 });

@@ -96,6 +96,7 @@ function* topicRecords(
       directories: hasDirectories ? partition.directories : [],
       eligibleLeaderReplicas: partition.elr.length === 0 ? null : partition.elr,
       lastKnownElr: partition.lastKnownElr.length === 0 ? null : partition.lastKnownElr,
+      formerReplicas: partition.formerReplicas.length === 0 ? null : partition.formerReplicas,
     });
   }
 }

@@ -38,6 +38,8 @@ export interface PartitionRegistration {
   /** Eligible leader replicas (KIP-966). */
   readonly elr: readonly number[];
   readonly lastKnownElr: readonly number[];
+  /** The brokers that the partition was reassigned away from. One that is down may still have its log (ADR 0004). */
+  readonly formerReplicas: readonly number[];
 }
 
 export interface TopicImage {

@@ -188,6 +188,7 @@ function registrationOf(value: PartitionValue): PartitionRegistration {
     leaderRecoveryState: value.leaderRecoveryState,
     elr: list(value.eligibleLeaderReplicas),
     lastKnownElr: list(value.lastKnownElr),
+    formerReplicas: list(value.formerReplicas),
   };
 }
 
@@ -210,6 +211,10 @@ export function mergeChange(before: PartitionRegistration, value: PartitionChang
       value.leaderRecoveryState === NO_RECOVERY_STATE_CHANGE ? before.leaderRecoveryState : value.leaderRecoveryState,
     elr: value.eligibleLeaderReplicas === null ? before.elr : list(value.eligibleLeaderReplicas),
     lastKnownElr: value.lastKnownElr === null ? before.lastKnownElr : list(value.lastKnownElr),
+    formerReplicas:
+      value.replicas === null
+        ? before.formerReplicas
+        : list([...before.formerReplicas, ...before.replicas].filter((id) => !replicas.includes(id))),
   };
 }
 

@@ -305,6 +305,14 @@ export const samsaKeys = {
     importance: 'LOW',
     description: 'Whether compressed batches are decompressed and validated. Disable it only for trusted producers.',
   },
+  'samsa.log.cleaner.wait.for.replicas': {
+    type: 'BOOLEAN',
+    default: 'true',
+    importance: 'LOW',
+    update: 'cluster-wide',
+    description:
+      'Whether compaction keeps tombstones and transaction markers while a replica is out of sync or a former replica is down. If false, such a broker can bring back deleted keys, as in Kafka.',
+  },
   'samsa.log.dir.reserve.bytes': {
     type: 'INT',
     default: '33554432',

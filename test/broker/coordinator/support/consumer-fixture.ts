@@ -24,6 +24,7 @@ export const PARTITION: Omit<PartitionRegistration, 'partition'> = {
   leaderRecoveryState: 0,
   elr: [],
   lastKnownElr: [],
+  formerReplicas: [],
 };
 
 /** Returns a topic ID for tests, derived from the topic name by padding it to 16 bytes. */

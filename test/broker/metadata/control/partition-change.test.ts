@@ -23,6 +23,7 @@ function registration(fields: Partial<PartitionRegistration> & Pick<PartitionReg
     leaderRecoveryState: 0,
     elr: [],
     lastKnownElr: [],
+    formerReplicas: [],
     directories: fields.replicas.map((id) => `directory-${id}`),
     ...fields,
   };

@@ -77,6 +77,7 @@ describe('cancelling a reassignment', () => {
     leaderRecoveryState: 0,
     elr: [],
     lastKnownElr: [],
+    formerReplicas: [],
   };
 
   it.each([
