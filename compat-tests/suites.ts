@@ -51,6 +51,11 @@ const clients: Suites = {
     tier: 'gate',
     files: ['clients/sarama/sarama.test.ts'],
   },
+  'kafka-go': {
+    does: 'transactions with kafka-go, which keeps a pool of connections per broker',
+    tier: 'gate',
+    files: ['clients/kafka-go/kafka-go.test.ts'],
+  },
   'kafka-python': {
     does: 'topics, records, groups and offsets with kafka-python',
     tier: 'gate',

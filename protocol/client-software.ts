@@ -1,4 +1,30 @@
-/** The names that client libraries report in ApiVersions (KIP-511). */
+/** Recognizes client libraries. */
+import type { LibraryFamily } from './samsa/diagnostics.ts';
 
-/** Matches librdkafka and its wrappers. */
-export const LIBRDKAFKA = /rdkafka|^confluent-kafka/;
+const FAMILIES: readonly (readonly [softwareName: RegExp, family: LibraryFamily])[] = [
+  [/^apache-kafka-java$/, 'java'],
+  [/rdkafka|^confluent-kafka/, 'librdkafka'],
+  [/^(kafka-python|aiokafka)/, 'python'],
+  [/^sarama$/, 'sarama'],
+  [/^samsa$/, 'samsa'],
+];
+
+/** Libraries that may send no name, by their default client IDs. */
+const DEFAULT_CLIENT_IDS: readonly (readonly [clientId: RegExp, library: string, family: LibraryFamily])[] = [
+  [/^kafkajs$/, 'kafkajs', 'kafkajs'],
+  [/^aiokafka(-|$)/, 'aiokafka', 'python'],
+  [/^kafka-python(-|$)/, 'kafka-python', 'python'],
+  [/^sarama$/, 'sarama', 'sarama'],
+  [/\(github\.com\/segmentio\/kafka-go\)$/, 'kafka-go', 'kafka-go'],
+];
+
+/** The family of the library with this name in ApiVersions (KIP-511). */
+export function familyOf(softwareName: string): LibraryFamily {
+  return FAMILIES.find(([pattern]) => pattern.test(softwareName))?.[1] ?? 'other';
+}
+
+/** Identifies a library that has sent no name. */
+export function libraryOfClientId(clientId: string): { library: string | null; family: LibraryFamily } {
+  const [, library = null, family = 'other'] = DEFAULT_CLIENT_IDS.find(([pattern]) => pattern.test(clientId)) ?? [];
+  return { library, family };
+}

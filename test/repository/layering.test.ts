@@ -95,6 +95,7 @@ const folderRules: ImportRules = {
 
   'broker/network': ['protocol/wire', ...runtime, 'common/net'],
   'broker/log': base,
+  'broker/log/admission': [...base, 'broker/log', 'common/config/safeguards.ts'],
   'broker/raft': [...base, 'broker/log'],
   'broker/config': [...configured, 'common/security', 'broker/log'],
   'broker/metadata': [...withMetadata, 'broker/raft'],

@@ -19,12 +19,12 @@ async function cluster(brokerIds: number[], clientSoftwareName = 'librdkafka') {
   await world.finish(other!.broker.stop());
   await world.run(2000);
   /** Pipelines batches with these sequence numbers on a new connection, and returns their errors. */
-  const send = async (...sequences: number[]) => {
+  const sendAs = async (producerId: number, ...sequences: number[]) => {
     const link = await connect();
     await world.finish(link.send(api.apiVersions, { clientSoftwareName, clientSoftwareVersion: '1' }));
     const sent = sequences.map(async (sequence) => {
       const topicData = [
-        { name: 'orders', partitionData: [{ index: 0, records: produced(7, sequence, [`v${sequence}`]) }] },
+        { name: 'orders', partitionData: [{ index: 0, records: produced(producerId, sequence, [`v${sequence}`]) }] },
       ];
       const { responses } = await link.send(
         api.produce,
@@ -35,7 +35,8 @@ async function cluster(brokerIds: number[], clientSoftwareName = 'librdkafka') {
     });
     return world.finish(Promise.all(sent));
   };
-  return { send, stored: () => world.finish(valuesIn(leader!.broker.replicas.get(ORDERS).log)) };
+  const send = (...sequences: number[]) => sendAs(7, ...sequences);
+  return { send, sendAs, stored: () => world.finish(valuesIn(leader!.broker.replicas.get(ORDERS).log)) };
 }
 
 it('a new leader rejects the batches that have overtaken the first one', async () => {
@@ -50,11 +51,13 @@ it('an expired producer continues after one retry, even on a new connection', as
 });
 
 it('other libraries are not asked to retry, because KafkaJS would then lose records', async () => {
-  const { send } = await cluster([2, 1], 'unknown');
+  const { send, sendAs } = await cluster([2, 1], 'unknown');
+  await sendAs(8, 0);
   expect(await send(5)).toEqual(['NONE']);
 });
 
-it('the first leader of a re-created topic accepts any sequence number', async () => {
-  const { send } = await cluster([1, 2]);
+it('the first leader accepts any sequence number once it has records', async () => {
+  const { send, sendAs } = await cluster([1, 2]);
+  await sendAs(8, 0);
   expect(await send(5)).toEqual(['NONE']);
 });

@@ -173,6 +173,26 @@ def suite(address):
         assert offsets == list(range(3000))
         read(address, topic, 3000)
 
+    def recreated():
+        topic = create(address, fresh("rdkafka"))
+        producer = Producer({"bootstrap.servers": address, "enable.idempotence": True})
+        reports = []
+
+        def send_one():
+            producer.produce(topic, "v", on_delivery=lambda error, message: reports.append(error or message.offset()))
+            assert producer.flush(30) == 0, "not flushed"
+
+        def is_listed():
+            return topic in admin(address).list_topics(timeout=20).topics
+
+        send_one()
+        admin(address).delete_topics([topic])[topic].result(20)
+        until("the deletion", lambda: not is_listed())
+        create(address, topic)
+        until("the new topic", is_listed)
+        send_one()
+        assert reports == [0, 0], reports
+
     def rebalance(strategy):
         topic = create(address, fresh("rdkafka"), 6)
         group, seen = fresh("rdkafka-group"), set()
@@ -266,6 +286,7 @@ def suite(address):
         "headers, empty and null keys and values": empty_and_null,
         "acks 0, 1 and all": acks,
         "idempotent producer": idempotent,
+        "an idempotent producer outlives its topic": recreated,
         "group: three members share six partitions, one leaves": lambda: rebalance("range"),
         "group: cooperative rebalance": lambda: rebalance("cooperative-sticky"),
         "group: commit with metadata, stop, resume": resume,

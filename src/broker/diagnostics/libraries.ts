@@ -1,6 +1,6 @@
 /** Recognizes client libraries, and holds what each one calls the settings that findings recommend. */
 
-import { LIBRDKAFKA } from '../../../protocol/client-software.ts';
+import { familyOf, libraryOfClientId } from '../../../protocol/client-software.ts';
 import type { LibraryFamily } from '../../../protocol/samsa/diagnostics.ts';
 
 export type Family = LibraryFamily;
@@ -15,34 +15,14 @@ export interface Sender {
   family: Family;
 }
 
-const FAMILIES: readonly (readonly [softwareName: RegExp, family: Family])[] = [
-  [/^apache-kafka-java$/, 'java'],
-  [LIBRDKAFKA, 'librdkafka'],
-  [/^(kafka-python|aiokafka)/, 'python'],
-  [/^sarama$/, 'sarama'],
-  [/^samsa$/, 'samsa'],
-];
-
-/** Libraries that may send no name, by their default client IDs. */
-const DEFAULT_CLIENT_IDS: readonly (readonly [clientId: RegExp, library: string, family: Family])[] = [
-  [/^kafkajs$/, 'kafkajs', 'kafkajs'],
-  [/^aiokafka(-|$)/, 'aiokafka', 'python'],
-  [/^kafka-python(-|$)/, 'kafka-python', 'python'],
-  [/^sarama$/, 'sarama', 'sarama'],
-  [/\(github\.com\/segmentio\/kafka-go\)$/, 'kafka-go', 'kafka-go'],
-];
-
 /** Identifies a library from its ApiVersions request (KIP-511), or else from its client ID. */
 export function libraryOf(
   softwareName: string,
   softwareVersion: string,
   clientId: string,
 ): Pick<Sender, 'library' | 'family'> {
-  if (softwareName === 'unknown') {
-    const [, library = null, family = 'other'] = DEFAULT_CLIENT_IDS.find(([pattern]) => pattern.test(clientId)) ?? [];
-    return { library, family };
-  }
-  const family = FAMILIES.find(([pattern]) => pattern.test(softwareName))?.[1] ?? 'other';
+  if (softwareName === 'unknown') return libraryOfClientId(clientId);
+  const family = familyOf(softwareName);
   // Wrappers append the version of librdkafka to their own.
   const version = softwareVersion.replace(/-rdkafka-.*/, '');
   return { library: `${family === 'java' ? 'Java' : softwareName} ${version}`.slice(0, 80), family };

@@ -90,6 +90,8 @@ export interface TopicCreation {
   readonly deleted: {
     /** If the topic was deleted, schedules its creation and returns true. */
     createLater(name: string): boolean;
+    /** Whether this broker has seen the deletion of a topic with this name, which may exist again. */
+    includes(name: string): boolean;
   };
   isValidName(name: string): boolean;
   /**

@@ -438,6 +438,7 @@ export class Log {
   get producers(): Pick<
     ProducerState,
     | 'size'
+    | 'endOffset'
     | 'has'
     | 'entries'
     | 'ongoing'

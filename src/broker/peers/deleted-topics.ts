@@ -23,6 +23,8 @@ export class DeletedTopics {
     sizeCalculation: () => 1,
     dispose: ({ creation }) => creation?.cancel(),
   });
+  /** Unlike `#names`, this outlasts a reset and the topic's re-creation, as the topic's producers do. */
+  readonly #everDeleted = new LRUCache<string, true>({ maxSize: MAX_NAMES, sizeCalculation: () => 1 });
   #beforeReset: MetadataImage['topicsById'] | undefined;
 
   constructor(clock: Clock, create: (name: string) => void) {
@@ -33,9 +35,15 @@ export class DeletedTopics {
   topicsChanged(changes: Iterable<TopicChange>, { topicsByName }: MetadataImage): void {
     for (const { before, after } of changes) {
       const { name, id } = (after ?? before)!;
+      if (after === null) this.#everDeleted.set(name, true);
       if (topicsByName.has(name)) this.#names.delete(name);
       else if (!this.#beforeReset?.has(id)) this.#names.set(name, {});
     }
+  }
+
+  /** Whether a topic with this name has been deleted since the broker started, even if it exists again. */
+  includes(name: string): boolean {
+    return this.#everDeleted.has(name);
   }
 
   /** If the topic was deleted, schedules its creation and returns true. */

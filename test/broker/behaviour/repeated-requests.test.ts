@@ -7,7 +7,7 @@ import { type BatchOptions, buildBatch } from '../../../protocol/records/builder
 import * as api from '../../support/apis.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { RawClient } from '../../support/raw-client.ts';
-import { sharedBrokers } from '../../support/test-broker.ts';
+import { sharedBrokers, type TestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
 const OUT_OF_ORDER = 'OUT_OF_ORDER_SEQUENCE_NUMBER';
@@ -15,9 +15,27 @@ const NOW_MS = Date.now();
 
 const startBroker = sharedBrokers();
 
-async function withTopic(configs: Record<string, string> = {}) {
-  const samsa = await startBroker({ 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' });
+/** Connects as a client library that reports this name, or none. */
+async function connectAs(samsa: TestBroker, clientSoftwareName: string | null): Promise<RawClient> {
   const client = await samsa.connect();
+  if (clientSoftwareName === null) return client;
+  await client.request(api.apiVersions, 3, { clientSoftwareName, clientSoftwareVersion: '1' });
+  return client;
+}
+
+interface Setup {
+  readonly software?: string | null;
+  /** `samsa.disabled.safeguards` */
+  readonly disabled?: string;
+}
+
+async function withTopic(configs: Record<string, string> = {}, { software = 'librdkafka', disabled = '' }: Setup = {}) {
+  const samsa = await startBroker({
+    'samsa.disabled.safeguards': disabled,
+    'transaction.state.log.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+  });
+  const client = await connectAs(samsa, software);
   const entries = Object.entries(configs).map(([name, value]) => ({ name, value }));
   await client.request(api.createTopics, 7, {
     topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs: entries }],
@@ -74,6 +92,13 @@ describe('a batch with the sequence numbers of a stored one', () => {
     expect(await produce(client, [record('now', { timestamp }), record('tea', { timestamp })])).toBe(OUT_OF_ORDER);
   });
 
+  it('is acknowledged unseen, as in Kafka, without the safeguard duplicate-records', async () => {
+    const { client } = await withTopic({}, { disabled: 'duplicate-records' });
+    await produce(client, [record('tea')]);
+
+    expect(await produce(client, [record('jam')])).toBe(0);
+  });
+
   it('is judged by its timestamp once the stored one has been deleted', async () => {
     const { client } = await withTopic();
     await produce(client, [record('tea')]);
@@ -89,8 +114,8 @@ describe('a batch with the sequence numbers of a stored one', () => {
 
 describe("a request on a connection that its producer has replaced stays out of the producer's next transaction", () => {
   /** `old` has begun a transaction with one record, and `next` is a connection that was opened later. */
-  async function transaction() {
-    const { samsa, client: old } = await withTopic();
+  async function transaction({ software = 'librdkafka', disabled = '' }: Setup = {}) {
+    const { samsa, client: old } = await withTopic({}, { software, disabled });
     await old.request(api.findCoordinator, 4, { keyType: 1, coordinatorKeys: ['shop'] });
     await old.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['billing'] });
     const { producerId, producerEpoch } = await old.request(api.initProducerId, 4, {
@@ -116,7 +141,7 @@ describe("a request on a connection that its producer has replaced stays out of 
 
     await begin(old);
     await write(old, 'first', 0);
-    return { samsa, old, next: await samsa.connect(), producer, begin, write, end };
+    return { samsa, old, next: await connectAs(samsa, software), producer, begin, write, end };
   }
 
   /** Waits for the markers of two transactions, and returns the records of the committed ones. */
@@ -175,6 +200,43 @@ describe("a request on a connection that its producer has replaced stays out of 
     await commit(next, 2);
 
     await expect(commit(old, 1)).rejects.toThrow('closed');
+  });
+
+  it.each(['apache-kafka-java', 'confluent-kafka-python', 'kgo', 'sarama', 'kafka-python'])(
+    'from %s',
+    async (software) => {
+      const { old, next, begin, end } = await transaction({ software });
+      await end(next, true);
+      await begin(next);
+
+      await expect(end(old, true)).rejects.toThrow('closed');
+    },
+  );
+
+  it.each<[string, Setup]>([
+    ['a library without a name', { software: null }],
+    ['an unknown library', { software: 'pooling-client' }],
+    ['librdkafka behind a proxy, without the safeguard replaced-connections', { disabled: 'replaced-connections' }],
+  ])('but %s may take each connection from a pool', async (_, setup) => {
+    const { old, next, begin, write, end } = await transaction(setup);
+    expect(await end(next, true)).toBe('NONE');
+    await begin(old);
+    await write(next, 'second', 1);
+    await write(old, 'third', 2);
+
+    expect(await end(old, true)).toBe('NONE');
+    expect(await committedValues(old)).toEqual(['first', 'second', 'third']);
+  });
+
+  it.each([
+    ['', OUT_OF_ORDER],
+    ['duplicate-records', 0],
+  ])('and its sequence numbers, with the disabled safeguards "%s", yield %s', async (disabled, result) => {
+    const { old, begin, write, end } = await transaction({ disabled });
+    await end(old, false);
+    await begin(old);
+
+    expect(await write(old, 'first', 0)).toBe(result);
   });
 
   it('but a producer may use one connection for its records, and a newer one for its coordinator', async () => {

@@ -1,4 +1,5 @@
-import type { ConnectionUse, Purpose } from '../../log/admission/producer-connections.ts';
+import { hasSafeguard, offSwitch } from '../../../common/config/safeguards.ts';
+import { type ConnectionUse, keepsOneConnection, type Purpose } from '../../log/admission/producer-connections.ts';
 import type { TransactionalProducer } from '../../log/admission/transaction-verifier.ts';
 import type { BrokerContext } from '../context.ts';
 import { CloseConnection, type RequestContext } from '../request-context.ts';
@@ -10,13 +11,15 @@ import { CloseConnection, type RequestContext } from '../request-context.ts';
 export function checkConnection(
   purpose: Purpose,
   producer: TransactionalProducer,
-  { session }: RequestContext,
-  broker: Pick<BrokerContext, 'producerConnections'>,
+  { session, clientId }: RequestContext,
+  broker: Pick<BrokerContext, 'config' | 'producerConnections'>,
 ): ConnectionUse {
-  if (session.isLocal) return {};
+  if (session.isLocal || !hasSafeguard(broker.config, 'replaced-connections')) return {};
+  if (!keepsOneConnection(session.softwareName, clientId)) return {};
+
   const use = broker.producerConnections.use(purpose, producer, session.connectionNumber);
   if (use !== undefined) return use;
   throw new CloseConnection(
-    `the request was delayed: producer ${producer.producerId} has since used a newer connection`,
+    `the request was delayed: producer ${producer.producerId} has since used a newer connection (${offSwitch('replaced-connections')})`,
   );
 }

@@ -38,7 +38,7 @@ export function isTransactional(records: Buffer | null): records is Buffer {
 export function checkTransaction(
   { transactionalId, topicData }: Decoded<typeof produceRequest>,
   context: RequestContext,
-  broker: Pick<BrokerContext, 'authorizer' | 'producerConnections'>,
+  broker: Pick<BrokerContext, 'authorizer' | 'config' | 'producerConnections'>,
 ): void {
   let first: BatchView | undefined;
   for (const { partitionData } of topicData) {

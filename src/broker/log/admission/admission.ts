@@ -1,8 +1,9 @@
 /** Decides whether a client's batch may be appended (ADR 0112). The README lists all rules in the order in which they apply. */
-import { LIBRDKAFKA } from '../../../../protocol/client-software.ts';
-import type { KafkaError } from '../../../../protocol/errors.ts';
+import { familyOf } from '../../../../protocol/client-software.ts';
+import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import { isAllocatedProducerId } from '../../../../protocol/samsa/producer-ids.ts';
+import { hasSafeguard, offSwitch, type SafeguardConfig } from '../../../common/config/safeguards.ts';
 import type { Requester } from '../../../common/platform/workers/executor.ts';
 import { checkRetry, type Original } from './duplicate-batches.ts';
 import type { TransactionRules } from './producer-checks.ts';
@@ -21,6 +22,13 @@ export interface Sender {
 interface Session {
   readonly softwareName: string;
   readonly rejectedBatches: RejectedBatches;
+}
+
+/** What the rules use of `BrokerContext`. */
+interface Broker {
+  readonly config: SafeguardConfig;
+  readonly transactionalWrites: TransactionalWrites;
+  readonly topics: { readonly deleted: { includes(topic: string): boolean } };
 }
 
 /** The rules that are left for the log to apply when it reaches a batch. */
@@ -48,6 +56,7 @@ export function holdsConnection(partition: TargetPartition, records: Buffer, sen
 
 /** The admission of one batch, from its arrival to its response. The methods are in the order of their calls. */
 export class Admission {
+  readonly #broker: Broker;
   readonly #session: Session;
   readonly #sender: Sender;
   readonly #target: Target;
@@ -55,7 +64,8 @@ export class Admission {
   readonly #attempt: Attempt | undefined;
 
   /** @param target must have its partition by the time of `start` */
-  constructor(session: Session, sender: Sender, target: Target, records: Buffer | null) {
+  constructor(broker: Broker, session: Session, sender: Sender, target: Target, records: Buffer | null) {
+    this.#broker = broker;
     this.#session = session;
     this.#sender = sender;
     this.#target = target;
@@ -66,37 +76,60 @@ export class Admission {
    * Admits the batch to the log's queue. A transactional one waits until the coordinator has confirmed its partition.
    * @throws the errors of `TransactionalWrites.admit`
    */
-  start(write: TransactionalWrite | undefined, writes: TransactionalWrites, listener: AdmissionListener): void {
+  start(write: TransactionalWrite | undefined, listener: AdmissionListener): void {
     if (write === undefined) {
       listener.admitted({ admission: this });
       return;
     }
+    const { config, transactionalWrites: writes } = this.#broker;
+    const acceptsAnyDuplicate = !hasSafeguard(config, 'duplicate-records');
     writes.admit(this.#target.partition!, write, {
-      verified: () => listener.admitted({ admission: this, ...writes.rules }),
+      verified: () => listener.admitted({ admission: this, acceptsAnyDuplicate, ...writes.rules }),
       refused: (error) => listener.unverified(error),
     });
   }
 
   /**
    * Called by the log, possibly more than once, when all earlier batches have been staged or rejected.
-   * @throws NOT_ENOUGH_REPLICAS if the batch may be overtaking a rejected one
+   * @throws NOT_ENOUGH_REPLICAS or OUT_OF_ORDER_SEQUENCE_NUMBER if the batch may be overtaking a rejected one
    */
   checkOrder(): void {
     const attempt = this.#attempt;
     if (attempt === undefined) return;
     this.#session.rejectedBatches.checkOrder(this.#target, attempt);
+    if (attempt.baseSequence !== 0) this.#checkFirstSequence(attempt, this.#target.partition!);
+  }
 
-    const partition = this.#target.partition!;
-    if (attempt.baseSequence === 0 || partition.leaderEpoch === 0) return;
-    if (partition.log.producers.has(attempt.producerId)) return;
-    // Only librdkafka needs this, and a retry can make KafkaJS duplicate records.
-    if (!LIBRDKAFKA.test(this.#session.softwareName)) return;
-    partition.leader.unknownProducers.rejectOnce(partition.name, attempt);
+  /** A log accepts any sequence number from an unknown producer, whose first batch may have been rejected elsewhere. */
+  #checkFirstSequence(attempt: Attempt, partition: TargetPartition): void {
+    const { producerId, baseSequence } = attempt;
+    const { producers } = partition.log;
+    if (producers.has(producerId) || !hasSafeguard(this.#broker.config, 'first-sequence')) return;
+    const hasHadRecords = producers.endOffset > 0;
+    const family = familyOf(this.#session.softwareName);
+
+    // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka. Others get no retriable error, because a retry can make
+    // kafkajs duplicate records.
+    if (family === 'librdkafka') {
+      const mayHaveOvertaken = !hasHadRecords || partition.leaderEpoch > 0;
+      if (mayHaveOvertaken) partition.leader.unknownProducers.rejectOnce(partition.name, attempt);
+      return;
+    }
+
+    // A log that has never had a record cannot have forgotten the producer (KAFKA-15591).
+    if (hasHadRecords || this.#sender.isBroker || !isAllocatedProducerId(producerId)) return;
+    // But the producer may have written to a deleted topic with this name. Java then bumps its epoch, and others fail.
+    if (family !== 'java' && this.#broker.topics.deleted.includes(partition.topicPartition.topic)) return;
+    throw new KafkaError(
+      'OUT_OF_ORDER_SEQUENCE_NUMBER',
+      `producer ${producerId} sent sequence ${baseSequence} to ${partition.name}, which has never had a record; resend the earlier batches first, or use a new producer (${offSwitch('first-sequence')})`,
+    );
   }
 
   /** Whether a duplicate needs `checkDuplicate`. Brokers and conditional appends rely on the sequence numbers alone. */
   get comparesDuplicate(): boolean {
-    return !this.#sender.isBroker && isAllocatedProducerId(this.#attempt!.producerId);
+    if (this.#sender.isBroker || !isAllocatedProducerId(this.#attempt!.producerId)) return false;
+    return hasSafeguard(this.#broker.config, 'duplicate-records');
   }
 
   /** Call this if the log has found the batch's sequence numbers. See `checkRetry`. */

@@ -3,6 +3,7 @@ import assert from 'node:assert';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { isDerivedProducerId } from '../../../../protocol/samsa/producer-ids.ts';
+import { offSwitch } from '../../../common/config/safeguards.ts';
 import type { Requester } from '../../../common/platform/workers/executor.ts';
 import type { ProducedBatch } from '../appends/producer-entry.ts';
 import type { ProducerState } from '../appends/producer-state.ts';
@@ -69,6 +70,6 @@ export async function checkRetry(
   partition.checkLeader(leaderEpoch);
   throw new KafkaError(
     'OUT_OF_ORDER_SEQUENCE_NUMBER',
-    `producer ${batch.producerId} reused sequence ${batch.baseSequence} for other records than those at offset ${original.baseOffset} of ${name}; send them with a new producer`,
+    `producer ${batch.producerId} reused sequence ${batch.baseSequence} for other records than those at offset ${original.baseOffset} of ${name}; send them with a new producer (${offSwitch('duplicate-records')})`,
   );
 }

@@ -3,6 +3,7 @@ import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/records/control.ts';
 import { NO_SEQUENCE } from '../../../../protocol/records/record.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { offSwitch } from '../../../common/config/safeguards.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';
 import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from '../appends/producer-entry.ts';
 import { fencedBy, staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
@@ -19,6 +20,8 @@ export interface TransactionRules {
    * coordinator.
    */
   readonly mustBeVerified?: boolean;
+  /** If set, a batch with the sequence numbers of an earlier transaction is acknowledged as a duplicate, as in Kafka. */
+  readonly acceptsAnyDuplicate?: boolean;
   /**
    * The `transaction.version` that applies to a marker (default: 0). Since version 2, every transaction has its own
    * epoch.
@@ -72,7 +75,7 @@ export class ProducerChecks {
     if (entry !== undefined) {
       const repeated = isFromClient ? findRepeated(entry, batch, offset) : undefined;
       if (repeated !== undefined) {
-        if (batch.isTransactional) this.#checkStillOpen(entry, repeated);
+        if (batch.isTransactional && source.acceptsAnyDuplicate !== true) this.#checkStillOpen(entry, repeated);
         return repeated;
       }
       if (batch.isControl) {
@@ -104,7 +107,7 @@ export class ProducerChecks {
     if (currentTransactionFirstOffset >= 0 && currentTransactionFirstOffset <= original.lastOffset) return;
     throw new KafkaError(
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
-      `producer ${producerId} reused sequence ${original.lastSequence} of an earlier transaction in ${this.#name}; continue with a new producer`,
+      `producer ${producerId} reused sequence ${original.lastSequence} of an earlier transaction in ${this.#name}; continue with a new producer (${offSwitch('duplicate-records')})`,
     );
   }
 

@@ -3,6 +3,7 @@
  * transaction protocol, all transactions of a producer have the same epoch, so only the connection shows that a request
  * is old: a client that gives up on a request continues on a new connection.
  */
+import { familyOf, libraryOfClientId } from '../../../../protocol/client-software.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { TransactionalProducer } from './transaction-verifier.ts';
 
@@ -22,6 +23,26 @@ interface LatestUse extends ConnectionUse {
 
 /** The size of each of the two generations of entries. An entry lasts until at least this many others have been used. */
 const GENERATION_ENTRIES = 25_000;
+
+const WITH_ONE_CONNECTION: ReadonlySet<string> = new Set([
+  'java',
+  'librdkafka',
+  'kafkajs',
+  'python',
+  'sarama',
+  'samsa',
+]);
+const FRANZ_GO = 'kgo';
+
+/**
+ * Whether a client is known to keep one connection per broker and purpose. A client with a pool, such as kafka-go, sends
+ * the same sequence of requests as one whose request was delayed, so no other client can be checked.
+ */
+export function keepsOneConnection(softwareName: string, clientId: string): boolean {
+  if (softwareName === FRANZ_GO) return true;
+  const family = softwareName === 'unknown' ? libraryOfClientId(clientId).family : familyOf(softwareName);
+  return WITH_ONE_CONNECTION.has(family);
+}
 
 export class ProducerConnections {
   #recent = new Map<string, LatestUse>();

@@ -10,8 +10,8 @@ export class UnknownProducers {
   #rejected: IntegerSet | undefined;
 
   /**
-   * Rejects the first attempt of an unknown producer that does not start at sequence number 0, because the previous leader
-   * may have rejected its first batch (ADR 0112). The retry is accepted, since the producer may simply have expired.
+   * Rejects the first attempt of an unknown producer that does not start at sequence number 0, because its first batch
+   * may have been rejected elsewhere (ADR 0112). The retry is accepted, since the producer may simply have expired.
    * @throws NOT_ENOUGH_REPLICAS
    */
   rejectOnce(

@@ -1,4 +1,5 @@
 import { DEFAULT_MAX_BACKUP_AGE_MS } from '../backup-keys.ts';
+import { SAFEGUARDS } from '../safeguards.ts';
 import { SCHEMAS_TOPIC } from '../system-topics.ts';
 import type { ConfigKey } from './key.ts';
 
@@ -270,6 +271,14 @@ export const samsaKeys = {
     valid: '[off, basic, full]',
     description:
       'How the broker looks for mistakes in applications. `basic` examines them when asked. `full` also logs findings as they appear, and samples records for their keys and schema IDs; plain `samsa` and test brokers use it.',
+  },
+  'samsa.disabled.safeguards': {
+    type: 'LIST',
+    default: '',
+    importance: 'LOW',
+    valid: `[${SAFEGUARDS.join(', ')}]`,
+    description:
+      'The checks to turn off, so that the node behaves like Apache Kafka 4.4. The page on differences from Kafka says what each one prevents.',
   },
   'samsa.durable': {
     type: 'BOOLEAN',
