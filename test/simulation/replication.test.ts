@@ -4,6 +4,7 @@ import { ErrorCode, errorName } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
 import type { PartitionRegistration } from '../../src/broker/metadata/image/image.ts';
 import { throwIfFailed } from '../../src/client/errors.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import { batch } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
@@ -253,6 +254,24 @@ it('DeleteRecords completes when all replicas have advanced their log start offs
   const { topics } = await world.finish(broker.send(api.deleteRecords, request));
   expect(topics[0]!.partitions[0]).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 2 });
   expect(world.time.monotonic() - startMs).toBeLessThan(20);
+});
+
+it.each([
+  ['2', 'REQUEST_TIMED_OUT'],
+  ['1', 'NONE'],
+])('DeleteRecords with min.insync.replicas=%s and the other replica down yields %s', async (minIsr, error) => {
+  const world = new BrokerCluster(5);
+  await world.boot(IDS, IDS);
+  await world.finish(world.createTopic(world.nodes[0]!, 'orders', 2, { 'min.insync.replicas': minIsr }, 1));
+  const client = world.newClient();
+  await world.finish(new Producer(client).send('orders', [{ value: 'a' }]));
+  const { leader, replicas } = imageOf(world.nodes[0]!).topicsByName.get('orders')!.partitions.get(0)!;
+  world.machines[replicas.find((id) => id !== leader)! - 1]!.kill();
+  await world.run(20_000);
+
+  const request = { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: 1 }] }], timeoutMs: 1000 };
+  const { topics } = await world.finish((await world.finish(client.broker(leader))).send(api.deleteRecords, request));
+  expect(errorName(topics[0]!.partitions[0]!.errorCode)).toBe(error);
 });
 
 it.each([

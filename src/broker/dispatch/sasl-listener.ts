@@ -41,6 +41,8 @@ interface SaslListenerOptions {
   readonly dispatcher: Pick<Dispatcher<ControllerContext>, 'dispatch'>;
   /** `connection.failed.authentication.delay.ms` */
   readonly failureDelayMs: number;
+  /** Whether the connections of a deleted SCRAM user are closed. */
+  readonly closesDeletedUsers: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -143,7 +145,7 @@ export class SaslListener {
         connection.admit(principalName(authenticated.principal));
 
         unwatch();
-        revoked = authenticated.revoked;
+        revoked = this.#options.closesDeletedUsers ? authenticated.revoked : undefined;
         if (!connection.isClosed) revoked?.addEventListener('abort', revoke);
       },
       onRefused: (reason) => {

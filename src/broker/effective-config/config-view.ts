@@ -3,6 +3,7 @@ import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
+import { hasSafeguard } from '../../common/config/safeguards.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -120,6 +121,7 @@ export class ConfigView {
         ? this.#config.leaderImbalanceCheckIntervalSeconds * 1000
         : null,
       uncleanLeaderElectionIntervalMs: this.#config.uncleanLeaderElectionIntervalMs,
+      keepsLastCopies: hasSafeguard(this.#config, 'last-copies'),
       growingTopics: growingTopics(this.#config),
       validateConfigs: (resourceType, name, configs, before) =>
         this.#validate(resourceType, name, this.#dialect?.check(resourceType, configs) ?? configs, before),

@@ -42,6 +42,8 @@ export interface ControllerConfig {
   readonly leaderImbalanceCheckIntervalMs: number | null;
   /** The interval between unclean elections for leaderless partitions whose topics allow them. */
   readonly uncleanLeaderElectionIntervalMs: number;
+  /** Whether a reassignment waits while it would remove the last copy of a partition's oldest records. */
+  readonly keepsLastCopies: boolean;
   /** Internal topics whose replication factor is not set. */
   readonly growingTopics: readonly GrowingTopic[];
   /**

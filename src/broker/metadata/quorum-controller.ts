@@ -79,7 +79,7 @@ export class QuorumController implements Controller {
   #state: MetadataImage;
   readonly #sessions: BrokerSessions;
   readonly #recovery: UncleanRecovery;
-  readonly #lastCopies = new LastCopies();
+  readonly #lastCopies: LastCopies;
   readonly #ports: DecisionPorts;
   readonly #tasks: BackgroundTasks;
   readonly #incarnationId: string;
@@ -102,6 +102,7 @@ export class QuorumController implements Controller {
       localBrokerId: raft.nodeId,
       onDisconnect: (brokerId) => this.#checkProcess(brokerId),
     });
+    this.#lastCopies = new LastCopies(config.keepsLastCopies);
     this.#recovery = new UncleanRecovery(logger);
     this.#ports = {
       ...options,

@@ -2,12 +2,14 @@
  * The request handlers for either a node's controller listeners or its broker listeners. SASL listeners dispatch
  * requests only after authentication. Corresponds to Kafka's `ControllerApis` and `KafkaApis`.
  */
+
 import { saslHandshakeRequest } from '../../../protocol/schema/17-sasl-handshake.ts';
 import { apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
 import { saslAuthenticateRequest } from '../../../protocol/schema/36-sasl-authenticate.ts';
 import { describeQuorumRequest } from '../../../protocol/schema/55-describe-quorum.ts';
 import { describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import type { ListenerType } from '../../../protocol/schema/table.ts';
+import { hasSafeguard } from '../../common/config/safeguards.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { ANONYMOUS } from '../../common/security/principal.ts';
@@ -159,6 +161,7 @@ async function withAuthentication(
     dispatcherOf: () => dispatcher,
     listeners: config.listeners.filter(({ name }) => ofControllers.has(name) === (kind === 'controller')),
     failureDelayMs: config.connectionFailedAuthenticationDelayMs,
+    closesDeletedUsers: hasSafeguard(config, 'deleted-users'),
     logger: loggers.named('samsa.network'),
   });
   return {

@@ -1,5 +1,11 @@
 /** The checks that Samsa adds to Apache Kafka's, and that no other config turns off. See docs/reference/differences.md. */
-export const SAFEGUARDS = ['duplicate-records', 'first-sequence', 'replaced-connections'] as const;
+export const SAFEGUARDS = [
+  'deleted-users',
+  'duplicate-records',
+  'first-sequence',
+  'last-copies',
+  'replaced-connections',
+] as const;
 
 export type Safeguard = (typeof SAFEGUARDS)[number];
 

@@ -135,6 +135,20 @@ test("deleting a SCRAM user closes its idle connections, but a new password or a
   }
 });
 
+test('a deleted SCRAM user keeps its connections without the safeguard deleted-users', async () => {
+  const { login, connect } = await startSasl({ 'samsa.disabled.safeguards': 'deleted-users' });
+  const admin = await connect('PLAINTEXT');
+  const carol = { mechanism: 'SCRAM-SHA-512', username: 'carol', password: 'one' } as const;
+  await addScramUser(admin, carol.username, carol.password);
+  const open = await login(carol);
+
+  const deletions = [{ name: carol.username, mechanism: scramMechanism(carol.mechanism).type }];
+  await admin.request(api.alterUserScramCredentials, 0, { deletions, upsertions: [] });
+  await expect(login(carol)).rejects.toThrow('invalid credentials');
+
+  expect((await open.send(api.metadata, { topics: [] })).brokers).toHaveLength(1);
+});
+
 test('an attempt with a wrong password gets a delayed response, is logged without the password, and ends with the connection being closed', async () => {
   const lines: string[] = [];
   const { raw, metric } = await startSasl({}, lines);

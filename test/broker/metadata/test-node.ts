@@ -31,6 +31,7 @@ export const config: ControllerConfig = {
   uncleanLeaderElectionEnable: false,
   leaderImbalanceCheckIntervalMs: 300_000,
   uncleanLeaderElectionIntervalMs: 300_000,
+  keepsLastCopies: true,
   growingTopics: [],
   validateConfigs(_type, _name, configs) {
     for (const [key, value] of configs) {

@@ -234,8 +234,8 @@ describe('a replica that has the oldest records keeps them', () => {
 });
 
 describe('a reassignment of two replicas', () => {
-  async function twoReplicas() {
-    const world = await Drill.start([1, 2, 3], {}, 2);
+  async function twoReplicas(settings: Record<string, string> = {}) {
+    const world = await Drill.start([1, 2, 3], settings, 2);
     const spare = world.ids.find((id) => !world.replicas.includes(id))!;
     return { world, leader: world.replicas[0]!, follower: world.replicas[1]!, spare };
   }
@@ -276,6 +276,17 @@ describe('a reassignment of two replicas', () => {
     await world.run(SETTLE_MS);
     await request([follower]);
     expect([world.replicas, await world.readable()]).toEqual([[follower], from(0)]);
+  });
+
+  it('does not wait without the safeguard last-copies', async () => {
+    const { world, follower } = await twoReplicas({ 'samsa.disabled.safeguards': 'last-copies' });
+    await world.deleteWhileRunning(follower, 1);
+    await world.run(SETTLE_MS);
+
+    await world.finish(reassign(world.newClient(), PLACE.topic, [{ partitionIndex: 0, replicas: [follower] }]));
+    await world.run(SETTLE_MS);
+
+    expect([world.replicas, await world.readable()]).toEqual([[follower], from(1)]);
   });
 
   it('stops waiting once the oldest records are deleted', async () => {

@@ -16,6 +16,12 @@ import { partitionSituation } from './partition-situation.ts';
 export class LastCopies {
   /** For each broker that has sent a heartbeat, the first offsets of its incomplete replicas, by `partitionKey`. */
   readonly #reports = new Map<number, ReadonlyMap<string, number>>();
+  readonly #isEnabled: boolean;
+
+  /** @param isEnabled if false, every replica may be removed, as in Kafka */
+  constructor(isEnabled: boolean) {
+    this.#isEnabled = isEnabled;
+  }
 
   /** Call this when the controller becomes active, because another one has received the heartbeats meanwhile. */
   clear(): void {
@@ -24,6 +30,7 @@ export class LastCopies {
 
   /** A broker that has not reported yet may have the only copy, and is not relied on to have one. */
   readonly mayRemove: RemovalCheck = (place, removed, inSync) => {
+    if (!this.#isEnabled) return true;
     const key = partitionKey(place);
     const firstOffsetOn = (id: number): number => this.#reports.get(id)?.get(key) ?? 0;
     const neededOffset = Math.min(...removed.map(firstOffsetOn));
