@@ -1,6 +1,7 @@
 /** An unknown producer's first batch on a partition that has never had a record (KAFKA-15591). */
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
+import { freePort } from '../../../compat-tests/harness/ports.ts';
 import { errorName } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -59,8 +60,23 @@ it.each([
   expect([await send(1), await send(1)]).toEqual(errors);
 });
 
-it('an idempotent kafkajs producer outlives a reset of the broker', async () => {
-  const { samsa, create } = await withTopic('unknown');
+it('a producer outlives a reset of the broker', async () => {
+  const { samsa, create, send } = await withTopic('unknown');
+  await send(0);
+  await samsa.broker.reset();
+  await create();
+
+  expect(await send(1)).toBe('NONE');
+});
+
+it("Samsa's own producer may start anywhere", async () => {
+  const { send } = await withTopic('samsa');
+  expect(await send(17)).toBe('NONE');
+});
+
+it('an idempotent kafkajs producer outlives its cluster', async () => {
+  const settings = { listeners: `PLAINTEXT://127.0.0.1:${await freePort()}` };
+  const { samsa } = await withTopic('unknown', settings);
   const kafka = new Kafka({
     brokers: [`127.0.0.1:${samsa.port}`],
     logLevel: logLevel.NOTHING,
@@ -73,8 +89,8 @@ it('an idempotent kafkajs producer outlives a reset of the broker', async () => 
   const send = () => producer.send({ topic: 'orders', messages: [{ value: 'tea' }], timeout: NEVER_MS });
   await send();
 
-  await samsa.broker.reset();
-  await create();
+  await samsa.broker.stop();
+  await withTopic('unknown', settings);
 
   expect(await send()).toMatchObject([{ errorCode: 0, baseOffset: '0' }]);
 });

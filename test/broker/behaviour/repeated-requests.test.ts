@@ -112,6 +112,14 @@ describe('a batch with the sequence numbers of a stored one', () => {
   });
 });
 
+it('a first batch that has only delayed records starts the sequence', async () => {
+  const { client } = await withTopic({}, { software: 'apache-kafka-java' });
+  const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('600000') }];
+  await produce(client, [record('later', { headers })]);
+
+  expect(await produce(client, [record('tea')], { baseSequence: 1 })).toBe(1);
+});
+
 describe("a request on a connection that its producer has replaced stays out of the producer's next transaction", () => {
   /** `old` has begun a transaction with one record, and `next` is a connection that was opened later. */
   async function transaction({ software = 'librdkafka', disabled = '' }: Setup = {}) {

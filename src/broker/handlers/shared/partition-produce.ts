@@ -119,7 +119,7 @@ export class PartitionProduce implements AdmissionListener, AppendListener, Unco
   /** @param topic undefined if the request names an unknown topic ID */
   protected write(topic: string | undefined, records: Buffer | null): void {
     const { request, context, broker, sender } = this.produce;
-    this.#admission = new Admission(broker, context.session, sender, this, records);
+    this.#admission = new Admission(broker, context, sender, this, records);
     if (topic === undefined) {
       throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${this.#topic.topicId}`);
     }

@@ -18,10 +18,17 @@ export interface Sender {
   readonly isUrgent: boolean;
 }
 
-/** What the rules use of the `ClientSession` on which a batch arrived. */
-interface Session {
-  readonly softwareName: string;
-  readonly rejectedBatches: RejectedBatches;
+/** Clients that stay below this Produce version, such as kafkajs and kafka-go, have one batch in flight per partition. */
+const FIRST_FLEXIBLE_VERSION = 9;
+
+/** What the rules use of `RequestContext`. */
+interface Request {
+  readonly apiVersion: number;
+  readonly session: {
+    readonly softwareName: string;
+    readonly isLocal: boolean;
+    readonly rejectedBatches: RejectedBatches;
+  };
 }
 
 /** What the rules use of `BrokerContext`. */
@@ -57,19 +64,19 @@ export function holdsConnection(partition: TargetPartition, records: Buffer, sen
 /** The admission of one batch, from its arrival to its response. The methods are in the order of their calls. */
 export class Admission {
   readonly #broker: Broker;
-  readonly #session: Session;
+  readonly #request: Request;
   readonly #sender: Sender;
   readonly #target: Target;
   /** Set only for an idempotent producer's batches, unless they are urgent and thus have no order. */
   readonly #attempt: Attempt | undefined;
 
   /** @param target must have its partition by the time of `start` */
-  constructor(broker: Broker, session: Session, sender: Sender, target: Target, records: Buffer | null) {
+  constructor(broker: Broker, request: Request, sender: Sender, target: Target, records: Buffer | null) {
     this.#broker = broker;
-    this.#session = session;
+    this.#request = request;
     this.#sender = sender;
     this.#target = target;
-    this.#attempt = sender.isUrgent ? undefined : session.rejectedBatches.attemptOf(records);
+    this.#attempt = sender.isUrgent ? undefined : request.session.rejectedBatches.attemptOf(records);
   }
 
   /**
@@ -96,7 +103,7 @@ export class Admission {
   checkOrder(): void {
     const attempt = this.#attempt;
     if (attempt === undefined) return;
-    this.#session.rejectedBatches.checkOrder(this.#target, attempt);
+    this.#request.session.rejectedBatches.checkOrder(this.#target, attempt);
     if (attempt.baseSequence !== 0) this.#checkFirstSequence(attempt, this.#target.partition!);
   }
 
@@ -106,7 +113,7 @@ export class Admission {
     const { producers } = partition.log;
     if (producers.has(producerId) || !hasSafeguard(this.#broker.config, 'first-sequence')) return;
     const hasHadRecords = producers.endOffset > 0;
-    const family = familyOf(this.#session.softwareName);
+    const family = familyOf(this.#request.session.softwareName);
 
     // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka. Others get no retriable error, because a retry can make
     // kafkajs duplicate records.
@@ -116,10 +123,14 @@ export class Admission {
       return;
     }
 
-    // A log that has never had a record cannot have forgotten the producer (KAFKA-15591).
+    // A log that has never had a record cannot have forgotten the producer (KAFKA-15591). But the producer may have
+    // outlived a topic or a cluster, which only Java is known to recover from.
     if (hasHadRecords || this.#sender.isBroker || !isAllocatedProducerId(producerId)) return;
-    // But the producer may have written to a deleted topic with this name. Java then bumps its epoch, and others fail.
-    if (family !== 'java' && this.#broker.topics.deleted.includes(partition.topicPartition.topic)) return;
+    if (family !== 'java') {
+      const { apiVersion, session } = this.#request;
+      const cannotOvertake = session.isLocal || family === 'samsa' || apiVersion < FIRST_FLEXIBLE_VERSION;
+      if (cannotOvertake || this.#broker.topics.deleted.includes(partition.topicPartition.topic)) return;
+    }
     throw new KafkaError(
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
       `producer ${producerId} sent sequence ${baseSequence} to ${partition.name}, which has never had a record; resend the earlier batches first, or use a new producer (${offSwitch('first-sequence')})`,
@@ -139,6 +150,6 @@ export class Admission {
 
   /** Call this if the batch fails for any reason, even after it was appended. */
   rejected(error: KafkaError): void {
-    if (this.#attempt !== undefined) this.#session.rejectedBatches.add(this.#target, this.#attempt, error);
+    if (this.#attempt !== undefined) this.#request.session.rejectedBatches.add(this.#target, this.#attempt, error);
   }
 }
