@@ -1,13 +1,30 @@
-/** Creates and deletes topics, reassigns partitions, and triggers leader elections. */
+/** Creates and deletes topics, reassigns partitions, changes the minimum ISR, and triggers leader elections. */
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
+import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import type { TroubledCluster } from './troubled-cluster.ts';
 
 const TIMEOUT_MS = 1000;
 const PREFERRED = 0;
+const MIN_ISR = 'min.insync.replicas';
+/** Each change is as likely as its share of this list. */
+const KINDS = [
+  'create',
+  'create',
+  'delete',
+  'reassign',
+  'reassign',
+  'reassign',
+  'elect',
+  'configure',
+  'configure',
+] as const;
+/** The default minimum ISR changes between two and three replicas. */
+const REPLICA_COUNTS = [1, 2, 2, 3, 3, 3, 4];
 
 export class Administrator {
   readonly #world: TroubledCluster;
@@ -42,8 +59,7 @@ export class Administrator {
   async work(isOver: () => boolean): Promise<void> {
     const world = this.#world;
     while (!isOver()) {
-      const dice = world.random.float();
-      const kind = dice < 0.3 ? 'create' : dice < 0.5 ? 'delete' : dice < 0.8 ? 'reassign' : 'elect';
+      const kind = world.pick(KINDS)!;
       await this.#do(kind).catch((failure) => {
         if (!(failure instanceof KafkaError || failure instanceof ConnectionError)) throw failure;
         world.tell(`to ${kind}: ${failure.message}`);
@@ -52,10 +68,11 @@ export class Administrator {
     }
   }
 
-  async #do(kind: 'create' | 'delete' | 'reassign' | 'elect'): Promise<void> {
+  async #do(kind: (typeof KINDS)[number]): Promise<void> {
     if (kind === 'create') await this.#create(`topic-${this.topics.size}`);
     else if (kind === 'delete') await this.#delete();
     else if (kind === 'reassign') await this.#reassign();
+    else if (kind === 'configure') await this.#configure();
     else await this.#elect();
   }
 
@@ -77,18 +94,42 @@ export class Administrator {
     if (response.responses[0]!.errorCode === ErrorCode.NONE) this.topics.set(name, false);
   }
 
-  /** Reassigns a partition to two or three randomly chosen brokers. The first of them becomes the preferred leader. */
+  /** Reassigns a partition to one to four randomly chosen brokers. The first of them becomes the preferred leader. */
   async #reassign(): Promise<void> {
     const world = this.#world;
     const { topic: name, partition: partitionIndex } = world.pick(this.#partitions)!;
     const others = [...this.#brokerIds];
     const replicas = Array.from(
-      { length: world.count(2, 3) },
+      { length: Math.min(world.pick(REPLICA_COUNTS)!, others.length) },
       () => others.splice(world.count(0, others.length - 1), 1)[0]!,
     );
     const topics = [{ name, partitions: [{ partitionIndex, replicas }] }];
     world.tell(`${name}-${partitionIndex} moves to ${replicas}`);
     await (await this.#client.any()).send(api.alterPartitionReassignments, { topics, timeoutMs: TIMEOUT_MS });
+  }
+
+  /** Sets the minimum ISR of a topic or of the cluster, or returns it to the default. */
+  async #configure(): Promise<void> {
+    const world = this.#world;
+    const value = world.pick(['1', '2', '3', null]) ?? null;
+    const set = (name: string, to: string | null) => ({
+      name,
+      value: to,
+      configOperation: to === null ? AlterConfigOp.DELETE : AlterConfigOp.SET,
+    });
+
+    if (world.chance(0.5)) {
+      const { topic: name } = world.pick(this.#partitions)!;
+      world.tell(`${name} gets ${MIN_ISR}=${value ?? 'default'}`);
+      await alterConfigs(this.#client, { type: ConfigResourceType.TOPIC, name }, [set(MIN_ISR, value)]);
+      return;
+    }
+
+    // The cluster-wide value cannot be deleted.
+    const changes =
+      value === null ? [set(MIN_ISR, '1'), set('samsa.safe.min.insync.replicas', 'true')] : [set(MIN_ISR, value)];
+    world.tell(`the cluster gets ${MIN_ISR}=${value ?? 'default'}`);
+    await alterConfigs(this.#client, { type: ConfigResourceType.BROKER, name: '' }, changes);
   }
 
   async #elect(): Promise<void> {

@@ -6,6 +6,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { AppendPipeline } from '../../../src/broker/coordinator/runtime/append-pipeline.ts';
 import { ShardRunner } from '../../../src/broker/coordinator/runtime/shard-runner.ts';
+import { ConfigView } from '../../../src/broker/effective-config/config-view.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import { Journal } from '../../../src/broker/log/journal/journal.ts';
 import { Log } from '../../../src/broker/log/log.ts';
@@ -106,6 +107,20 @@ export const plantedBugs = {
         (fetched) =>
           function (this: FollowerProgress, fetch, nowMs) {
             fetched.call(this, { ...fetch, fetchOffset: fetch.leaderEndOffset }, nowMs);
+          },
+      ),
+  },
+
+  'leaders enforce a lower minimum ISR than the controller assumes': {
+    run: runCluster,
+    violation: /of the eligible replicas ends at/,
+    plant: () =>
+      replace(
+        ConfigView.prototype,
+        'logConfig',
+        (logConfig) =>
+          function (this: ConfigView, topic) {
+            return { ...logConfig.call(this, topic), derivesMinIsr: false };
           },
       ),
   },

@@ -36,14 +36,15 @@ export class ReplicaWatch {
     // Skip the check while the metadata is stale: the leader learns of ISR changes before they are published.
     if (registration?.leaderEpoch !== leaderEpoch || registration.partitionEpoch < partition.partitionEpoch) return;
     for (const other of nodes) {
-      if (!registration.isr.includes(other.id)) continue;
+      const isEligible = registration.elr.includes(other.id);
+      if (!isEligible && !registration.isr.includes(other.id)) continue;
       const replica = other.broker.replicas.find(partition.topicPartition.topic, partition.topicPartition.partition);
       if (replica === undefined || replica.topicId !== topicId || replica.log.logEndOffset >= log.highWatermark) {
         continue;
       }
       throw new Violation(
-        `broker ${id} has committed ${name} up to ${log.highWatermark}, and broker ${other.id} of the in-sync replicas ends at ` +
-          `${replica.log.logEndOffset}`,
+        `broker ${id} has committed ${name} up to ${log.highWatermark}, and broker ${other.id} of the ` +
+          `${isEligible ? 'eligible' : 'in-sync'} replicas ends at ${replica.log.logEndOffset}`,
       );
     }
   }

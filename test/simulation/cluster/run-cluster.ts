@@ -3,13 +3,12 @@
  * then cleared, and the cluster must fully recover without having violated any guarantee.
  */
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MetadataImage } from '../../../src/broker/metadata/image/image.ts';
 import { type Isolation, listOffsets } from '../../../src/client/consume/offsets.ts';
 import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
-import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
@@ -23,7 +22,7 @@ import { Administrator } from './administrator.ts';
 import { type Loss, type LossWatch, UNCLEAN_TOPIC } from './loss-watch.ts';
 import { OrdinaryClients } from './ordinary-clients.ts';
 import { checkDisks, checkFollowers } from './replica-watch.ts';
-import { MIN_ISR, TroubledCluster } from './troubled-cluster.ts';
+import { TroubledCluster } from './troubled-cluster.ts';
 
 const REPLICAS = 3;
 /** Low enough that one log gets both appends that go to the journal, and appends that flush their segment. */
@@ -194,12 +193,6 @@ async function prepare(
   const world = new BrokerCluster(PREPARING_SEED + size);
   await world.boot(idsOf(size), voters, variant.settings);
   const client = world.newClient();
-  const minIsr = {
-    name: 'min.insync.replicas',
-    value: String(MIN_ISR),
-    configOperation: AlterConfigOp.SET,
-  };
-  await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));
   for (const name of [ORDERS, COPIES]) {
     // Flush frequently so that appends queue up behind the flushes and are sometimes still queued when the leader
     // changes.

@@ -9,7 +9,7 @@ import { BrokerCluster, type Node } from '../broker-cluster.ts';
 import { LossWatch } from './loss-watch.ts';
 import { ReplicaWatch } from './replica-watch.ts';
 
-/** The `min.insync.replicas` setting used by every `TroubledCluster`. */
+/** The `min.insync.replicas` of the simulations that do not change it. */
 export const MIN_ISR = 2;
 /** Most stalls outlast the session timeout of the simulated clusters. */
 const STALL_MS = [1, 5000] as const;
