@@ -110,6 +110,13 @@ describe('the default min.insync.replicas', () => {
     expect(imageOf(world.node(1)).configs(CLUSTER.type, '').get(SAFE)).toBe('false');
   });
 
+  it('is not reported for a topic that a broker without it may lead', async () => {
+    const world = await ObservedCluster.start([1, 2, 3]);
+    await set(world, { ...CLUSTER, name: '3' }, SAFE, 'false');
+    const options = { keys: [MIN_ISR], nodeId: 1 };
+    expect(await world.finish(describeConfigs(world.client, TOPIC, options))).toMatchObject([{ value: '1' }]);
+  });
+
   it('falls to 1 when the third replica is removed', async () => {
     const world = await withLeaderAlone();
     world.start(world.machines[1]!);

@@ -41,7 +41,14 @@ import type { LogConfig } from '../log/log-config.ts';
 import { replicasByDefault } from '../metadata/control/replica-placement.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
 import { type Configs, type MetadataImage, storedConfigs } from '../metadata/image/image.ts';
-import { effectiveMinIsr, hasDerivedMinIsr, isMinIsrChosen, MIN_ISR, type Replicas } from '../metadata/min-isr.ts';
+import {
+  allDeriveMinIsr,
+  effectiveMinIsr,
+  hasDerivedMinIsr,
+  isMinIsrChosen,
+  MIN_ISR,
+  type Replicas,
+} from '../metadata/min-isr.ts';
 import { cleanerConfig } from './component-options.ts';
 import { growingTopics } from './coordinator-topics.ts';
 
@@ -161,9 +168,18 @@ export class ConfigView {
     return this.current().samsaSafeMinInsyncReplicas && !isChosen;
   }
 
-  /** Reports a derived minimum ISR as the default. If the partitions differ, the topic shows the lower value. */
-  #withDerivedMinIsr(entries: ConfigEntry[], partitions: readonly Replicas[]): ConfigEntry[] {
-    const config = { minInsyncReplicas: this.current().minInsyncReplicas, derivesMinIsr: this.#derivesMinIsr() };
+  /**
+   * Reports a derived minimum ISR as the default, if it holds for all partitions under each possible leader.
+   * @param brokerIds the brokers that may lead the partitions
+   */
+  #withDerivedMinIsr(
+    entries: ConfigEntry[],
+    partitions: readonly Replicas[],
+    brokerIds: Iterable<number>,
+  ): ConfigEntry[] {
+    const image = this.#image();
+    const derivesMinIsr = image !== undefined && allDeriveMinIsr(image, [...new Set(brokerIds)]);
+    const config = { minInsyncReplicas: this.current().minInsyncReplicas, derivesMinIsr };
     const [first] = partitions;
     if (first === undefined || !partitions.every((each) => hasDerivedMinIsr(config, each))) return entries;
 
@@ -265,7 +281,8 @@ export class ConfigView {
     for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
     const overrides = newTopicOverrides(this.current(), name, named);
     const partition = { replicas: Array.from({ length: replicationFactor }, (_, id) => id), addingReplicas: [] };
-    const entries = this.#withDerivedMinIsr(this.#describeOverrides(overrides), [partition]);
+    const brokerIds = this.#image()?.brokers.keys() ?? [];
+    const entries = this.#withDerivedMinIsr(this.#describeOverrides(overrides), [partition], brokerIds);
     return this.#dialect?.describe(ConfigResourceType.TOPIC, entries, overrides) ?? entries;
   }
 
@@ -346,7 +363,9 @@ export class ConfigView {
       throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);
     }
     const entries = this.#describedTopic(image.configs(ConfigResourceType.TOPIC, name));
-    return this.#withDerivedMinIsr(entries, [...topic.partitions.values()]);
+    const partitions = [...topic.partitions.values()];
+    const brokerIds = partitions.flatMap(({ replicas }) => replicas);
+    return this.#withDerivedMinIsr(entries, partitions, brokerIds);
   }
 
   #describedTopic(configs: Configs): ConfigEntry[] {

@@ -1,5 +1,6 @@
 /** The minimum ISR of a partition, for the controller and the leaders alike (ADR 0061). */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { DERIVED_MIN_ISR_FEATURE } from '../../../protocol/samsa/features.ts';
 import { SAFE_MIN_ISR } from '../../common/config/topic-keys.ts';
 import type { MetadataImage, PartitionRegistration } from './image/image.ts';
 
@@ -37,4 +38,14 @@ export function isMinIsrChosen(image: MetadataImage, brokerId: number): boolean 
   const own = image.configs(ConfigResourceType.BROKER, String(brokerId));
   const isSafe = own.get(SAFE_MIN_ISR) ?? image.configs(ConfigResourceType.BROKER, '').get(SAFE_MIN_ISR);
   return own.has(MIN_ISR) || isSafe?.trim().toLowerCase() === 'false';
+}
+
+/** Whether each of these brokers would enforce the derived minimum ISR as a leader. Apache Kafka does not. */
+export function allDeriveMinIsr(image: MetadataImage, brokerIds: readonly number[]): boolean {
+  return brokerIds.every((id) => {
+    // An unregistered broker cannot lead. Once it has registered, its election computes the value again.
+    const broker = image.brokers.get(id);
+    if (broker === undefined) return true;
+    return broker.features.some(({ name }) => name === DERIVED_MIN_ISR_FEATURE.name) && !isMinIsrChosen(image, id);
+  });
 }

@@ -3,11 +3,10 @@
  * the node's dynamic config, the dynamic cluster-wide default, and finally the static config.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
-import { DERIVED_MIN_ISR_FEATURE } from '../../../../protocol/samsa/features.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { ELR_VERSION, METADATA_VERSION, MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';
-import { effectiveMinIsr, isMinIsrChosen, MIN_ISR, type Replicas } from '../min-isr.ts';
+import { allDeriveMinIsr, effectiveMinIsr, MIN_ISR, type Replicas } from '../min-isr.ts';
 
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable';
 
@@ -44,13 +43,7 @@ export function enforcedMinIsr(
   partition: Replicas,
   leaders = partition.replicas,
 ): number {
-  const derives = (id: number): boolean => {
-    // An unregistered broker cannot lead. Once it has registered, its election computes the value again.
-    const broker = state.brokers.get(id);
-    if (broker === undefined) return true;
-    return broker.features.some(({ name }) => name === DERIVED_MIN_ISR_FEATURE.name) && !isMinIsrChosen(state, id);
-  };
-  const derivesMinIsr = !state.configs(ConfigResourceType.TOPIC, topic).has(MIN_ISR) && leaders.every(derives);
+  const derivesMinIsr = !state.configs(ConfigResourceType.TOPIC, topic).has(MIN_ISR) && allDeriveMinIsr(state, leaders);
   return effectiveMinIsr({ minInsyncReplicas: configuredMinIsr(state, config, topic), derivesMinIsr }, partition);
 }
 
