@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
-import { getHeapStatistics } from 'node:v8';
 import { ConfigResourceType, CoordinatorType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
+import { heapLimitBytes } from '../../common/platform/heap-limit.ts';
 import { groupNumber, rackAwareTags } from '../config/group-config.ts';
 import { CoordinatorPartitions } from '../coordinator/coordinator-partitions.ts';
 import { Coordinators, type CoordinatorTopic } from '../coordinator/coordinators.ts';
@@ -228,5 +228,5 @@ function partitionCount(image: MetadataImage, { name, numPartitions }: Coordinat
 }
 
 function maxStateBytes({ view }: BrokerPorts): number {
-  return view.current().samsaCoordinatorMaxStateBytes ?? getHeapStatistics().heap_size_limit / 4;
+  return view.current().samsaCoordinatorMaxStateBytes ?? heapLimitBytes() / 4;
 }

@@ -3,7 +3,6 @@
  * controller APIs, and the channel to the active controller.
  */
 
-import { getHeapStatistics } from 'node:v8';
 import packageJson from '../../../package.json' with { type: 'json' };
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { TimeBudget } from '../../common/async/time-budget.ts';
@@ -16,6 +15,7 @@ import { DEFAULT_QUEUED_REQUEST_BYTES } from '../../common/net/limits.ts';
 import { type Clock, SystemClock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
+import { heapLimitBytes, heapUsedBytes } from '../../common/platform/heap-limit.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
 import type { MemberGrace } from '../../common/platform/member-grace.ts';
@@ -350,10 +350,7 @@ function platformOf({
 /** Creates the registry of resource limits, starting with the heap. Other components add their own limits. */
 function createLimits(): Limits {
   const limits = new Limits();
-  limits.watch('heap', () => {
-    const { used_heap_size: used, heap_size_limit: max } = getHeapStatistics();
-    return { used, max };
-  });
+  limits.watch('heap', () => ({ used: heapUsedBytes(), max: heapLimitBytes() }));
   return limits;
 }
 
