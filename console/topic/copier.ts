@@ -38,7 +38,7 @@ export class CopyError extends Error {
 export class Copier {
   readonly sent = new Set<string>();
   readonly skipped = new Set<string>();
-  /** The messages that were sent again after the broker had forgotten their key, as it does when it restarts. */
+  /** The messages that were sent again with a key that the broker did not know, and that may have expired. */
   readonly possibleDuplicates = new Set<string>();
   #unconfirmed: CopyRequest | undefined;
 

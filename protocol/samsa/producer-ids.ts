@@ -1,7 +1,7 @@
 /** The reserved ranges of producer IDs. Controllers allocate IDs sequentially from 0, and never reach them. */
 
-/** From 2^50: batches of HTTP requests with an idempotency key (ADR 0015). */
-const FIRST_DERIVED_PRODUCER_ID = 2 ** 50;
+/** From 2^50: retired. Older logs have one such ID per batch of an HTTP request with an idempotency key (ADR 0015). */
+const FIRST_RETIRED_PRODUCER_ID = 2 ** 50;
 /** From 2^51: conditional appends (ADR 0055). */
 const FIRST_CONDITIONAL_PRODUCER_ID = 2 ** 51;
 /** From 2^52: batches that a mirror or a restore has copied (ADR 0093). */
@@ -27,7 +27,7 @@ export function isMirroredProducerId(producerId: number): boolean {
 
 /** Whether a controller may have allocated the ID to a producer. */
 export function isAllocatedProducerId(producerId: number): boolean {
-  return producerId >= 0 && producerId < FIRST_CONDITIONAL_PRODUCER_ID;
+  return producerId >= 0 && producerId < FIRST_RETIRED_PRODUCER_ID;
 }
 
 /** The producer ID that all writers use who saw a log end at `offset`. */
@@ -35,16 +35,8 @@ export function conditionalProducerId(offset: number): number {
   return FIRST_CONDITIONAL_PRODUCER_ID + offset;
 }
 
-/** The producer ID for a single batch, taken from a hash of what identifies that batch. */
-export function derivedProducerId(digest: Buffer): number {
-  return FIRST_DERIVED_PRODUCER_ID + Number(digest.readBigUInt64BE(0) % BigInt(FIRST_DERIVED_PRODUCER_ID));
-}
-
-/** Whether the ID came from `derivedProducerId`, in this cluster or in one that the batch was copied from. */
-export function isDerivedProducerId(producerId: number): boolean {
+/** Whether the ID is in the retired range, in this cluster or in one that the batch was copied from. */
+export function isRetiredProducerId(producerId: number): boolean {
   const original = producerId % FIRST_MIRRORED_PRODUCER_ID;
-  return original >= FIRST_DERIVED_PRODUCER_ID && original < FIRST_CONDITIONAL_PRODUCER_ID;
+  return original >= FIRST_RETIRED_PRODUCER_ID && original < FIRST_CONDITIONAL_PRODUCER_ID;
 }
-
-/** How long brokers remember a derived ID. Each batch has its own, so a day's worth would not fit in memory. */
-export const DERIVED_PRODUCER_ID_EXPIRATION_MS = 15 * 60_000;

@@ -79,7 +79,7 @@ test.each([
 ])('after a lost response, $duplicates possible duplicates are reported if forgets=$forgets', async (expected) => {
   await broker.reset();
   await broker.createTopic('t');
-  // A reset clears the idempotency keys, as a restart does.
+  // A reset clears the idempotency keys, as their expiry does.
   loseResponse(1, async () => {
     if (!expected.forgets) return;
     await broker.reset();

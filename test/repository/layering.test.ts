@@ -209,9 +209,11 @@ const decompressors = [
   ),
   // Logs that only brokers write.
   'broker/coordinator/runtime/load-partition.ts',
+  'broker/peers/idempotency-topic.ts',
   'broker/raft/logged-batch.ts',
   'broker/scheduler/scheduler-shard.ts',
   'broker/tier/metadata-topic.ts',
+  'services/http/idempotency/key-store.ts',
   // Single values, each with a limit of its own.
   'broker/metrics/client-metrics.ts',
   'broker/tier/objects/segment-storage.ts',
@@ -268,6 +270,7 @@ const jsonParsers = [
   // What brokers, administrators or an identity provider wrote.
   'protocol/samsa/schema/read-trace.ts',
   'admin/mirror/definition.ts',
+  'services/http/idempotency/key-store.ts',
   'services/http/unfinished-operation.ts',
   'common/platform/logging',
   'common/storage/manifest.ts',

@@ -7,6 +7,7 @@ import { Reject } from '../../src/client/queue/index.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
 import { cli } from '../cli/commands/support.ts';
 import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
+import { sendWithKey } from './http.ts';
 import { capture, DAY_MS, machineIn, type Recording, segmentOf, settingsFor, unpack } from './recording.ts';
 
 const ONE_RECORD_PER_SEGMENT = { 'internal.segment.bytes': 100 };
@@ -51,6 +52,7 @@ async function recordIn(root: string, sourcePort: number): Promise<Recording> {
     for (const path of ['.samsa-clock', 'large-0/.samsa-checkpoint']) {
       await broker.waitFor(() => assert.ok(existsSync(join(root, 'data', path)), path));
     }
+    await addKeyedRequests(broker);
     await addTopic(broker, 'durable', DURABLE);
   });
   // A segment is flushed for its first batch. Remove the others, so that only the journal has them.
@@ -65,6 +67,7 @@ async function runUntilPowerFails(root: string, work: (broker: EmbeddedBroker) =
     ...settingsFor(root),
     'samsa.clock.jump.grace.ms': DAY_MS,
     'log.retention.check.interval.ms': 1000,
+    'http.listeners': 'http://127.0.0.1:0',
   };
   const broker = await startBroker({ storage: { directory: join(root, 'data') }, configs });
   broker.waitTimeoutMs = POLL_TIMEOUT_MS;
@@ -107,6 +110,14 @@ async function addApplicationData(broker: EmbeddedBroker): Promise<void> {
   await broker.waitForQueue('emails');
   await broker.waitForRecords('dlq.emails');
   await emails.close();
+}
+
+/** Leaves one idempotency key with its response, and one with a plan. */
+async function addKeyedRequests(broker: EmbeddedBroker): Promise<void> {
+  await broker.createTopic('keyed', { numPartitions: 1 });
+  assert.equal(await sendWithKey(broker.httpUrl, 'keyed', 'complete'), 200);
+  broker.faults.inject({ api: 'Produce', topic: 'keyed', error: 'REQUEST_TIMED_OUT', after: true, count: 1 });
+  assert.equal(await sendWithKey(broker.httpUrl, 'keyed', 'unknown'), 504);
 }
 
 async function addMirror(broker: EmbeddedBroker, sourcePort: number): Promise<void> {

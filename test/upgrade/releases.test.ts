@@ -11,6 +11,7 @@ import { SystemClock } from '../../src/common/platform/clock.ts';
 import { temporaryDirectory } from '../admin/backup/support.ts';
 import { cli } from '../cli/commands/support.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { sendWithKey, withHttp } from './http.ts';
 import { record } from './record.ts';
 import {
   DAY_MS,
@@ -31,7 +32,7 @@ async function start(root: string, timeMs: number) {
   const log: string[] = [];
   // The CLI stamps its records with today's date, which is in this broker's future.
   const settings = { ...settingsFor(root), 'log.message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER) };
-  const { port, stop } = await startTestBroker(settings, join(root, 'data'), log, { clock });
+  const { broker, port, stop } = await startTestBroker(settings, join(root, 'data'), log, { clock });
   const samsa = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await cli(port, args);
     expect(code, stderr).toBe(0);
@@ -40,7 +41,7 @@ async function start(root: string, timeMs: number) {
   const read = (topic: string, format = '%o:%s ') =>
     samsa('consume', topic, '--isolation', 'read_committed', '-e', '-f', format);
   const health = async () => (await cli(port, ['cluster'])).stdout;
-  return { root, timeMs, port, stop, log, samsa, read, health };
+  return { broker, clock, root, timeMs, port, stop, log, samsa, read, health };
 }
 
 async function expectApplicationData(broker: Awaited<ReturnType<typeof start>>): Promise<void> {
@@ -98,6 +99,15 @@ describe.each([...readdirSync(RECORDINGS), FRESH])('%s', (name) => {
     expect(health).toMatch(/✗.*segments-0/);
     expect(health).toMatch(/✗.*prices-0/);
     expect(broker.log.join('\n')).toMatch(/advanced since this broker last ran by 720\.\d hours/);
+  });
+
+  // The first recording is older than __idempotency_keys.
+  test.skipIf(name === '0.1.0.json.gz')('repeated HTTP requests are recognized', async () => {
+    const { broker, clock, read } = await start(unpacked(), recording.timeMs);
+    await withHttp(broker, clock, async (url) => {
+      for (const value of ['complete', 'unknown']) expect(await sendWithKey(url, 'keyed', value)).toBe(200);
+    });
+    expect(await read('keyed')).toBe('0:complete 1:unknown ');
   });
 
   test('the backup is restored to an empty broker', async () => {

@@ -6,6 +6,7 @@
 import { ConfigError } from '../../common/config/config-error.ts';
 import {
   GROUP_METADATA_TOPIC,
+  IDEMPOTENCY_KEYS_TOPIC,
   REMOTE_METADATA_TOPIC,
   SCHEDULED_MESSAGES_TOPIC,
   SHARE_GROUP_STATE_TOPIC,
@@ -31,7 +32,12 @@ export function growingTopics(config: BrokerConfig): GrowingTopic[] {
     scheduledMessagesTopic(config),
   ];
   const ofTier = allowsTieredTopics(config) ? [remoteMetadataTopic(config)] : [];
-  return [...ofCoordinators, ...ofTier, ...(config.schemaRegistry === 'full' ? [schemas] : [])]
+  return [
+    ...ofCoordinators,
+    ...ofTier,
+    idempotencyKeysTopic(config),
+    ...(config.schemaRegistry === 'full' ? [schemas] : []),
+  ]
     .filter(({ isReplicationSet }) => !isReplicationSet)
     .map(({ name, replicationFactor, configs }) => {
       const minIsr = configs.find((entry) => entry.name === 'min.insync.replicas');
@@ -130,6 +136,27 @@ export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
       { name: 'unclean.leader.election.enable', value: 'false' },
     ],
     users: 'delayed messages',
+  };
+}
+
+/** The topic that stores the idempotency keys of HTTP requests. It is replicated like the offsets topic. */
+export function idempotencyKeysTopic(config: BrokerConfig): CoordinatorTopic {
+  return {
+    ...offsetsTopic(config),
+    name: IDEMPOTENCY_KEYS_TOPIC,
+    numPartitions: 1,
+    configs: [
+      { name: 'cleanup.policy', value: 'delete' },
+      { name: 'compression.type', value: 'producer' },
+      { name: 'max.message.bytes', value: String(32 * 1024 ** 2) },
+      { name: 'message.timestamp.type', value: 'LogAppendTime' },
+      { name: 'retention.bytes', value: '-1' },
+      // A broker reads the whole topic after a restart, so it keeps little more than the keys that are in use.
+      { name: 'retention.ms', value: String(Math.max(config.httpIdempotenceMs, 15 * 60_000)) },
+      { name: 'segment.ms', value: String(5 * 60_000) },
+      { name: 'unclean.leader.election.enable', value: 'false' },
+    ],
+    users: 'HTTP requests with an idempotency key',
   };
 }
 

@@ -26,6 +26,7 @@ import { resetMetadata, restoreLeaderEpochs } from '../metadata/control/reset-co
 import type { Endpoint, MetadataImage } from '../metadata/image/image.ts';
 import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
 import { type Activity, watchActivity } from '../metrics/activity.ts';
+import type { IdempotencyTopic } from '../peers/idempotency-topic.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { CertificateExpiry } from '../security/certificate-expiry.ts';
@@ -53,6 +54,7 @@ export class Broker {
   /** The partitions on this broker. */
   readonly replicas: ReplicaManager;
   readonly diagnostics: Pick<Diagnostics, 'findings' | 'suspicions' | 'clients' | 'reset'>;
+  readonly idempotencyTopic: IdempotencyTopic;
   readonly limits: Limits;
   readonly timeBudget: TimeBudget;
   readonly executor: Executor;
@@ -73,6 +75,7 @@ export class Broker {
     this.certificates = parts.certificates;
     this.replicas = parts.replicas;
     this.diagnostics = opened.diagnostics;
+    this.idempotencyTopic = parts.idempotencyTopic;
     this.timeBudget = parts.timeBudget;
     this.executor = node.ports.executor;
     this.sandbox = parts.sandbox;

@@ -51,6 +51,7 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     clusterId: node.clusterId,
     advertisedListeners: node.advertisedListeners,
     localClient: (options) => node.localClient(options),
+    idempotencyTopic: node.idempotencyTopic,
     quotaUsage: () => node.quotas.usage(),
     watchActivity: () => node.watchActivity(),
     report: (name, read) => node.report(name, read),

@@ -23,6 +23,7 @@ import type { HttpAuthentication } from '../config/security/http-authentication.
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
 import type { Activity } from '../metrics/activity.ts';
+import type { IdempotencyTopic, KeyPosition, KeyRecord, StoredKeyRecord } from '../peers/idempotency-topic.ts';
 import type { Requester } from '../security/authorizer.ts';
 import type { QuotaUsage } from '../security/quotas/budget.ts';
 
@@ -97,6 +98,8 @@ export interface BrokerFacade extends NodeFacade {
 
   /** Opens an in-process Kafka client. The caller must close it. */
   localClient(options: LocalClientOptions): LocalClient;
+  /** The topic with the idempotency keys of HTTP requests, which is closed to clients. */
+  readonly idempotencyTopic: IdempotencyTopic;
   quotaUsage(): readonly QuotaUsage[];
   /** Traffic counters and request latencies. The first call enables request timing. */
   watchActivity(): Activity;
@@ -108,4 +111,4 @@ export interface BrokerFacade extends NodeFacade {
   levelsOfRelease(release: string): Map<string, number>;
 }
 
-export type { Activity, HttpAuthentication, QuotaUsage };
+export type { Activity, HttpAuthentication, IdempotencyTopic, KeyPosition, KeyRecord, QuotaUsage, StoredKeyRecord };

@@ -7,6 +7,7 @@
 import type { ClientPorts } from '../../client/connection/broker-connection.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
+import { IDEMPOTENCY_KEYS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
@@ -21,13 +22,14 @@ import type { Interceptor } from '../dispatch/dispatcher.ts';
 import { LocalClients } from '../dispatch/local-clients.ts';
 import type { RequestObserver } from '../dispatch/observation.ts';
 import { connectionLimits } from '../effective-config/component-options.ts';
-import { remoteMetadataTopic } from '../effective-config/coordinator-topics.ts';
+import { idempotencyKeysTopic, remoteMetadataTopic } from '../effective-config/coordinator-topics.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { unusableConfigFindings } from '../health/unusable-configs.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
+import { IdempotencyTopic } from '../peers/idempotency-topic.ts';
 import { LostOffsets } from '../peers/lost-offsets.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
 import { TopicCreation } from '../peers/topic-creation.ts';
@@ -182,6 +184,12 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     checkListenerConfigs: (changes: ListenerConfigChanges) =>
       reconfigurables.validateReconfiguration(view.settingsAfter(changes)),
     fetchSessions,
+    idempotencyTopic: new IdempotencyTopic({
+      ...shared,
+      clock,
+      image,
+      retentionMs: () => logConfig(IDEMPOTENCY_KEYS_TOPIC).retentionMs,
+    }),
     clientMetrics: new ClientMetrics({ clock, random, image, maxBytes: config.telemetryMaxBytes, logger }),
     advertisedListeners: advertisedEndpoints(config, node.boundListeners),
   };
@@ -223,7 +231,7 @@ function openTopicCreation(
     clock,
     coordinators,
     controller: channel,
-    otherTopics: hasRemoteStorage(config) ? [remoteMetadataTopic(config)] : [],
+    otherTopics: [idempotencyKeysTopic(config), ...(hasRemoteStorage(config) ? [remoteMetadataTopic(config)] : [])],
     logger: loggers.named('samsa.broker'),
     image: () => metadata.image(),
     applied: (isAwaited) => metadata.applied(isAwaited),

@@ -1,5 +1,4 @@
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { DERIVED_PRODUCER_ID_EXPIRATION_MS, isDerivedProducerId } from '../../../protocol/samsa/producer-ids.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
@@ -343,8 +342,7 @@ export class MessageScheduler implements Coordinator {
     const flush = () => shard.write(() => expired.splice(0));
     for (const { key, receipts } of shard.state.targets) {
       for (const { producerId, timestampMs } of receipts.values()) {
-        const keptMs = isDerivedProducerId(producerId) ? DERIVED_PRODUCER_ID_EXPIRATION_MS : expirationMs;
-        if (timestampMs > nowMs - keptMs && image().topicsById.has(key.topicId)) continue;
+        if (timestampMs > nowMs - expirationMs && image().topicsById.has(key.topicId)) continue;
         expired.push({ kind: 'receipts', key: { ...key, producerId }, value: null });
         if (expired.length === MAX_EXPIRED_RECEIPTS) await flush();
       }

@@ -16,7 +16,7 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { additions } from '../../common/collections/layered-map.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
-import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
+import { IDEMPOTENCY_KEYS_TOPIC, SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import {
   type AddressRange,
   isInRange,
@@ -79,7 +79,8 @@ const DECISION_BYTES = 200;
  * - access to a resource without ACLs depends on `allow.everyone.if.no.acl.found`.
  *
  * Unlike in Kafka, reading __scheduled_messages also needs ClusterAction, because it holds the records of all topics,
- * and the topics that queues create implicitly are never open for lack of an ACL (ADR 0127).
+ * and the topics that queues create implicitly are never open for lack of an ACL (ADR 0127). ClusterAction alone decides
+ * who reads __idempotency_keys, which holds the responses of all HTTP users.
  */
 export class Authorizer {
   readonly #options: AuthorizerOptions;
@@ -199,15 +200,15 @@ export class Authorizer {
     resourceType: number,
     name: string,
   ): AccessDecision {
+    const asNode = () =>
+      this.#decide(requester, principal, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_NAME);
     if (name === SCHEDULED_MESSAGES_TOPIC && resourceType === ResourceType.TOPIC && operation === AclOperation.READ) {
-      const asNode = this.#decide(
-        requester,
-        principal,
-        AclOperation.CLUSTER_ACTION,
-        ResourceType.CLUSTER,
-        CLUSTER_NAME,
-      );
-      if (!asNode.isAllowed) return asNode;
+      const ofNode = asNode();
+      if (!ofNode.isAllowed) return ofNode;
+    }
+    if (name === IDEMPOTENCY_KEYS_TOPIC && resourceType === ResourceType.TOPIC) {
+      const ofNode = asNode();
+      if (operation === AclOperation.READ || (operation === AclOperation.DESCRIBE && ofNode.isAllowed)) return ofNode;
     }
 
     const decision = (isAllowed: boolean, by: AccessDecision['by']) => ({

@@ -17,8 +17,8 @@ import { type Isolation, listOffsetsOnce } from '../consume/offsets.ts';
 import { requestError } from '../errors.ts';
 import type { Message } from '../messages.ts';
 import type { Delivery, ProduceOutcome } from '../produce/delivery.ts';
+import type { ProducerIdentity } from '../produce/idempotent-producer.ts';
 import { type DeliveryOptions, type ProduceOptions, Producer } from '../produce/producer.ts';
-import type { RepeatableProducer } from '../produce/repeatable-producer.ts';
 import {
   type CreatedTopic,
   type CreateTopicsOptions,
@@ -135,9 +135,9 @@ export class LocalClient {
   }
 
   /** Like `produce`, but idempotent: if the outcome is unknown, calling it again creates no duplicates. */
-  deliver(delivery: Delivery, repeatable: RepeatableProducer): Promise<ProduceOutcome[]> {
+  deliver(delivery: Delivery, producers: ReadonlyMap<number, ProducerIdentity>): Promise<ProduceOutcome[]> {
     return this.#tracedSend(delivery.topic, delivery.recordCount, () =>
-      this.#producer.deliver(delivery, { repeatable }),
+      this.#producer.deliver(delivery, { producers }),
     );
   }
 

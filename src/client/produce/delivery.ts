@@ -1,4 +1,4 @@
-import { ErrorCode, errorName, isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, errorName, isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import type { NewRecord } from '../../../protocol/records/batch.ts';
 import { CANCEL_HEADER, isScheduleHeader, scheduleId } from '../../../protocol/samsa/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -42,8 +42,8 @@ export interface PlacedRecord {
 export interface PartitionBatch {
   readonly partition: number;
   readonly records: readonly NewRecord[];
-  /** The position of the first record among all those of the delivery. */
-  readonly firstIndex: number;
+  /** The sequence number for a producer epoch that serves only this delivery. It is the same in every attempt. */
+  readonly sequence: number;
   /** Whether the batch is addressed to the broker's message scheduler. See `SCHEDULER_REQUEST_OFFSET`. */
   readonly isForScheduler?: boolean;
   /** Whether an earlier attempt may have written the batch, so that it must keep its sequence number. */
@@ -96,6 +96,15 @@ interface Batch {
   readonly unconfirmedUntil?: number;
 }
 
+/** The state of a delivery without its records, as JSON. It is stored, so later releases must still read it. */
+export interface DeliveryProgress {
+  readonly outcomes: readonly (Omit<ProduceOutcome, 'error'> & {
+    readonly error: readonly [ErrorName, string] | null;
+  })[];
+  /** The batches that have no final result, in the order of sending. */
+  readonly waiting: readonly Pick<Batch, 'partition' | 'places'>[];
+}
+
 /**
  * Delivers records in order, with at most one batch in flight per partition, and returns a result for each record. Like
  * the Java client, it splits a batch in half if the batch is too large for the topic (KIP-126). If a batch fails but
@@ -109,6 +118,8 @@ export class Delivery {
   readonly #failsAlone: boolean;
   readonly #ordered: boolean;
   #waiting: Map<number, Batch[]>;
+  /** The number of records that each partition's log has acknowledged. */
+  readonly #numWritten = new Map<number, number>();
 
   /**
    * @param failsAlone whether to also split batches that are rejected for containing an invalid record, so that one
@@ -140,6 +151,32 @@ export class Delivery {
    */
   get isUnsettled(): boolean {
     return this.#waiting.size > 0;
+  }
+
+  /** The partitions whose records do not all have a final result. */
+  get unsettledPartitions(): number[] {
+    return [...this.#waiting.keys()];
+  }
+
+  get progress(): DeliveryProgress {
+    return {
+      outcomes: this.#outcomes.map(({ error, ...rest }) => ({ ...rest, error: error && [error.error, error.message] })),
+      waiting: [...this.#waiting.values()].flat().map(({ partition, places }) => ({ partition, places })),
+    };
+  }
+
+  /** Continues a delivery of the same records, which may have written any waiting batch after it reported `progress`. */
+  resume({ outcomes, waiting }: DeliveryProgress): void {
+    this.#waiting = new Map();
+    for (const batch of waiting) {
+      getOrInsert(this.#waiting, batch.partition, () => []).push({ ...batch, unconfirmedUntil: batch.places.at(-1)! });
+    }
+
+    const unsettled = new Set(waiting.flatMap(({ places }) => places));
+    for (const [place, { error, ...rest }] of outcomes.entries()) {
+      this.#outcomes[place] = { ...rest, error: error && new KafkaError(...error) };
+      if (error === null && !unsettled.has(place)) this.#countWritten({ partition: rest.partition, places: [place] });
+    }
   }
 
   /** The error of a batch that may or may not have been written, or null if there is no such batch. */
@@ -181,6 +218,7 @@ export class Delivery {
           this.#reportUnsettled(retries, error);
         } else {
           this.#settle(batch, response, error);
+          if (error === null) this.#countWritten(batch);
           if (error !== null && this.#stopsOn(error)) {
             waiting.delete(partition);
             this.#holdBack(behind);
@@ -209,14 +247,21 @@ export class Delivery {
     const mayBeWritten = unconfirmedUntil !== undefined;
     // With `failsAlone`, the attempt's other records follow with the same sequence number. See `#isRecordRejected`.
     const isLastRetry = !this.#failsAlone || places[0] === unconfirmedUntil;
+    const isForScheduler = this.#isForScheduler(batch);
     return {
       partition,
       records: places.map((place) => this.#placed[place]!.record),
-      firstIndex: places[0]!,
-      isForScheduler: this.#isForScheduler(batch),
+      // Unlike a log, the scheduler allows gaps, and may have stored part of a batch that it refused.
+      sequence: isForScheduler ? places[0]! : (this.#numWritten.get(partition) ?? 0),
+      isForScheduler,
       mayBeWritten,
       endsRetries: mayBeWritten && isLastRetry && this.#isIsolated(batch),
     };
+  }
+
+  #countWritten(batch: Batch): void {
+    if (this.#isForScheduler(batch)) return;
+    this.#numWritten.set(batch.partition, (this.#numWritten.get(batch.partition) ?? 0) + batch.places.length);
   }
 
   #isForScheduler({ places }: Batch): boolean {

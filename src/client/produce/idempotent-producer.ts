@@ -12,13 +12,13 @@ const INIT_PRODUCER_ID_VERSION = 5;
 export const TRANSACTION_TIMEOUT_MS = 60_000;
 const SEQUENCES = 2 ** 31;
 
-interface ProducerIdentity {
+export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
 }
 
 /** The producer fields of a record batch. */
-export interface ProducerStamp extends ProducerIdentity {
+interface ProducerStamp extends ProducerIdentity {
   readonly baseSequence: number;
   readonly isTransactional: boolean;
 }

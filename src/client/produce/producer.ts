@@ -19,9 +19,8 @@ import {
   type ProduceOutcome,
   type SendBatches,
 } from './delivery.ts';
-import { IdempotentProducer } from './idempotent-producer.ts';
+import { IdempotentProducer, type ProducerIdentity } from './idempotent-producer.ts';
 import { PARTITIONERS, type PartitionerName, StickyPartitions } from './partitioner.ts';
-import type { RepeatableProducer } from './repeatable-producer.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 const NEW_PARTITION_BACKOFF_MS = 20;
@@ -47,8 +46,8 @@ export interface DeliveryOptions extends ProduceOptions {
   readonly partitioner?: PartitionerName | undefined;
   /** Whether a failed message holds back the later ones for its partition. See `Delivery`. Default: false. */
   readonly ordered?: boolean | undefined;
-  /** Makes the delivery safe to repeat from any process. Pass it to both `prepare` and `deliver`. */
-  readonly repeatable?: RepeatableProducer | undefined;
+  /** A producer epoch for each partition that serves only this delivery, which any process can then safely repeat. */
+  readonly producers?: ReadonlyMap<number, ProducerIdentity>;
 }
 
 interface ProducerOptions extends DeliveryOptions {
@@ -120,17 +119,17 @@ export class Producer {
       failsAlone = false,
       ordered = false,
       partitioner = 'murmur2_random',
-      repeatable,
     }: DeliveryOptions = this.#options,
   ): Promise<Delivery> {
     const length = this.#knownCount(topic, messages) ?? (await this.#countPartitions(topic, allowAutoTopicCreation));
     const nowMs = this.#cluster.ports.clock.now();
     const partitionOf = PARTITIONERS[partitioner];
-    const sticky = repeatable === undefined ? this.#sticky : new StickyPartitions(repeatable.newRandom());
     const placed = messages.map((message) => {
       const record = toRecord(message, nowMs);
       const partition =
-        message.partition ?? partitionOf(record.key, length) ?? sticky.next(topic, length, recordSizeBound(record));
+        message.partition ??
+        partitionOf(record.key, length) ??
+        this.#sticky.next(topic, length, recordSizeBound(record));
       if (partition >= 0 && partition < length) return { partition, record };
       const why = `${topic} has no partition ${partition}; its partition count is ${length}`;
       return { partition, record, refusal: new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why) };
@@ -154,7 +153,7 @@ export class Producer {
   }
 
   /**
-   * Makes one attempt to send the records that have no final result. Without an `identity` or `repeatable`, retrying
+   * Makes one attempt to send the records that have no final result. Without an `identity` or `producers`, retrying
    * may write duplicates.
    */
   deliver(delivery: Delivery, options: DeliveryOptions, identity?: IdempotentProducer): Promise<ProduceOutcome[]> {
@@ -175,7 +174,7 @@ export class Producer {
   async #append(
     topic: string,
     batches: readonly PartitionBatch[],
-    { acks = -1, timeoutMs = DEFAULT_TIMEOUT_MS, compression = 'none', repeatable }: DeliveryOptions,
+    { acks = -1, timeoutMs = DEFAULT_TIMEOUT_MS, compression = 'none', producers }: DeliveryOptions,
     identity: IdempotentProducer | undefined,
     onResponse: OnResponse | undefined,
   ): Promise<BatchResponses> {
@@ -188,11 +187,12 @@ export class Producer {
       leader: number,
       led: readonly (PartitionBatch & { readonly topic: string })[],
     ): Promise<void> => {
-      const partitionData = led.map(({ partition, records, firstIndex, isForScheduler }) => ({
+      const partitionData = led.map(({ partition, records, sequence, isForScheduler }) => ({
         index: partition,
         records: buildBatch(records, {
           ...(isForScheduler ? { baseOffset: SCHEDULER_REQUEST_OFFSET } : { compression }),
-          ...(identity?.stamp(topic, partition, isForScheduler) ?? repeatable?.stampAt(firstIndex)),
+          ...identity?.stamp(topic, partition, isForScheduler),
+          ...(producers && { ...producers.get(partition), baseSequence: sequence }),
         }),
       }));
 

@@ -8,11 +8,16 @@ import { throwIfFailed } from '../errors.ts';
 import { type Committer, committerFields, type OffsetToCommit, topicsToCommit } from '../groups/committed-offsets.ts';
 import type { Message } from '../messages.ts';
 import type { ProduceOutcome } from '../produce/delivery.ts';
-import type { IdempotentProducer } from '../produce/idempotent-producer.ts';
+import type { IdempotentProducer, ProducerIdentity } from '../produce/idempotent-producer.ts';
 import { Producer } from '../produce/producer.ts';
 
 /** The last TxnOffsetCommit version that identifies topics by name. */
 const TXN_OFFSET_COMMIT_VERSION = 5;
+
+/** Identifies one transaction, because each has its own epoch (KIP-890). */
+export interface TransactionIdentity extends ProducerIdentity {
+  readonly transactionalId: string;
+}
 
 /**
  * An open transaction. Its method calls run one at a time. Once a call has failed, the transaction can only be aborted,
@@ -36,6 +41,10 @@ export class Transaction {
   /** Whether the transaction may have started on the broker side. */
   get hasBegun(): boolean {
     return this.#hasBegun;
+  }
+
+  get identity(): TransactionIdentity {
+    return { transactionalId: this.#identity.transactionalId!, ...this.#identity.identity };
   }
 
   /** Appends messages to a topic, preserving order within each partition. Rejects if any message fails. */

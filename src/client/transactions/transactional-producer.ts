@@ -3,13 +3,14 @@ import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { requestError, throwIfFailed } from '../errors.ts';
 import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../produce/idempotent-producer.ts';
-import { Transaction } from './transaction.ts';
+import { Transaction, type TransactionIdentity } from './transaction.ts';
 
 /**
  * A producer that has been idle this long is initialized again before its next transaction, because the coordinator may
  * have expired it. Clients do not know `transactional.id.expiration.ms`, which may be far below its default.
  */
 const MAX_IDLE_MS = 1000;
+const ERRORS_AFTER_ABORT = ['INVALID_TXN_STATE', 'PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH'];
 
 /** Runs transactions sequentially under one transactional ID. */
 export class TransactionalProducer {
@@ -62,16 +63,8 @@ export class TransactionalProducer {
 
   async #end(cluster: Cluster, producer: IdempotentProducer, committed: boolean): Promise<void> {
     this.#identity = undefined;
-    const transactionalId = this.#transactionalId;
-    const request = { transactionalId, ...producer.identity, committed };
-    const send = () =>
-      cluster.toCoordinator(
-        transactionalId,
-        END_TXN,
-        request,
-        (response) => throwIfFailed(response, `EndTxn for ${transactionalId}`),
-        { kind: 'transaction' },
-      );
+    const transaction = { transactionalId: this.#transactionalId, ...producer.identity };
+    const send = () => endTransaction(cluster, transaction, committed);
     producer.nextTransaction(await send());
     this.#identity = producer;
     // Repeat EndTxn to wait until the messages are visible: the coordinator responds only once all markers are written.
@@ -79,13 +72,36 @@ export class TransactionalProducer {
   }
 }
 
-/** Thrown when a commit request gets no response, so it is unknown whether the transaction was committed or aborted. */
-export class UnknownCommitError extends KafkaError {}
+/**
+ * Commits a transaction that another process may have committed already, and waits until its messages are visible.
+ * Returns false if it was aborted. That is reliable only if its transactional ID has not been used since.
+ */
+export async function commitAgain(cluster: Cluster, transaction: TransactionIdentity): Promise<boolean> {
+  try {
+    await endTransaction(cluster, transaction, true);
+  } catch (failure) {
+    if (failure instanceof KafkaError && ERRORS_AFTER_ABORT.includes(failure.error)) return false;
+    throw failure;
+  }
+  await endTransaction(cluster, transaction, true).catch(() => {});
+  return true;
+}
+
+function endTransaction(cluster: Cluster, transaction: TransactionIdentity, committed: boolean) {
+  const { transactionalId } = transaction;
+  return cluster.toCoordinator(
+    transactionalId,
+    END_TXN,
+    { ...transaction, committed },
+    (response) => throwIfFailed(response, `EndTxn for ${transactionalId}`),
+    { kind: 'transaction' },
+  );
+}
 
 function uncommitted(cause: unknown): unknown {
   if (isTransientFailure(cause)) {
     const { error, message } = requestError(cause);
-    return new UnknownCommitError(error, `it is unknown whether the transaction was committed: ${message}`, { cause });
+    return new KafkaError(error, `it is unknown whether the transaction was committed: ${message}`, { cause });
   }
   if (!(cause instanceof KafkaError)) return cause;
   const why = `it may have been open for more than ${TRANSACTION_TIMEOUT_MS} ms`;

@@ -25,11 +25,20 @@ export class Transactions {
 
   /** Runs `work` in a transaction, using a producer from the pool. See `TransactionalProducer.run`. */
   async run<T>(cluster: Cluster, work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
-    const producer = this.#idle.shift() ?? new TransactionalProducer(`${this.#prefix}-${this.#count++}`);
+    const producer = this.take();
     try {
       return await producer.run(cluster, work);
     } finally {
-      this.#idle.push(producer);
+      this.giveBack(producer);
     }
+  }
+
+  /** Removes a producer from the pool. Its transactional ID is not used again unless it is given back. */
+  take(): TransactionalProducer {
+    return this.#idle.shift() ?? new TransactionalProducer(`${this.#prefix}-${this.#count++}`);
+  }
+
+  giveBack(producer: TransactionalProducer): void {
+    this.#idle.push(producer);
   }
 }

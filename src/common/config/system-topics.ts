@@ -9,6 +9,7 @@ export const GROUP_METADATA_TOPIC = '__consumer_offsets';
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
 export const SCHEDULED_MESSAGES_TOPIC = '__scheduled_messages';
+export const IDEMPOTENCY_KEYS_TOPIC = '__idempotency_keys';
 export const REMOTE_METADATA_TOPIC = '__remote_log_metadata';
 /** The default for `schema.registry.topic`, same as in Confluent Schema Registry and Karapace. */
 export const SCHEMAS_TOPIC = '_schemas';
@@ -37,6 +38,14 @@ const SYSTEM_TOPICS: ReadonlyMap<string, SystemTopic> = new Map<string, SystemTo
   [TRANSACTION_STATE_TOPIC, { content: 'transactions', requiredConfigs: COMPACTED, isInternal: true }],
   [SHARE_GROUP_STATE_TOPIC, { content: 'the state of queues', requiredConfigs: RETAINED, isInternal: true }],
   [SCHEDULED_MESSAGES_TOPIC, { content: 'delayed messages and retries', requiredConfigs: COMPACTED, isInternal: true }],
+  [
+    IDEMPOTENCY_KEYS_TOPIC,
+    {
+      content: 'the idempotency keys of HTTP requests',
+      requiredConfigs: { 'cleanup.policy': 'delete', 'retention.bytes': '-1' },
+      isInternal: true,
+    },
+  ],
   // This topic must survive a reset. Without it, the remote segments of the topics that the reset deletes would never
   // be cleaned up.
   [REMOTE_METADATA_TOPIC, { content: 'the index of tiered records', requiredConfigs: RETAINED, survivesReset: true }],

@@ -20,7 +20,8 @@ export const LIMITS = {
     counts: 'bytes of JavaScript heap',
     setBy: '`--max-old-space-size` in `NODE_OPTIONS`',
     whenReached: 'the process exits',
-    warnsAt: 0.85,
+    // From 80%, V8 gives up if garbage collection takes most of its time.
+    warnsAt: 0.8,
   },
   connections: {
     counts: 'Kafka connections',
@@ -79,6 +80,12 @@ export const LIMITS = {
     setBy: '`samsa.scheduler.max.bytes`',
     whenReached: 'new ones get `POLICY_VIOLATION`; one user can fill half of it for one topic',
     warnsAt: 0.4,
+  },
+  'idempotency-keys': {
+    counts: 'idempotency keys',
+    setBy: '`http.idempotence.max.bytes` (by default an eighth of the heap)',
+    whenReached: 'HTTP requests with a new `Idempotency-Key` get status 429',
+    warnsAt: 0.8,
   },
   schemas: {
     counts: 'bytes of schemas',

@@ -261,7 +261,7 @@ export class ClusterNode implements ClusterBroker {
     if (init !== undefined) await Promise.race([init[part](this.broker, this.#running.initOptions), this.#killed]);
   }
 
-  /** Clears the state left by HTTP requests, such as idempotency keys. */
+  /** Clears the state left by HTTP requests, such as REST consumers. */
   async resetHttp(): Promise<void> {
     await this.#launched?.http?.reset();
   }

@@ -1,7 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import type { ServiceConfig } from '../../broker/node/facade.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
-import type { Delivery } from '../../client/produce/delivery.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { SystemTopics } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -10,10 +9,10 @@ import type { ClientExecutor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { Login } from '../../common/security/sasl-mechanism.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
+import type { Idempotency } from './idempotency/idempotency.ts';
 import type { MessageMemory } from './messages/message-memory.ts';
 import type { OpenCounts } from './observability/http-metrics.ts';
 import type { OperationRunner } from './operation-runner.ts';
-import type { Idempotence } from './produce/idempotence.ts';
 import type { Reservation } from './server/admission.ts';
 import type { Origins } from './server/origins.ts';
 
@@ -59,8 +58,8 @@ export interface HttpContext {
   admitted(request: FastifyRequest): Reservation;
   /** Opens an account for messages that outlive the request, or that it streams. The caller must close it. */
   newMemoryOf(request: FastifyRequest): MessageMemory;
-  /** Cached responses to requests with an `Idempotency-Key`. */
-  readonly idempotence: Idempotence<Delivery>;
+  /** Serves requests with an `Idempotency-Key`. Not available on controller-only nodes. */
+  readonly idempotency: Idempotency;
   /** Runs long-running operations, such as partition balancing, on this broker. */
   readonly operations: OperationRunner;
   /**

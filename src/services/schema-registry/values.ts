@@ -203,6 +203,14 @@ export class SchemaValues {
     return all;
   }
 
+  /** Returns choices that select the same schemas even after new versions. Call it once `encodeAll` has succeeded. */
+  withIds({ keySchema, valueSchema }: SchemaChoices): SchemaChoices {
+    return {
+      keySchema: keySchema && { ...keySchema, id: this.#choose(keySchema).id },
+      valueSchema: valueSchema && { ...valueSchema, id: this.#choose(valueSchema).id },
+    };
+  }
+
   /**
    * Encodes either the keys or the values of the messages, replacing the entries of `messages` in place. Resolves with
    * the total encoded size.

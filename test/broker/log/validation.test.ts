@@ -282,18 +282,10 @@ describe('a producer', () => {
     },
   );
 
-  it('is not evicted by derived producer IDs, of which a log keeps the last 5,000 for 15 minutes', async () => {
-    const { log, clock } = await openLog();
-    const derived = (at: number) => 2 ** 50 + at;
-    await append(log, produced(7, 0, ['a']));
-    await Promise.all(Array.from({ length: 5001 }, (_, at) => append(log, produced(derived(at), 0, ['a']))));
-    expect([7, derived(0), derived(1)].map((id) => log.producers.has(id))).toEqual([true, false, true]);
-
-    await clock.advance(15 * 60_000 - 1);
-    log.removeExpiredProducers();
-    expect(log.producers.size).toBe(5001);
-    await clock.advance(1);
-    log.removeExpiredProducers();
+  it('keeps no producer IDs of the retired range, which an older broker sends during an upgrade', async () => {
+    const { log } = await openLog();
+    for (const id of [7, 2 ** 50, 2 ** 51 - 1]) await append(log, produced(id, 0, ['a']));
+    expect(log.logEndOffset).toBe(3);
     expect([...log.producers.entries()].map(({ producerId }) => producerId)).toEqual([7]);
   });
 

@@ -19,6 +19,7 @@ const NAMES = [
   '__share_group_state',
   '__scheduled_messages',
   '__remote_log_metadata',
+  '__idempotency_keys',
 ];
 const timeoutMs = POLL_TIMEOUT_MS;
 
@@ -84,7 +85,12 @@ async function start(grants: readonly Grant[], allowsEveryone = false) {
   };
   const remove = async (name: string) =>
     (await client.request(api.deleteTopics, 5, { topicNames: [name], timeoutMs })).responses[0]!.errorCode;
-  return { broker, create, autoCreate, produce, truncate, configure, grow, remove };
+  const read = async (topic: string) => {
+    const topics = [{ topic, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }] }];
+    return (await client.request(api.fetch, 10, { maxWaitMs: 0, minBytes: 0, topics })).responses[0]!.partitions[0]!
+      .errorCode;
+  };
+  return { broker, read, create, autoCreate, produce, truncate, configure, grow, remove };
 }
 
 test.each<[string, Grant[], boolean?]>([
@@ -92,14 +98,17 @@ test.each<[string, Grant[], boolean?]>([
   ['a prefix', [[TOPIC, '_', ALL, PatternType.PREFIXED]]],
   ['a literal ACL', NAMES.map((name) => [TOPIC, name, ALL])],
   ['allow.everyone.if.no.acl.found', [onCluster(DESCRIBE)], true],
-])('%s lets a user change system topics, but not write the state of queues', async (_, grants, allowsEveryone) => {
-  const { create, produce, configure, remove } = await start(grants, allowsEveryone);
-  for (const name of NAMES) {
-    const isClosed = name === '__share_group_state' || name === '__scheduled_messages';
-    const results = [await create(name), await produce(name), await configure(name), await remove(name)];
-    expect(results, name).toEqual([NONE, isClosed ? INVALID_TOPIC_EXCEPTION : NONE, NONE, NONE]);
-  }
-});
+])(
+  '%s lets a user change system topics, but not write the state of queues or idempotency keys',
+  async (_, grants, allowsEveryone) => {
+    const { create, produce, configure, remove } = await start(grants, allowsEveryone);
+    for (const name of NAMES) {
+      const isClosed = ['__share_group_state', '__scheduled_messages', '__idempotency_keys'].includes(name);
+      const results = [await create(name), await produce(name), await configure(name), await remove(name)];
+      expect(results, name).toEqual([NONE, isClosed ? INVALID_TOPIC_EXCEPTION : NONE, NONE, NONE]);
+    }
+  },
+);
 
 test('a user without an ACL on system topics cannot change them', async () => {
   const { broker, create, autoCreate, ...changes } = await start([[TOPIC, 'own', ALL]]);
@@ -110,6 +119,15 @@ test('a user without an ACL on system topics cannot change them', async () => {
       expect(await attempt(name), `${attempt.name} ${name}`).toBe(TOPIC_AUTHORIZATION_FAILED);
     }
   }
+});
+
+test.each<[string, Grant[], boolean]>([
+  ['a wildcard', [[TOPIC, '*', ALL]], false],
+  ['ClusterAction', [onCluster(AclOperation.CLUSTER_ACTION)], true],
+])('only brokers may read idempotency keys: a user with %s', async (_, grants, isAllowed) => {
+  const { broker, read } = await start(grants);
+  await broker.createTopic('__idempotency_keys');
+  expect(await read('__idempotency_keys')).toBe(isAllowed ? NONE : TOPIC_AUTHORIZATION_FAILED);
 });
 
 test('Create on the cluster covers system topics', async () => {

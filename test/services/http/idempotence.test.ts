@@ -4,8 +4,6 @@ import { produceRequest, type produceResponse } from '../../../protocol/schema/0
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
 import { startCluster } from '../../../src/index.ts';
-import { Idempotence } from '../../../src/services/http/produce/idempotence.ts';
-import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { callOn, sharedHttp, type TestHttp } from './support.ts';
 
@@ -35,53 +33,6 @@ function leaveUnacknowledged(client: LocalClient, errors: ReadonlyMap<string, ke
     return response;
   };
 }
-
-const response = (text: string) => async () => ({ response: { status: 200, text } });
-
-describe('idempotency keys', () => {
-  test('expire after keepMs', async () => {
-    const clock = new SimulatedClock();
-    const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, clock);
-    await kept.once('k', {}, response('first'));
-    await clock.advance(999);
-    expect((await kept.once('k', {}, response('second'))).text).toBe('first');
-    await clock.advance(1);
-    expect((await kept.once('k', {}, response('third'))).text).toBe('third');
-  });
-
-  test('are evicted oldest first when the memory limit is reached', async () => {
-    const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
-    for (let i = 0; i < 1000; i++) {
-      await kept.once(`k${i}`, {}, response('x'.repeat(1000)));
-      expect(kept.bytes).toBeLessThanOrEqual(100_000);
-    }
-    expect((await kept.once('k999', {}, response('again'))).isRepeat).toBe(true);
-    expect((await kept.once('k0', {}, response('again'))).isRepeat).toBe(false);
-  });
-
-  test('of one client are not evicted to make room for those of another client', async () => {
-    const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
-    await kept.once('mine', {}, response('first'), 'User:alice');
-    for (let i = 0; i < 1000; i++) await kept.once(`k${i}`, {}, response('x'.repeat(1000)), 'User:mallory');
-    expect((await kept.once('mine', {}, response('second'), 'User:alice')).text).toBe('first');
-  });
-
-  test('are never evicted while their request is in flight, and are discarded if the request fails', async () => {
-    const kept = new Idempotence({ maxBytes: 0, keepMs: 1000 }, new SimulatedClock());
-    let resolve!: (outcome: { response: { status: number; text: string } }) => void;
-    const promise = new Promise<{ response: { status: number; text: string } }>((fulfil) => {
-      resolve = fulfil;
-    });
-    const first = kept.once('k', {}, () => promise);
-    const second = kept.once('k', {}, response('another'));
-    resolve({ response: { status: 207, text: 'one' } });
-    expect(await first).toEqual({ status: 207, text: 'one', isRepeat: false });
-    expect(await second).toEqual({ status: 207, text: 'one', isRepeat: true });
-    expect(kept.bytes).toBe(0);
-    await expect(kept.once('bad', {}, () => Promise.reject(new Error('no')))).rejects.toThrow('no');
-    expect(kept.bytes).toBe(0);
-  });
-});
 
 describe('Idempotency-Key', () => {
   function produceWith(url: string, key: string, body: object, signal?: AbortSignal): Promise<Response> {
@@ -234,8 +185,7 @@ describe('Idempotency-Key', () => {
         bodies.map((body, i) => produceWith(cluster.brokers[at]!.httpUrl, key + i, body)),
       );
       const results = await Promise.all(responses.map(async (each) => JSON.parse(await each.text())));
-      // A retry that the broker does not know gets new timestamps.
-      const places = results.map(({ offsets = [] }) => offsets.map((each: object) => ({ ...each, timestamp: 0 })));
+      const places = results.map(({ offsets = [] }) => offsets);
       return { statuses: responses.map(({ status }) => status), places };
     };
 

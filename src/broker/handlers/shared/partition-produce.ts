@@ -5,6 +5,7 @@ import { LENGTH, MAGIC } from '../../../../protocol/records/layout.ts';
 import type { produceRequest, produceResponse } from '../../../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
 import {
+  IDEMPOTENCY_KEYS_TOPIC,
   isInternalTopic,
   SCHEDULED_MESSAGES_TOPIC,
   SHARE_GROUP_STATE_TOPIC,
@@ -137,7 +138,7 @@ export class PartitionProduce implements AdmissionListener, AppendListener, Unco
     const { context, broker, sender } = this.produce;
     if (!sender.isBroker) this.#checkAccess(topic);
     this.#partition = broker.replicas.get({ topic, partition: this.index });
-    if (isInternalTopic(topic) && (context.clientId !== ADMIN_CLIENT_ID || CLOSED_TOPICS.has(topic))) {
+    if (isInternalTopic(topic) && !mayWriteInternal(topic, context, sender)) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
     }
     return this.#partition;
@@ -277,6 +278,12 @@ function checkFormat(records: Buffer, apiVersion: number): void {
       `zstd needs Produce version 7 or later; the request has version ${apiVersion}`,
     );
   }
+}
+
+function mayWriteInternal(topic: string, { clientId }: RequestContext, { isBroker }: Sender): boolean {
+  // A forged record would answer another user's HTTP request.
+  if (topic === IDEMPOTENCY_KEYS_TOPIC) return isBroker;
+  return clientId === ADMIN_CLIENT_ID && !CLOSED_TOPICS.has(topic);
 }
 
 export function failure(index: number, error: KafkaError, context: RequestContext): PartitionResponse {

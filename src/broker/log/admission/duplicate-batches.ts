@@ -2,7 +2,6 @@
 import assert from 'node:assert';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
-import { isDerivedProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import { offSwitch } from '../../../common/config/safeguards.ts';
 import type { Requester } from '../../../common/platform/workers/executor.ts';
 import type { ProducedBatch } from '../appends/producer-entry.ts';
@@ -62,9 +61,7 @@ export async function checkRetry(
   });
   // Once the stored records have been deleted, only their latest timestamp is left to compare.
   const isNewer = log.config.messageTimestampType === 'CreateTime' && batch.baseTimestamp > original.logAppendTimeMs;
-  // A derived ID is a hash of its request, whose repetition gets new timestamps.
-  const mayBeRetry = !isNewer || isDerivedProducerId(batch.producerId);
-  if (comparison === 'same' || (comparison === 'unknown' && mayBeRetry)) return;
+  if (comparison === 'same' || (comparison === 'unknown' && !isNewer)) return;
 
   // A new leader may have replaced the stored batch during the comparison.
   partition.checkLeader(leaderEpoch);

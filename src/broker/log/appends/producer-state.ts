@@ -1,9 +1,5 @@
 import type { BatchView } from '../../../../protocol/records/batch.ts';
-import {
-  DERIVED_PRODUCER_ID_EXPIRATION_MS,
-  isDerivedProducerId,
-  isMirroredProducerId,
-} from '../../../../protocol/samsa/producer-ids.ts';
+import { isMirroredProducerId, isRetiredProducerId } from '../../../../protocol/samsa/producer-ids.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
@@ -30,9 +26,6 @@ const BATCHES_KEPT = 10;
  * times. By default, librdkafka retries for five minutes, and the Java client for two.
  */
 const MIN_KEPT_MS = 15 * 60_000;
-
-/** The number of producers with a derived ID that a partition remembers. Each of them writes only one batch. */
-const MAX_DERIVED_PRODUCERS = 5000;
 
 const NO_OFFSET = -1;
 const NO_BATCHES: readonly ProducedBatch[] = [];
@@ -67,8 +60,6 @@ export class ProducerState {
   readonly #topicPartition: TopicPartition;
   readonly #checks: ProducerChecks;
   readonly #producers = new Map<IntegerKey, MutableEntry>();
-  /** The producers that have a derived ID, oldest first. */
-  readonly #derived = new Set<IntegerKey>();
   /** Maps the first offset of each ongoing transaction to its producer ID. */
   readonly #ongoing = new OrderedMap<number, number>(ascending);
   /**
@@ -118,13 +109,13 @@ export class ProducerState {
   /** Resets the state to the given producer entries (none by default), as of `offset`. */
   reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
     this.#producers.clear();
-    this.#derived.clear();
     this.#ongoing.clear();
     this.#unreplicated.clear();
     this.#endOffset = offset;
     this.#restoredOffset = offset;
     this.recalledBytes = 0;
     for (const entry of entries) {
+      if (isRetiredProducerId(entry.producerId) && entry.currentTransactionFirstOffset < 0) continue;
       this.#producers.set(integerKey(entry.producerId), {
         ...entry,
         batches: [...entry.batches],
@@ -134,7 +125,6 @@ export class ProducerState {
       });
       const { currentTransactionFirstOffset } = entry;
       if (currentTransactionFirstOffset >= 0) this.#ongoing.set(currentTransactionFirstOffset, entry.producerId);
-      this.#limitDerived(entry.producerId);
     }
   }
 
@@ -215,6 +205,8 @@ export class ProducerState {
     this.#endOffset = batch.nextOffset;
     const { producerId } = batch;
     if (producerId < 0) return undefined;
+    // Each of these IDs wrote a single batch, and together they would not fit in memory.
+    if (isRetiredProducerId(producerId) && !batch.isTransactional) return undefined;
     if (batch.isTransactional) this.#checks.verifications.onAppended(batch, transactionVersion);
     if (batch.isControl) return this.#applyMarker(batch);
     const entry = this.#entry(producerId);
@@ -283,11 +275,7 @@ export class ProducerState {
     for (const entry of this.#producers.values()) {
       entry.seenMs ??= nowMs;
       if (entry.currentTransactionFirstOffset >= 0 || nowMs - entry.seenMs < minKeptMs) continue;
-      const key = integerKey(entry.producerId);
-      const isSpent = this.#derived.has(key) && nowMs - entry.seenMs >= DERIVED_PRODUCER_ID_EXPIRATION_MS;
-      if (!isSpent && nowMs - entry.lastTimestamp < expirationMs) continue;
-      this.#producers.delete(key);
-      this.#derived.delete(key);
+      if (nowMs - entry.lastTimestamp >= expirationMs) this.#producers.delete(integerKey(entry.producerId));
     }
     this.#checks.verifications.removeExpired(nowMs, expirationMs);
   }
@@ -327,20 +315,8 @@ export class ProducerState {
         seenMs: undefined,
       };
       this.#producers.set(integerKey(producerId), entry);
-      this.#limitDerived(producerId);
     }
     return entry;
-  }
-
-  /** Call this for each new producer. Derived IDs evict only each other. */
-  #limitDerived(producerId: number): void {
-    if (!isDerivedProducerId(producerId)) return;
-    this.#derived.add(integerKey(producerId));
-    if (this.#derived.size <= MAX_DERIVED_PRODUCERS) return;
-
-    const [oldest] = this.#derived;
-    this.#derived.delete(oldest!);
-    if (this.#producers.get(oldest!)?.currentTransactionFirstOffset === NO_OFFSET) this.#producers.delete(oldest!);
   }
 }
 

@@ -70,17 +70,18 @@ export const samsaKeys = {
   },
   'http.idempotence.max.bytes': {
     type: 'INT',
-    default: '16777216',
+    default: null,
     importance: 'LOW',
     valid: '[0,...]',
-    description: 'The memory limit for the cache of responses to requests that have an idempotency key.',
+    description:
+      "The memory for the cluster's idempotency keys (160 bytes each). At the limit, new keys get status 429. If unset, an eighth of the heap.",
   },
   'http.idempotence.ms': {
     type: 'INT',
-    default: '600000',
+    default: '900000',
     importance: 'LOW',
     valid: '[0,...]',
-    description: 'How long the response to a request with an idempotency key is cached.',
+    description: 'How long after its first attempt a request with an idempotency key can be repeated safely.',
   },
   'http.listeners': {
     type: 'LIST',

@@ -99,7 +99,8 @@ function hasSchemas(bytes: Buffer): boolean {
 /**
  * Encodes JSON keys and values with the selected schemas. Rejects with TOPIC_AUTHORIZATION_FAILED if the user may not
  * write to the topic, which is checked first. Rejects with INVALID_REQUEST for an invalid schema or message, and with
- * MESSAGE_TOO_LARGE if the result would exceed the request size limit.
+ * MESSAGE_TOO_LARGE if the result would exceed the request size limit. Also returns the choices with the IDs of their
+ * schemas.
  */
 export async function encoded(
   messages: readonly Message[],
@@ -107,8 +108,8 @@ export async function encoded(
   client: LocalClient,
   request: FastifyRequest,
   context: HttpContext,
-): Promise<readonly Message[]> {
-  if (choices.keySchema === undefined && choices.valueSchema === undefined) return messages;
+): Promise<{ readonly messages: readonly Message[]; readonly schemas: SchemaChoices }> {
+  if (choices.keySchema === undefined && choices.valueSchema === undefined) return { messages, schemas: {} };
   if (context.config.schemaRegistry === 'off') {
     throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
   }
@@ -117,12 +118,13 @@ export async function encoded(
   return holdingShare(request, context, async () => {
     const { SchemaValues } = await import('../../schema-registry/load.ts');
     const values = await SchemaValues.read(await context.schemaRegistry(), client.cluster, { owner });
-    return values.encodeAll(messages, choices, {
+    const all = await values.encodeAll(messages, choices, {
       maxBytes: context.config.httpRequestMaxBytes,
       where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
       reserve(bytes) {
         if (!context.admitted(request).grow(bytes)) throw new NoMemory();
       },
     });
+    return { messages: all, schemas: values.withIds(choices) };
   });
 }

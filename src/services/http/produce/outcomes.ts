@@ -1,13 +1,24 @@
 /** Reports what happened to each record of a produce request: written, rejected or unknown. */
+import type { FastifyReply } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import { isRejection } from '../../../client/produce/rejections.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import type { written } from '../open-api/schemas.ts';
 import { ProblemError, problemOf } from '../problem.ts';
-import type { CachedResponse } from './idempotence.ts';
 
 type JsonOutcome = FromSchema<typeof written>;
+
+export interface JsonResponse {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Sends the response, or throws it if it is an error. */
+export function send(reply: FastifyReply, response: JsonResponse | Error): FastifyReply {
+  if (response instanceof Error) throw response;
+  return reply.status(response.status).type('application/json; charset=utf-8').send(response.text);
+}
 
 export function toJsonOutcome(result: ProduceOutcome): JsonOutcome {
   const { partition, offset, timestamp, id, error, mayBeWritten } = result;
@@ -27,7 +38,7 @@ export function detailOf({ message }: KafkaError, { mayBeWritten }: ProduceOutco
  * Builds the response of `POST /produce`. It is an error if no record is known to be written, and a client error only
  * if all of them are known not to be.
  */
-export function responseOf(results: readonly ProduceOutcome[]): CachedResponse | Error {
+export function responseOf(results: readonly ProduceOutcome[]): JsonResponse | Error {
   const offsets = withQueuedAsUnknown(results).map(toJsonOutcome);
   const numWritten = results.filter(({ error }) => error === null).length;
   if (numWritten > 0) {

@@ -2,11 +2,12 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
-import type { Delivery } from '../../../client/produce/delivery.ts';
 import { PARTITIONER_NAMES } from '../../../client/produce/partitioner.ts';
-import { RepeatableProducer } from '../../../client/produce/repeatable-producer.ts';
 import { cancelScheduled } from '../../../client/samsa/scheduling.ts';
+import type { SchemaChoices } from '../../schema-registry/wire.ts';
 import type { HttpContext } from '../context.ts';
+import { type IdempotencyHeaders, idempotencyHeaders } from '../idempotency/idempotency.ts';
+import { KeyedProduce, type ProducePlan } from '../idempotency/keyed-produce.ts';
 import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../messages/messages.ts';
 import { encoded, holdingShare } from '../messages/schema-messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
@@ -22,15 +23,16 @@ import {
   topicName,
   writtenOffsets,
 } from '../open-api/schemas.ts';
-import type { Outcome } from '../produce/idempotence.ts';
-import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../produce/idempotent-requests.ts';
-import { responseOf } from '../produce/outcomes.ts';
+import { responseOf, send } from '../produce/outcomes.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
 
 const SINGLE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'delayMs', 'at'] as const;
 
 export function produceRoutes(app: FastifyInstance, context: HttpContext): void {
+  const keyed = new KeyedProduce();
+  context.onReset(async () => keyed.clear());
+
   app.post<{ Body: ProduceBody; Headers: IdempotencyHeaders }>(
     '/produce',
     documented({
@@ -50,20 +52,24 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
     }),
     async (request, reply) => {
       const { body } = request;
-      const { partitioner, ordered } = body;
+      const { topic, partitioner, ordered } = body;
       const { 'idempotency-key': key } = request.headers;
-      if ((body.records?.length ?? 0) > MANY_RECORDS) context.checkMayWrite(request, body.topic);
-      const messagesFor = async (client: LocalClient) =>
-        encoded(await messagesOf(body, context), body, client, request, context);
+      if ((body.records?.length ?? 0) > MANY_RECORDS) context.checkMayWrite(request, topic);
+      const encode = async (client: LocalClient, choices: SchemaChoices) =>
+        encoded(await messagesOf(body, context), { ...choices, topic }, client, request, context);
       if (key === undefined) {
         const client = context.clientOf(request);
-        const produce = async () => client.produce(body.topic, await messagesFor(client), { partitioner, ordered });
+        const produce = async () => {
+          const { messages } = await encode(client, body);
+          return client.produce(topic, messages, { partitioner, ordered });
+        };
         return send(reply, responseOf(await holdingShare(request, context, produce)));
       }
-      // A repeated request is served from the cache, without a Kafka request that would authorize its sender.
-      context.checkMayWrite(request, body.topic);
-      return respondOnce(context, request, reply, key, (client, unfinished, requestId) =>
-        writeOnce(client, body, messagesFor, new RepeatableProducer(requestId), unfinished),
+
+      // A repeat may get the stored response, without a Kafka request that would authorize its sender.
+      context.checkMayWrite(request, topic);
+      return context.idempotency.respondOnce<ProducePlan>(context, request, reply, key, (attempt) =>
+        keyed.attempt(attempt, body, (choices) => encode(attempt.client, choices)),
       );
     },
   );
@@ -119,21 +125,4 @@ function messagesOf(
 ): Message[] | Promise<Message[]> {
   if (records !== undefined) refuseBoth(single);
   return records === undefined ? [toMessage(single)] : toMessages(records, timeBudget);
-}
-
-/**
- * Produces the messages of a request that has an idempotency key. A retry resends the records whose result is unknown,
- * or all of them if this broker does not know the key. Either way, the log deduplicates them.
- */
-async function writeOnce(
-  client: LocalClient,
-  { topic, partitioner, ordered }: ProduceBody,
-  messagesFor: (client: LocalClient) => Promise<readonly Message[]>,
-  repeatable: RepeatableProducer,
-  unfinished: Delivery | undefined,
-): Promise<Outcome<Delivery>> {
-  const delivery =
-    unfinished ?? (await client.prepare(topic, await messagesFor(client), { partitioner, ordered, repeatable }));
-  const outcomes = await client.deliver(delivery, repeatable);
-  return { response: responseOf(outcomes), unfinished: delivery.isUnsettled ? delivery : undefined };
 }

@@ -6,12 +6,14 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
 import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { Transaction } from '../../../client/transactions/transaction.ts';
-import { UnknownCommitError } from '../../../client/transactions/transactional-producer.ts';
 import { Transactions } from '../../../client/transactions/transactions.ts';
 import { javaAddress } from '../../../common/platform/network/ip-address.ts';
+import { randomUuid, systemRandom } from '../../../common/platform/random.ts';
 import { parseMember } from '../consume/group-member-name.ts';
 import { parseOffsets } from '../consume/offset-vector.ts';
 import type { HttpContext } from '../context.ts';
+import { type IdempotencyHeaders, idempotencyHeaders } from '../idempotency/idempotency.ts';
+import { attemptTransaction, type TransactionPlan } from '../idempotency/keyed-transaction.ts';
 import { toMessages } from '../messages/messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
@@ -24,10 +26,7 @@ import {
   topicName,
   writtenOffsets,
 } from '../open-api/schemas.ts';
-import { problemOf } from '../problem.ts';
-import type { CachedResponse } from '../produce/idempotence.ts';
-import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../produce/idempotent-requests.ts';
-import { toJsonOutcome } from '../produce/outcomes.ts';
+import { type JsonResponse, send, toJsonOutcome } from '../produce/outcomes.ts';
 import { transactionalIdPrefix } from '../produce/transactional-ids.ts';
 
 type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
@@ -39,10 +38,14 @@ const MAX_USERS = 10_000;
 
 export function transactionRoutes(app: FastifyInstance, context: HttpContext): void {
   const { nodeId, authorizerClassName, httpProduceMaxRecords: maxItems } = context.config;
-  const byPrefix = new LRUCache<string, Transactions>({
+  const byPrefix = new LRUCache<string, Record<'withoutKey' | 'withKey', Transactions>>({
     maxSize: MAX_USERS,
     sizeCalculation: () => 1,
-    memoMethod: (prefix) => new Transactions(`${prefix}${nodeId}`),
+    memoMethod: (prefix) => ({
+      withoutKey: new Transactions(`${prefix}${nodeId}`),
+      // If a restarted broker used these IDs again, their coordinators would forget the outcomes that repeats ask for.
+      withKey: new Transactions(`${prefix}${nodeId}-${randomUuid(systemRandom)}`),
+    }),
   });
   context.onReset(async () => byPrefix.clear());
 
@@ -66,34 +69,40 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       const address = authorizerClassName ? javaAddress(request.socket.remoteAddress ?? '') : undefined;
       const prefix = transactionalIdPrefix(context.loginOf(request).principal.name, address);
 
-      const commit = async (client: LocalClient): Promise<CachedResponse> => {
+      const explain = (failure: unknown): never => {
+        throw withMissingAcl(failure, prefix);
+      };
+
+      const prepare = async (client: LocalClient) => {
         const messages = await toMessages(records, context.timeBudget);
         await refuseMissingTopics(client, records);
-        const committed = byPrefix.memo(prefix).run(client.cluster, async (transaction) => {
+        return async (transaction: Transaction): Promise<JsonResponse> => {
           const outcomes = await sendAll(transaction, records, messages);
           for (const [i, { group }] of consumed.entries()) {
             await transaction.commitOffsets(group, offsets[i]!, members[i]);
           }
           return { status: 200, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
-        });
-        return committed.catch((failure: unknown) => {
-          throw withMissingAcl(failure, prefix);
-        });
+        };
       };
 
       const { 'idempotency-key': key } = request.headers;
-      // Keep running if the client disconnects; otherwise the transaction would stay open until it times out.
-      if (key === undefined) return send(reply, await context.outliving(request, commit));
+      if (key === undefined) {
+        // Keep running if the client disconnects; otherwise the transaction would stay open until it times out.
+        const committed = context.outliving(request, async (client) =>
+          byPrefix.memo(prefix).withoutKey.run(client.cluster, await prepare(client)),
+        );
+        return send(reply, await committed.catch(explain));
+      }
 
-      // A repeated request is served from the cache, without a Kafka request that would authorize its sender.
+      // A repeat may get the stored response, without a Kafka request that would authorize its sender.
       for (const { topic } of records) context.checkMayWrite(request, topic);
       for (const { group, topic } of consumed) {
         context.checkMayRead(request, 'GROUP', group);
         context.checkMayRead(request, 'TOPIC', topic);
       }
-      return respondOnce(context, request, reply, key, async (client) => ({
-        response: await commit(client).catch(cacheableFailure),
-      }));
+      return context.idempotency.respondOnce<TransactionPlan>(context, request, reply, key, (attempt) =>
+        attemptTransaction(attempt, byPrefix.memo(prefix).withKey, () => prepare(attempt.client)).catch(explain),
+      );
     },
   );
 }
@@ -190,14 +199,4 @@ function withMissingAcl(failure: unknown, prefix: string): unknown {
   if (!(failure instanceof KafkaError) || failure.error !== 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED') return failure;
   const why = `transactions need Write on the transactional ID prefix "${prefix}"`;
   return new KafkaError(failure.error, why, { cause: failure });
-}
-
-/**
- * Caches the failure if the commit outcome is unknown, so that a retry cannot duplicate the records. After any other
- * failure, a retry starts afresh.
- */
-function cacheableFailure(failure: unknown): CachedResponse {
-  if (!(failure instanceof UnknownCommitError)) throw failure;
-  const problem = problemOf(failure);
-  return { status: problem.status, text: JSON.stringify(problem) };
 }

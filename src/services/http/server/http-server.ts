@@ -2,10 +2,10 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerFacade, NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
-import type { Delivery } from '../../../client/produce/delivery.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SystemTopics } from '../../../common/config/system-topics.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
+import { heapLimitBytes } from '../../../common/platform/heap-limit.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import type { ListeningPort, Socket } from '../../../common/platform/network/network.ts';
@@ -13,12 +13,13 @@ import type { Tracing } from '../../../common/platform/tracing.ts';
 import type { SchemaRegistry } from '../../schema-registry/registry.ts';
 import { accessChecks } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
+import { Idempotency, type KeyState } from '../idempotency/idempotency.ts';
+import { KeyStore } from '../idempotency/key-store.ts';
 import { MessageMemory, messagePool } from '../messages/message-memory.ts';
 import { History } from '../observability/history.ts';
 import { HttpMetrics } from '../observability/http-metrics.ts';
 import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
-import { Idempotence } from '../produce/idempotence.ts';
 import type { BrokerRouteOptions } from '../routes/broker.ts';
 import { Admission, type Reservation } from './admission.ts';
 import { type AppOptions, httpApp } from './app.ts';
@@ -61,7 +62,6 @@ interface Parts {
   readonly slots: ConnectionSlots;
   /** Request handling that is still in progress even though its connection has closed. */
   readonly unfinished: ReadonlySet<Promise<void>>;
-  readonly idempotence: Idempotence<Delivery>;
   readonly resets: readonly (() => Promise<void>)[];
   readonly unfollow: readonly (() => void)[];
   readonly history: History | undefined;
@@ -134,10 +134,6 @@ export class HttpServer {
 
     const unfinished = new Set<Promise<void>>();
     const resets: (() => Promise<void>)[] = [];
-    const idempotence = new Idempotence<Delivery>(
-      { maxBytes: config.httpIdempotenceMaxBytes, keepMs: config.httpIdempotenceMs },
-      clock,
-    );
     const context = createContext({
       config,
       broker,
@@ -152,7 +148,6 @@ export class HttpServer {
       origins,
       unfinished,
       resets,
-      idempotence,
     });
     context.onReset(() => context.operations.stop('the broker was reset'));
 
@@ -193,7 +188,6 @@ export class HttpServer {
       connections,
       slots,
       unfinished,
-      idempotence,
       resets,
       unfollow,
       history,
@@ -205,7 +199,6 @@ export class HttpServer {
    * open.
    */
   async reset(): Promise<void> {
-    this.#parts.idempotence.clear();
     await Promise.all(this.#parts.resets.map((forget) => forget()));
   }
 
@@ -252,7 +245,7 @@ export class HttpServer {
   }
 }
 
-interface ContextParts extends Pick<Parts, 'clock' | 'stopping' | 'metrics' | 'connections' | 'idempotence'> {
+interface ContextParts extends Pick<Parts, 'clock' | 'stopping' | 'metrics' | 'connections'> {
   readonly config: ServiceConfig;
   readonly broker: NodeFacade;
   readonly logger: Logger;
@@ -267,13 +260,14 @@ interface ContextParts extends Pick<Parts, 'clock' | 'stopping' | 'metrics' | 'c
 /** Creates the context that the routes of all listeners share. */
 function createContext(parts: ContextParts): HttpContext {
   const { config, broker, logger, clock, stopping, admission, metrics, messages } = parts;
-  const { connections, authentication, origins, unfinished, resets, idempotence } = parts;
+  const { connections, authentication, origins, unfinished, resets } = parts;
 
   const poolClientOf = (request: FastifyRequest): string =>
     poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
   const admitted = new WeakMap<FastifyRequest, Reservation>();
   let rotation = 0;
   let registry: Promise<SchemaRegistry> | undefined;
+  const idempotency = isBroker(broker) ? openIdempotency(broker, config, clock) : undefined;
 
   return {
     config,
@@ -323,9 +317,18 @@ function createContext(parts: ContextParts): HttpContext {
     onReset: (forget) => void resets.push(forget),
     onStop: (finish) => stopping.signal.addEventListener('abort', () => void unfinished.add(finish())),
     nextRotation: () => rotation++,
-    idempotence,
+    get idempotency() {
+      return idempotency!;
+    },
     operations: new OperationRunner(config.nodeId, () => broker.settings()),
   };
+}
+
+function openIdempotency(broker: BrokerFacade, config: ServiceConfig, clock: Clock): Idempotency {
+  const limits = { maxBytes: config.httpIdempotenceMaxBytes ?? heapLimitBytes() / 8, keepMs: config.httpIdempotenceMs };
+  const store = new KeyStore<KeyState>(broker.idempotencyTopic, limits, clock);
+  broker.watchLimit('idempotency-keys', () => store.usage);
+  return new Idempotency(store);
 }
 
 type Warn = (message: string, clientHost?: string) => void;
