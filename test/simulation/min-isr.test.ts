@@ -181,7 +181,9 @@ it('health names the cure for a new topic that waits for brokers that were switc
   await world.run(100);
   await expect(world.produce('a')).rejects.toMatchObject(REFUSED);
   const { findings } = await world.finish(clusterHealth(world.client, 5000));
-  expect(findings.map(({ advice }) => advice).join()).toMatch(/samsa topic alter TOPIC -r 1.*samsa cluster remove 2/);
+  expect(findings.flatMap(({ commands = [] }) => commands.map(({ command }) => command))).toEqual(
+    expect.arrayContaining(['samsa topic alter orders -r 1', 'samsa cluster remove 2']),
+  );
 
   const options = { signal: new AbortController().signal, onEvent: () => {}, bytesPerSecond: 1e9, wait: true };
   const request = { topics: ['orders'], replicationFactor: 1, configs: {} };

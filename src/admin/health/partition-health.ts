@@ -198,13 +198,10 @@ function downBrokers(
   const isOne = down.length === 1;
   const subject = isOne ? `broker ${down[0]} is down` : `brokers ${list(down)} are down`;
   const hosted = `, and ${isOne ? 'has' : 'have'} ${count(replicas.length, 'replica')}: ${names([...new Set(replicas)])}`;
-  const advice = [isOne ? 'Start it.' : 'Start them.'];
+  const start = isOne ? 'Start it.' : 'Start them.';
   // A broker without replicas looks harmless.
-  if (replicas.length === 0) {
-    advice.push(
-      "While a broker is down, Samsa's new topics may wait for it, and partitions that it once held keep their tombstones.",
-    );
-  }
+  const effects = "Samsa's new topics may wait for it, and partitions that it once held keep their tombstones";
+  const advice = replicas.length > 0 ? start : `${start} While a broker is down, ${effects}.`;
   const commands: SuggestedCommand[] = [];
   if (controllers?.isActive === true) {
     // Apply the same preconditions as `planReplacement` and `planNodeRemoval`, so that the advice suggests only
@@ -222,18 +219,26 @@ function downBrokers(
     if (removable !== undefined) {
       commands.push(suggest(`If ${it} will not return, remove it`, shellCommand`samsa cluster remove ${removable}`));
     }
-    const crowded = down.find(
-      (id) => !controllers.staticVoters.has(id) && on(id).every(({ leaderId }) => leaderId >= 0),
-    );
-    if (removable === undefined && crowded !== undefined) {
-      advice.push(
-        `If ${it} will not return, add a broker or run \`samsa topic alter TOPIC -r ${live.size}\` for its topics, ` +
-          `and then \`samsa cluster remove ${crowded}\`.`,
+    // With too few brokers to take over, writes stay blocked until the replication factor is lowered.
+    const blocked = replicas.find((each) => each.leaderId >= 0 && each.isrNodes.length < needed(each));
+    const next = down.find((id) => !controllers.staticVoters.has(id) && on(id).every(({ leaderId }) => leaderId >= 0));
+    if (
+      removable === undefined &&
+      blocked !== undefined &&
+      next !== undefined &&
+      blocked.replicaNodes.length > live.size
+    ) {
+      commands.push(
+        suggest(
+          `If ${isOne ? 'it' : 'they'} will not return, first drop replicas from each topic`,
+          shellCommand`samsa topic alter ${blocked.topic} -r ${live.size}`,
+        ),
+        suggest(`Then remove ${isOne ? 'it' : 'each'}`, shellCommand`samsa cluster remove ${next}`),
       );
     }
   }
   const text = replicas.length === 0 ? subject : subject + hosted;
-  return [{ status: 'warning', text, advice: advice.join(' '), commands, cause: CAUSES.down }];
+  return [{ status: 'warning', text, advice, commands, cause: CAUSES.down }];
 }
 
 /** Reports a live broker whose replicas are offline or out of sync. */

@@ -1,7 +1,7 @@
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
 import { enforcedMinIsr } from '../metadata/control/topic-configs.ts';
-import { isReplicaOffline } from '../metadata/image/image.ts';
+import { isReplicaOffline, type MetadataImage } from '../metadata/image/image.ts';
 import { MIN_ISR } from '../metadata/min-isr.ts';
 import type { ObservedNode } from './observed-parts.ts';
 

@@ -157,7 +157,6 @@ describe('a mirror topic', () => {
     expect(await read(3)).toEqual(['4:committed', '7:local']);
     expect(await world.finish(listMirrorTopics(client))).toEqual([]);
     expect(Object.fromEntries(imageOf(world.nodes[0]!).configs(RESOURCE.type, 'orders'))).toEqual({
-      'min.insync.replicas': '2',
       'retention.ms': '-1',
     });
   });

@@ -82,6 +82,7 @@ export function recoveredImage(
       directories: replicas.map(directoryOf),
       addingReplicas: [],
       removingReplicas: [],
+      formerReplicas: [...old.formerReplicas, ...old.replicas].filter((id) => !replicas.includes(id)),
       leader: NO_LEADER,
       leaderEpoch: old.leaderEpoch + EPOCH_GAP,
       partitionEpoch: old.partitionEpoch + EPOCH_GAP,
