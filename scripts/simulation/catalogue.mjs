@@ -8,10 +8,19 @@
  * - `short`: the arguments and environment variables in the release tier
  */
 export const simulations = {
-  cluster: { does: 'clients, crashes, power failures and broken links', seeds: 5000, short: '--seeds 40' },
+  cluster: {
+    does: 'clients, crashes, power failures and broken links; no loss is excused',
+    seeds: 4000,
+    short: '--seeds 40',
+  },
   flushes: { does: 'the same with frequent background flushes', seeds: 1000, short: '--seeds 20' },
   durable: {
-    does: 'the same with durable brokers and more power failures; no loss is excused',
+    does: 'the same with more power failures of all machines at once',
+    seeds: 1000,
+    short: '--seeds 20',
+  },
+  unflushed: {
+    does: 'the same with brokers that do not flush; only unavoidable losses are excused',
     seeds: 1000,
     short: '--seeds 20',
   },

@@ -31,6 +31,13 @@ export const SOON_MS = 30_000;
 const PORT = 9092;
 const CONTROLLER_PORT = 9093;
 export const LOG_DIR = '/data';
+/** The settings of brokers that do not flush, for tests of what a power failure then does. */
+export const UNFLUSHED = { 'samsa.durable': 'false' } as const;
+
+/** Brokers are durable, except for every fourth seed, in which a simulation must cope with lost records. */
+export function durabilityOf(seed: number): Readonly<Record<string, string>> {
+  return seed % 4 === 0 ? UNFLUSHED : {};
+}
 
 export interface Node {
   readonly id: number;
@@ -217,8 +224,6 @@ function nodeConfig(id: number, voters: readonly number[], more: Readonly<Record
     'controller.listener.names': LISTENER,
     'controller.quorum.bootstrap.servers': voters.map((each) => `node${each}:${CONTROLLER_PORT}`).join(),
     'log.dirs': LOG_DIR,
-    // Without flushes, a power failure loses more. The simulations of durable brokers turn them on.
-    'samsa.durable': 'false',
     ...more,
   };
   const set = Object.entries(settings).map(([key, value]) => `${key}=${value}`);

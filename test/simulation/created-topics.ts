@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { Violation } from '../broker/raft/simulation/safety.ts';
-import { BrokerCluster, imageOf } from './broker-cluster.ts';
+import { BrokerCluster, durabilityOf, imageOf } from './broker-cluster.ts';
 
 const IDS = [1, 2, 3];
 const TROUBLE_MS = 40_000;
@@ -18,7 +18,7 @@ export interface CreatedTopicsRun {
 /** Runs the topic creation simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> {
   const world = new BrokerCluster(seed, [1, 20_000]);
-  await world.boot(IDS);
+  await world.boot(IDS, IDS, durabilityOf(seed));
 
   let isCalm = false;
   /** The IDs of the topics created so far, keyed by topic name. */

@@ -8,7 +8,7 @@ import { Producer } from '../../src/client/produce/producer.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import { batch } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
-import { BrokerCluster, imageOf, type Node, SOON_MS } from './broker-cluster.ts';
+import { BrokerCluster, imageOf, type Node, SOON_MS, UNFLUSHED } from './broker-cluster.ts';
 
 const IDS = [1, 2, 3];
 const MIB = 1024 * 1024;
@@ -50,7 +50,7 @@ async function replicated(seed: number, settings: Readonly<Record<string, string
 }
 
 it('an acks=all write needs only one additional follower fetch to complete, and all replicas end up byte-identical', async () => {
-  const { world, produce, logs } = await replicated(1);
+  const { world, produce, logs } = await replicated(1, UNFLUSHED);
   await world.finish(produce('first'));
   for (const value of ['a', 'b', 'c']) {
     const startMs = world.time.monotonic();
@@ -86,7 +86,7 @@ it('another replica becomes leader after a crash, and the old leader truncates r
 });
 
 it('a graceful shutdown loses no acknowledged records and does not delay producers', async () => {
-  const { world, registration, leader, produce } = await replicated(3);
+  const { world, registration, leader, produce } = await replicated(3, UNFLUSHED);
   await world.finish(produce('a'));
   const { id, broker, machine } = leader();
   const stopped = broker.stop();

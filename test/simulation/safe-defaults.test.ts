@@ -7,7 +7,7 @@ import { Producer } from '../../src/client/produce/producer.ts';
 import { alterConfigs, describeConfigs } from '../../src/client/resources/configs.ts';
 import { readReport } from '../../src/client/samsa/reports.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
-import { BrokerCluster, imageOf, LOG_DIR, SOON_MS } from './broker-cluster.ts';
+import { BrokerCluster, imageOf, LOG_DIR, SOON_MS, UNFLUSHED } from './broker-cluster.ts';
 import { intactBatches } from './cluster/replica-watch.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
@@ -68,7 +68,7 @@ class World extends BrokerCluster {
 
 describe('a broker with default settings', () => {
   it('does not present its flushing as a config that tools would copy to another cluster', async () => {
-    const world = await World.start([1], { 'samsa.durable': 'true' });
+    const world = await World.start([1]);
     await world.create('orders', 1);
     expect(world.nodes[0]!.broker.replicas.get(ORDERS).log.config.flushMessages).toBe(1);
     expect(await world.config('orders', 'flush.messages')).toMatchObject({
@@ -82,7 +82,7 @@ describe('a broker with default settings', () => {
     [{}, { 'flush.messages': '1000' }],
     [{ 'log.flush.interval.ms': '1000' }, {}],
   ])('keeps acknowledged records in a power failure, with the flush configs %j and %j', async (settings, configs) => {
-    const world = await World.start([1], { 'samsa.durable': 'true', ...settings });
+    const world = await World.start([1], settings);
     await world.create('orders', 1, configs);
     await world.write('orders', 20);
     world.crash(world.machines[0]!, true);
@@ -117,7 +117,7 @@ describe('a broker with default settings', () => {
 
 describe('a broker that does not flush', () => {
   it.each([{}, { 'log.flush.interval.messages': '1000' }])('still flushes schemas, with %j', async (settings) => {
-    const world = await World.start([1], settings);
+    const world = await World.start([1], { ...UNFLUSHED, ...settings });
     await world.create('_schemas', 1);
     await world.write('_schemas', 20);
     world.crash(world.machines[0]!, true);
@@ -126,7 +126,7 @@ describe('a broker that does not flush', () => {
   });
 
   it.each([[[1]], [[1, 2, 3]]])('rewinds the groups that had read lost records, with the nodes %j', async (ids) => {
-    const world = await World.start(ids);
+    const world = await World.start(ids, UNFLUSHED);
     await world.create('orders', 1);
     await world.write('orders', 10);
     // These groups have different coordinators.

@@ -11,7 +11,7 @@ import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
 import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';
-import { runCluster, runDurableCluster, runFlushingCluster } from './cluster/run-cluster.ts';
+import { runCluster, runDurableCluster, runFlushingCluster, runUnflushedCluster } from './cluster/run-cluster.ts';
 import { runPlannedOperations } from './cluster/run-planned.ts';
 import { plantedCopyBugs, runQueueCopies } from './copies/run-queue-copies.ts';
 import { runCreatedTopics } from './created-topics.ts';
@@ -46,6 +46,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   cluster: runCluster,
   flushes: runFlushingCluster,
   durable: runDurableCluster,
+  unflushed: runUnflushedCluster,
   planned: runPlannedOperations,
   'power-cuts': runPowerCuts,
   'crash-points': runCrashPoints,

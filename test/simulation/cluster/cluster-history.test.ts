@@ -8,8 +8,8 @@ import { isLong, seeds } from '../../support/long.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
-import { plantedBugs } from './planted-bugs.ts';
-import { type ClusterRun, runCluster, runDurableCluster } from './run-cluster.ts';
+import { plantedBugs, plantedFlushBugs } from './planted-bugs.ts';
+import { type ClusterRun, runCluster, runDurableCluster, runUnflushedCluster } from './run-cluster.ts';
 import { runPlannedOperations } from './run-planned.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
@@ -32,11 +32,18 @@ describe('a cluster on simulated machines', () => {
     expectStallHandover(runs);
   });
 
-  it('loses no committed record in power failures if its brokers are configured to be durable', {
+  it('loses no committed record when all machines lose power', {
     ...forSeeds(SEEDS),
     tags: 'both',
   }, async () => {
     expectStallHandover(await overSeeds(SEEDS, (seed) => runDurableCluster(seed, TROUBLE_MS)));
+  });
+
+  it('loses records only if that is unavoidable, if its brokers do not flush', {
+    ...forSeeds(SEEDS),
+    tags: 'both',
+  }, async () => {
+    expectStallHandover(await overSeeds(SEEDS, (seed) => runUnflushedCluster(seed, TROUBLE_MS)));
   });
 
   it('shows its clients only retriable errors during planned operations', {
@@ -69,3 +76,9 @@ describe.skipIf(process.env.SEED !== undefined)(
     });
   },
 );
+
+describe.skipIf(process.env.SEED !== undefined)('the first seed detects the planted bug:', () => {
+  it.each(Object.entries(plantedFlushBugs))('%s', forSeeds(1), async (_, bug) => {
+    await catchBug({ ...bug, run: (seed) => bug.run(seed, TROUBLE_MS) }, 1);
+  });
+});

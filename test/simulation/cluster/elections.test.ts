@@ -8,7 +8,7 @@ import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { readAll } from '../../broker/log/fixture.ts';
 import * as api from '../../support/apis.ts';
-import { BrokerCluster, imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
+import { BrokerCluster, imageOf, LOG_DIR, SOON_MS, UNFLUSHED } from '../broker-cluster.ts';
 import { ObservedCluster } from '../observed-cluster.ts';
 import { bytesOf, intactBatches } from './replica-watch.ts';
 
@@ -23,7 +23,8 @@ class Payments extends BrokerCluster {
   /** Starts a cluster in which each of three replicas has all acknowledged records, with one record per batch. */
   static async start(minIsr: number): Promise<Payments> {
     const world = new Payments(1);
-    await world.boot([1, 2, 3]);
+    // A journal would restore the records that these tests remove.
+    await world.boot([1, 2, 3], undefined, UNFLUSHED);
     await world.finish(world.createTopic(world.nodes[0]!, TOPIC, 3, { 'min.insync.replicas': `${minIsr}` }, 1));
     const producer = new Producer(world.newClient(), { acks: -1 });
     for (let offset = 0; offset < RECORDS; offset++) {

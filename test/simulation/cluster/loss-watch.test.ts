@@ -9,7 +9,7 @@ import { Producer } from '../../../src/client/produce/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
 import { intactBatches } from './replica-watch.ts';
-import { bootPrepared, incomplete } from './run-cluster.ts';
+import { bootPrepared, incomplete, WITHOUT_FLUSHES } from './run-cluster.ts';
 import { TroubledCluster } from './troubled-cluster.ts';
 
 const IDS = [1, 2, 3];
@@ -19,7 +19,7 @@ const RECORDS = 30;
 
 async function clusterWith(seed: number, replicas: number, configs: Record<string, string>): Promise<TroubledCluster> {
   const world = new TroubledCluster(seed);
-  await bootPrepared(world, IDS);
+  await bootPrepared(world, IDS, WITHOUT_FLUSHES);
   await world.finish(world.createTopic(world.nodes[0]!, TOPIC, replicas, configs, 1));
   await recovered(world);
   return world;

@@ -15,8 +15,8 @@ export interface OrdinaryClientsOptions {
   readonly recorder: Recorder;
   readonly topic: string;
   readonly partitions: readonly TopicPartition[];
-  /** Called with the last offset of each batch that was acknowledged with acks=all. */
-  readonly onAcknowledged?: (partition: string, offset: number) => void;
+  /** Called with the last record of each batch that was acknowledged. */
+  readonly onAcknowledged?: (partition: TopicPartition, offset: number, value: string, acks: 1 | -1) => void;
 }
 
 export class OrdinaryClients {
@@ -54,7 +54,7 @@ export class OrdinaryClients {
         const [outcome] =
           acks === 1 ? await producer.deliver(delivery, { acks }) : await producer.send(topic, messages);
         if (outcome!.error !== null) throw outcome!.error;
-        if (acks === -1) onAcknowledged?.(partitionName(place), outcome!.offset + messages.length - 1);
+        onAcknowledged?.(place, outcome!.offset + messages.length - 1, messages.at(-1)!.value, acks);
         return outcome!.offset;
       };
       await batch

@@ -7,6 +7,7 @@ import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { AppendPipeline } from '../../../src/broker/coordinator/runtime/append-pipeline.ts';
 import { ShardRunner } from '../../../src/broker/coordinator/runtime/shard-runner.ts';
 import { ConfigView } from '../../../src/broker/effective-config/config-view.ts';
+import { Appender } from '../../../src/broker/log/appends/appender.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import { Journal } from '../../../src/broker/log/journal/journal.ts';
 import { Log } from '../../../src/broker/log/log.ts';
@@ -25,18 +26,40 @@ import { runPlannedOperations } from './run-planned.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
 /** Makes appends complete without waiting for the journal, which is still written as usual. */
-function acknowledgeBeforeJournalFlush(): () => void {
+function acknowledgeBeforeJournalFlush(applies = () => true): () => void {
   return replace(
     Journal.prototype,
     'append',
     (append) =>
       function (this: Journal, segment, position, buffers) {
+        if (!applies()) return append.call(this, segment, position, buffers);
         const copies = buffers.map((bytes) => Buffer.from(bytes));
         const flushed = append.call(this, segment, position, copies);
         flushed?.catch(() => {});
         return flushed && Promise.resolve();
       },
   );
+}
+
+/** Makes only the appends of one role complete without waiting for the journal. */
+function skipWaitForJournal(role: 'leader' | 'follower'): () => void {
+  let applies = false;
+  const restoreJournal = acknowledgeBeforeJournalFlush(() => applies);
+  const restoreAppender = replace(
+    Appender.prototype,
+    'appendAll',
+    (appendAll) =>
+      function (this: Appender, appends) {
+        applies = appends.every(({ source }) => (source.origin === 'replication') === (role === 'follower'));
+        const appending = appendAll.call(this, appends);
+        applies = false;
+        return appending;
+      },
+  );
+  return () => {
+    restoreAppender();
+    restoreJournal();
+  };
 }
 
 /** Skips the flush of a segment whose append is in progress, which is how a large append becomes durable. */
@@ -77,7 +100,24 @@ function readAtHighWatermark(): () => void {
   };
 }
 
+/** These need no fault to be detected, so any seed of the gate must find them. */
+export const plantedFlushBugs = {
+  'a leader commits records before it has flushed them': {
+    run: runCluster,
+    violation: /early (commit: .* and it|acknowledgement: broker \d) has not flushed/,
+    plant: () => skipWaitForJournal('leader'),
+  },
+
+  'a follower acknowledges records before it has flushed them': {
+    run: runCluster,
+    violation: /early commit: .* and its follower \d has not flushed/,
+    plant: () => skipWaitForJournal('follower'),
+  },
+} satisfies PlantedBugs;
+
 export const plantedBugs = {
+  ...plantedFlushBugs,
+
   'a durable broker acknowledges records before the journal is flushed': {
     run: runPowerCuts,
     violation: /lost write|lost offset|changed|has no offset/,
@@ -86,13 +126,13 @@ export const plantedBugs = {
 
   'durable brokers do not write the journal': {
     run: runDurableCluster,
-    violation: /lost commit: .* although all brokers are durable/,
+    violation: /early commit: .* has not flushed/,
     plant: () => replace(Journal.prototype, 'append', () => () => Promise.resolve()),
   },
 
   'durable brokers do not flush the segment of a large append': {
     run: runDurableCluster,
-    violation: /lost commit: .* although all brokers are durable/,
+    violation: /early commit: .* has not flushed/,
     plant: skipFlushOfLargeAppend,
   },
 

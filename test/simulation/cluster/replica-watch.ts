@@ -6,15 +6,18 @@ import type { Partition } from '../../../src/broker/replication/partition.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { imageOf, LOG_DIR, type Node } from '../broker-cluster.ts';
+import type { DurabilityWatch } from './durability-watch.ts';
 
 export class ReplicaWatch {
   readonly #nodes: () => readonly Node[];
+  readonly #durability: DurabilityWatch;
   /** The ID of the broker that led each partition in each leader epoch. */
   readonly #leaders = new Map<string, number>();
 
   /** @param nodes returns the nodes that are currently serving */
-  constructor(nodes: () => readonly Node[]) {
+  constructor(nodes: () => readonly Node[], durability: DurabilityWatch) {
     this.#nodes = nodes;
+    this.#durability = durability;
   }
 
   get elections(): number {
@@ -24,7 +27,8 @@ export class ReplicaWatch {
   /**
    * Call this whenever the state of a partition changes on its leader. Throws a `Violation` if an invariant is broken.
    */
-  check({ id }: Node, partition: Partition): void {
+  check(leader: Node, partition: Partition): void {
+    const { id } = leader;
     const { name, topicId, leaderEpoch, log } = partition;
     const key = `${topicId} ${name} ${leaderEpoch}`;
     const known = this.#leaders.get(key) ?? id;
@@ -39,13 +43,14 @@ export class ReplicaWatch {
       const isEligible = registration.elr.includes(other.id);
       if (!isEligible && !registration.isr.includes(other.id)) continue;
       const replica = other.broker.replicas.find(partition.topicPartition.topic, partition.topicPartition.partition);
-      if (replica === undefined || replica.topicId !== topicId || replica.log.logEndOffset >= log.highWatermark) {
-        continue;
+      if (replica === undefined || replica.topicId !== topicId) continue;
+      if (replica.log.logEndOffset < log.highWatermark) {
+        throw new Violation(
+          `broker ${id} has committed ${name} up to ${log.highWatermark}, and broker ${other.id} of the ` +
+            `${isEligible ? 'eligible' : 'in-sync'} replicas ends at ${replica.log.logEndOffset}`,
+        );
       }
-      throw new Violation(
-        `broker ${id} has committed ${name} up to ${log.highWatermark}, and broker ${other.id} of the ` +
-          `${isEligible ? 'eligible' : 'in-sync'} replicas ends at ${replica.log.logEndOffset}`,
-      );
+      this.#durability.checkCommitted(other, replica, log.highWatermark, leader);
     }
   }
 }

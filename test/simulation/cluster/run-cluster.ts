@@ -12,7 +12,7 @@ import { PartitionReader } from '../../../src/client/consume/partition-reader.ts
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
-import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
+import { BrokerCluster, imageOf, type Node, UNFLUSHED } from '../broker-cluster.ts';
 import { changesOf, deduplicatedWrites, faultsOf, throwIfAny, within } from '../transactions/check-history.ts';
 import type { LostRecord, Outcome, Read } from '../transactions/history.ts';
 import { Recorder } from '../transactions/recorder.ts';
@@ -93,11 +93,6 @@ const LAYOUTS = [THREE_VOTERS, THREE_VOTERS, THREE_VOTERS, ONE_VOTER, FIVE_VOTER
 /** Hooks for running the same simulation on a different kind of cluster. */
 export interface Variant {
   readonly settings: Readonly<Record<string, string>>;
-  /**
-   * True if every append is flushed to disk before it is acknowledged, in which case any data loss fails the
-   * simulation.
-   */
-  readonly isDurable?: boolean;
   /** By default, the seed chooses a layout. */
   readonly layout?: Layout;
   /** Runs once, before the disks are cached as the starting point for all simulation runs. */
@@ -117,18 +112,25 @@ export interface Variant {
 
 const PLAIN: Variant = { settings: SETTINGS };
 
-const DURABLE: Variant = {
-  settings: { ...SETTINGS, 'samsa.durable': 'true' },
-  isDurable: true,
+/** Only here can a power failure lose committed records, which `LossWatch` then has to excuse. */
+export const WITHOUT_FLUSHES: Variant = { settings: { ...SETTINGS, ...UNFLUSHED } };
+
+const BLACKOUTS: Variant = {
+  settings: SETTINGS,
   // Cut the power to all machines at once, because replication would otherwise mask a missing flush.
   trouble(world) {
     if (world.chance(0.2)) for (const machine of world.machines) world.crash(machine, true);
   },
 };
 
-/** Runs the simulation with durable brokers, which are the default outside simulations. */
+/** Runs the simulation with frequent power failures of the whole cluster. */
 export function runDurableCluster(seed: number, troubleMs = TROUBLE_MS): Promise<ClusterRun> {
-  return runCluster(seed, troubleMs, DURABLE);
+  return runCluster(seed, troubleMs, BLACKOUTS);
+}
+
+/** Runs the simulation with brokers that acknowledge records without flushing them. */
+export function runUnflushedCluster(seed: number, troubleMs = TROUBLE_MS): Promise<ClusterRun> {
+  return runCluster(seed, troubleMs, WITHOUT_FLUSHES);
 }
 
 /** Runs only the layout in which all replicas of a topic that allows unclean elections can hand over. */
@@ -194,9 +196,9 @@ async function prepare(
   await world.boot(idsOf(size), voters, variant.settings);
   const client = world.newClient();
   for (const name of [ORDERS, COPIES]) {
-    // Flush frequently so that appends queue up behind the flushes and are sometimes still queued when the leader
+    // Even without durability, appends must queue up behind flushes, so that some are still queued when the leader
     // changes.
-    const configs: Record<string, string> = name === ORDERS && !variant.isDurable ? { 'flush.messages': '3' } : {};
+    const configs: Record<string, string> = name === ORDERS ? { 'flush.messages': '3' } : {};
     await world.finish(world.createTopic(world.nodes[0]!, name, REPLICAS, configs, PARTITIONS.length));
   }
   await world.finish(client.retrying(() => client.coordinator('copiers')));
@@ -244,7 +246,6 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   const { size, voterCount, uncleanChance } = variant.layout ?? world.pick(LAYOUTS)!;
   const ids = idsOf(size);
   world.variant = variant;
-  world.losses.excusesNothing = variant.isDurable === true;
   await bootPrepared(world, ids, variant, idsOf(voterCount));
   const unclean = world.chance(uncleanChance) ? await addUncleanTopic(world) : undefined;
 
@@ -255,7 +256,10 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     recorder,
     topic: ORDERS,
     partitions: orders,
-    onAcknowledged: (partition, offset) => world.losses.checkAcknowledged(partition, offset),
+    onAcknowledged(partition, offset, value, acks) {
+      if (acks === -1) world.losses.checkAcknowledged(partitionName(partition), offset);
+      world.durability.checkAcknowledged(partition, offset, value);
+    },
   });
   const admin = new Administrator(world, {
     client: world.newClient(CLIENT_PROPERTIES),
@@ -471,5 +475,6 @@ export async function readAll(
 
 /** A history is too short for a background flush at the default interval. */
 export function runFlushingCluster(seed: number): Promise<ClusterRun> {
-  return runCluster(seed, TROUBLE_MS, { settings: { ...SETTINGS, 'log.flush.offset.checkpoint.interval.ms': '300' } });
+  const { settings } = seed % 2 === 0 ? PLAIN : WITHOUT_FLUSHES;
+  return runCluster(seed, TROUBLE_MS, { settings: { ...settings, 'log.flush.offset.checkpoint.interval.ms': '300' } });
 }

@@ -6,6 +6,7 @@
 import type { Partition } from '../../../src/broker/replication/partition.ts';
 import type { SimulatedMachine, StalledOperations } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { BrokerCluster, type Node } from '../broker-cluster.ts';
+import { DurabilityWatch } from './durability-watch.ts';
 import { LossWatch } from './loss-watch.ts';
 import { ReplicaWatch } from './replica-watch.ts';
 
@@ -16,9 +17,12 @@ const STALL_MS = [1, 5000] as const;
 /** Staggered stalls overlap, and the first one usually changes the ISRs before the others begin. */
 const STAGGERED_STALL_MS = [3000, 6000] as const;
 const STAGGER_MS = [1000, 3000] as const;
+/** The disks differ, so that a leader may flush long after its followers, or long before them. */
+const FLUSH_MS = [1, 5, 5, 25];
 
 export class TroubledCluster extends BrokerCluster {
-  readonly replicas = new ReplicaWatch(() => this.nodes);
+  readonly durability = new DurabilityWatch(() => this.nodes);
+  readonly replicas = new ReplicaWatch(() => this.nodes, this.durability);
   readonly losses = new LossWatch(
     (id) => this.machines.find(({ name }) => name === `node${id}`)!.disk,
     () => this.nodes,
@@ -31,6 +35,12 @@ export class TroubledCluster extends BrokerCluster {
 
   get hasStalledDisk(): boolean {
     return this.#stalled.size > 0;
+  }
+
+  override async boot(...args: Parameters<BrokerCluster['boot']>): Promise<void> {
+    await super.boot(...args);
+    this.losses.excusesNothing = args[2]?.['samsa.durable'] !== 'false';
+    for (const machine of this.machines) machine.flushMs = this.pick(FLUSH_MS)!;
   }
 
   /** Injects a temporary fault, in addition to any that are already active. */
@@ -100,6 +110,7 @@ export class TroubledCluster extends BrokerCluster {
     const check = (partition: Partition): void => {
       try {
         this.losses.check(node, partition);
+        this.durability.checkCommitted(node, partition, partition.log.highWatermark, node);
         if (partition.isLeader) this.replicas.check(node, partition);
       } catch (violation) {
         this.fail(violation);

@@ -15,7 +15,7 @@ import type { Cluster } from '../../../src/client/cluster.ts';
 import { commitOffsets, committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
-import { BrokerCluster, imageOf } from '../broker-cluster.ts';
+import { BrokerCluster, durabilityOf, imageOf } from '../broker-cluster.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
 
 const LONG_MS = 300_000;
@@ -61,7 +61,7 @@ export class TwoClusters extends BrokerCluster {
 }
 
 export async function runMirror(seed: number): Promise<void> {
-  const { world, source, destination, definition } = await TwoClusters.start(seed, 3);
+  const { world, source, destination, definition } = await TwoClusters.start(seed, 3, durabilityOf(seed));
   const finish = <T>(work: Promise<T>) => world.time.finish(work, LONG_MS);
   const partitions = [0, 1].map((partition) => ({ topic: 'orders', partition }));
   // Flush every message. Otherwise a power failure could truncate the source log, and the mirror would correctly stop.

@@ -14,6 +14,7 @@ import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import { cancelScheduled, scheduledCount } from '../../../src/client/samsa/scheduling.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
+import { durabilityOf } from '../broker-cluster.ts';
 import { SETTINGS as CLUSTER_SETTINGS, incomplete } from '../cluster/run-cluster.ts';
 import { MIN_ISR, TroubledCluster } from '../cluster/troubled-cluster.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
@@ -41,7 +42,7 @@ interface Scheduled {
 /** Runs the delayed message simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runScheduler(seed: number) {
   const world = new TroubledCluster(seed, [1, 2500]);
-  await world.boot(IDS, undefined, SETTINGS);
+  await world.boot(IDS, undefined, { ...SETTINGS, ...durabilityOf(seed) });
   const client = world.newClient(CLIENT_PROPERTIES);
   const minIsr = { name: 'min.insync.replicas', value: String(MIN_ISR), configOperation: 0 };
   await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));

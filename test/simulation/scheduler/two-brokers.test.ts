@@ -10,6 +10,7 @@ import { FollowerProgress } from '../../../src/broker/replication/follower-progr
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import * as api from '../../support/apis.ts';
+import { UNFLUSHED } from '../broker-cluster.ts';
 import { ObservedCluster } from '../observed-cluster.ts';
 
 const SETTINGS = { 'share.coordinator.state.topic.replication.factor': '2', 'metadata.max.idle.interval.ms': '0' };
@@ -111,7 +112,8 @@ it('brokers are exempt from client quotas when they store and deliver delayed me
 });
 
 it('a steady stream of due messages is delivered on time, in a small number of batches', async () => {
-  const world = await ObservedCluster.start([1, 2], SETTINGS);
+  // Flushes would add to the delay that the scheduler causes.
+  const world = await ObservedCluster.start([1, 2], { ...SETTINGS, ...UNFLUSHED });
   const firstMs = world.client.ports.clock.now() + 3000;
   const messages = Array.from({ length: 1000 }, (_, n) => ({ value: 'v', at: firstMs + n }));
   await world.finish(new Producer(world.client).send('orders', messages));

@@ -13,7 +13,7 @@ import type { MemoryFileSystem } from '../../../src/common/platform/files/memory
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
 import { INITIALIZE_STATE, READ_SUMMARY } from '../../support/share-member.ts';
-import { BrokerCluster } from '../broker-cluster.ts';
+import { BrokerCluster, durabilityOf } from '../broker-cluster.ts';
 import type { Loss } from '../cluster/loss-watch.ts';
 import { SETTINGS as CLUSTER_SETTINGS, incomplete, PREPARING_SEED } from '../cluster/run-cluster.ts';
 import { MIN_ISR, TroubledCluster } from '../cluster/troubled-cluster.ts';
@@ -69,7 +69,7 @@ export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promi
   prepared ??= await prepare();
   const { topicId, disks } = prepared;
   const world = new TroubledCluster(seed, [1, 2500]);
-  await world.boot(IDS, undefined, SETTINGS, disks);
+  await world.boot(IDS, undefined, { ...SETTINGS, ...durabilityOf(seed) }, disks);
   const { groupId, limit } = world.pick(GROUPS)!;
   const history = new ShareHistory();
   let isCalm = false;

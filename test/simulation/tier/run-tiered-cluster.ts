@@ -8,7 +8,7 @@ import { RemoteLog } from '../../../src/broker/tier/partitions/remote-log.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../src/common/config/system-topics.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import type { StoreFaults } from '../../support/simulated-store.ts';
-import { type BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
+import { type BrokerCluster, durabilityOf, imageOf, type Node } from '../broker-cluster.ts';
 import { bytesOf } from '../cluster/replica-watch.ts';
 import { type ClusterRun, runCluster, SETTINGS, type Variant } from '../cluster/run-cluster.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
@@ -87,7 +87,7 @@ const tiered: Variant = {
 };
 
 export async function runTieredCluster(seed: number, troubleMs?: number): Promise<ClusterRun> {
-  return runCluster(seed, troubleMs, tiered);
+  return runCluster(seed, troubleMs, { ...tiered, settings: { ...tiered.settings, ...durabilityOf(seed) } });
 }
 
 /**

@@ -14,7 +14,7 @@ import type { Cluster } from '../../../src/client/cluster.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { alterConfigs } from '../../../src/client/resources/configs.ts';
 import * as api from '../../support/apis.ts';
-import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
+import { BrokerCluster, imageOf, type Node, UNFLUSHED } from '../broker-cluster.ts';
 
 export const TOPIC = 'orders';
 export const MINUTE_MS = 60_000;
@@ -56,7 +56,8 @@ export class TieredCluster extends BrokerCluster {
   } = {}) {
     const world = new TieredCluster(seed);
     const ids = Array.from({ length: brokers }, (_, at) => at + 1);
-    await world.boot(ids, [1], { ...TIER_SETTINGS, ...QUIET, ...settings });
+    // The tier must flush what it relies on, and no journal may undo the damage that a test does to a segment.
+    await world.boot(ids, [1], { ...UNFLUSHED, ...TIER_SETTINGS, ...QUIET, ...settings });
     const all = { ...SMALL_SEGMENTS, ...configs };
     throwIfFailed(await world.finish(world.createTopic(world.nodes[0]!, TOPIC, brokers, all, partitions)));
     for (let at = 0; at < partitions; at++) world.written.push(new Map());

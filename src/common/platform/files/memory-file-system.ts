@@ -136,6 +136,11 @@ export class MemoryFileSystem implements FileSystem {
     this.#names.copyFrom(other.#names, (file) => file.copy(this.#tracksDurability));
   }
 
+  /** See `MemoryFile.flushedContent`. It does not tell whether the file's name is flushed. */
+  flushedContent(path: string): Buffer | undefined {
+    return this.#names.get(path)?.flushedContent();
+  }
+
   /** The number of mutating operations so far. */
   get mutations(): number {
     return this.#mutations;

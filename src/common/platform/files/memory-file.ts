@@ -33,6 +33,12 @@ export class MemoryFile {
     return Buffer.from(this.#current.bytes.subarray(0, this.size));
   }
 
+  /** What a crash is certain to leave. This is a view, which the next change to the file may invalidate. */
+  flushedContent(): Buffer {
+    const { bytes, size } = this.#tracksDurability ? this.#flushed : this.#current;
+    return bytes.subarray(0, size);
+  }
+
   /** Returns a copy of the file, including its unflushed changes. */
   copy(tracksDurability: boolean): MemoryFile {
     const file = new MemoryFile(tracksDurability, this.modifiedMs);

@@ -40,6 +40,8 @@ const FLUSHES: ReadonlySet<FileOperation> = new Set(['sync', 'syncDirectory']);
 export class SimulatedMachine {
   readonly name: string;
   readonly disk: MemoryFileSystem;
+  /** The maximum latency of a flush. Each one takes a random share of it. */
+  flushMs: number;
   /** A multiplier for disk latency. */
   diskSlowness = 1;
   /** Matches the files whose flushes hang until the process stops. */
@@ -59,13 +61,14 @@ export class SimulatedMachine {
     const { name, clock, random, network, tracksDurability = true } = options;
     const [ordinaryMs, flushMs] = options.diskMs ?? [0.2, 5];
     this.name = name;
+    this.flushMs = flushMs;
     this.disk = new MemoryFileSystem({
       tracksDurability,
       random,
       now: () => clock.now() + this.clockSkewMs,
       takeTime: (operation, path) => {
         if (operation === 'sync' && this.hangingFlushes?.test(path) === true) return new Promise(() => {});
-        const longestMs = this.diskSlowness * (FLUSHES.has(operation) ? flushMs : ordinaryMs);
+        const longestMs = this.diskSlowness * (FLUSHES.has(operation) ? this.flushMs : ordinaryMs);
         const caller = this.#process;
         return new Promise((resolve) => {
           const perform = (): void => {
