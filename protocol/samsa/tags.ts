@@ -3,6 +3,8 @@
  * up from 0. A tag is unique within its struct, and is never reused.
  */
 export const TAGS = {
+  // Fetch
+  isLeaderDurable: 10_000,
   // Envelope
   clientListener: 10_000,
   metadataOffset: 10_000,

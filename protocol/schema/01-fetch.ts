@@ -1,4 +1,5 @@
-import { api, array, int8, int16, int32, int64, int64bits, records, string, struct, uuid } from './table.ts';
+import { TAGS } from '../samsa/tags.ts';
+import { api, array, bool, int8, int16, int32, int64, int64bits, records, string, struct, uuid } from './table.ts';
 
 export const FETCH = api({
   name: 'Fetch',
@@ -62,6 +63,11 @@ export const FETCH = api({
           {
             epoch: int32('12+', { default: -1 }),
             endOffset: int64('12+', { default: -1 }),
+            /**
+             * Samsa's extension, for its own followers: the leader flushes records before it acknowledges them, and its
+             * log is undamaged (ADR 0085).
+             */
+            isLeaderDurable: bool('12+', { tagged: '12+', tag: TAGS.isLeaderDurable, default: false, ignorable: true }),
           },
           { tagged: '12+', tag: 0 },
         ),

@@ -1,6 +1,4 @@
-import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LoggedBatch } from '../raft/logged-batch.ts';
 import type { OffsetAndEpoch } from '../raft/messages.ts';
@@ -8,6 +6,7 @@ import { KRAFT_VERSION } from './features.ts';
 import { emptyImage, type ImageListener, type MetadataImage } from './image/image.ts';
 import { deltaBetween, ImageBuilder } from './image/image-builder.ts';
 import { decodeRecord, type MetadataRecord, UnknownRecordError } from './image/records.ts';
+import { type UncleanElection, UncleanElections } from './unclean-elections.ts';
 
 interface Waiter {
   readonly isAwaited: (image: MetadataImage) => boolean;
@@ -45,11 +44,7 @@ export class MetadataLoader {
   #epoch = 0;
   #controllerId = -1;
   readonly #listeners: ImageListener[] = [];
-  /** Each partition's last unclean election and the brokers that were in its ISR since, by topic ID and partition. */
-  readonly #uncleanElections = new Map<
-    string,
-    Map<number, { readonly epoch: number; readonly rejoined: Set<number> }>
-  >();
+  readonly #uncleanElections = new UncleanElections();
   readonly #joining: (Omit<Waiter, 'isAwaited'> & { readonly listener: ImageListener })[] = [];
   #waiters: Waiter[] = [];
   #running = false;
@@ -84,10 +79,9 @@ export class MetadataLoader {
     return this.#transaction !== undefined;
   }
 
-  /** Returns the leader epoch of a partition's last unclean election. See `MetadataNode.uncleanEpoch`. */
-  uncleanEpoch(topicId: string, partition: number, brokerId: number): number | undefined {
-    const election = this.#uncleanElections.get(topicId)?.get(partition);
-    return election?.rejoined.has(brokerId) === false ? election.epoch : undefined;
+  /** See `MetadataNode.uncleanElection`. */
+  uncleanElection(topicId: string, partition: number, brokerId: number): UncleanElection | undefined {
+    return this.#uncleanElections.find(topicId, partition, brokerId);
   }
 
   /** Replays a batch without notifying the listeners. */
@@ -111,9 +105,7 @@ export class MetadataLoader {
     this.#transaction = undefined;
     for (const batch of content) this.replay(batch);
     // A snapshot has no records of the topics that were deleted.
-    for (const topicId of this.#uncleanElections.keys()) {
-      if (!this.#builder.hasEdited(topicId)) this.#uncleanElections.delete(topicId);
-    }
+    this.#uncleanElections.keepOnly((topicId) => this.#builder.hasEdited(topicId));
     this.#offset = endOffset - 1;
     this.#epoch = epoch;
   }
@@ -199,14 +191,15 @@ export class MetadataLoader {
   }
 
   #apply(record: MetadataRecord): void {
+    if (record.type !== 'PartitionChangeRecord') {
+      this.#builder.replay(record);
+      if (record.type === 'RemoveTopicRecord') this.#uncleanElections.forget(record.value.topicId);
+      return;
+    }
+    const { topicId, partitionId } = record.value;
+    const before = this.#builder.partition(topicId, partitionId);
     this.#builder.replay(record);
-    if (record.type === 'RemoveTopicRecord') this.#uncleanElections.delete(record.value.topicId);
-    if (record.type !== 'PartitionChangeRecord') return;
-    const { topicId, partitionId, leaderRecoveryState, isr } = record.value;
-    if (leaderRecoveryState === LeaderRecoveryState.RECOVERING) {
-      const epoch = this.#builder.leaderEpoch(topicId, partitionId);
-      getOrInsert(this.#uncleanElections, topicId, () => new Map()).set(partitionId, { epoch, rejoined: new Set() });
-    } else for (const id of isr ?? []) this.#uncleanElections.get(topicId)?.get(partitionId)?.rejoined.add(id);
+    this.#uncleanElections.noteChange(record.value, before!, this.#builder.partition(topicId, partitionId)!);
   }
 
   #run(): void {

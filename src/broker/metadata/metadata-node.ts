@@ -29,6 +29,7 @@ import { QuorumController } from './quorum-controller.ts';
 import { QuorumListener } from './quorum-listener.ts';
 import { defaultSnapshotConfig, type SnapshotConfig, SnapshotGenerator } from './snapshot-generator.ts';
 import { TopicDeletions } from './topic-deletions.ts';
+import type { UncleanElection } from './unclean-elections.ts';
 
 export interface MetadataNodeOptions {
   readonly nodeId: number;
@@ -258,12 +259,12 @@ export class MetadataNode {
   }
 
   /**
-   * The leader epoch of a partition's last unclean election, unless this node has rejoined the ISR since, and so has
+   * A partition's last unclean election, unless this node has rejoined the ISR since, and so has
    * already truncated whatever the election lost. Snapshots do not record elections, so this covers only the records
    * that this process has replayed, including those at startup.
    */
-  uncleanEpoch(topicId: string, partition: number): number | undefined {
-    return this.#loader.uncleanEpoch(topicId, partition, this.nodeId);
+  uncleanElection(topicId: string, partition: number): UncleanElection | undefined {
+    return this.#loader.uncleanElection(topicId, partition, this.nodeId);
   }
 
   /** Whether the metadata log still shows that a topic was deleted. The first call reads the whole log. */

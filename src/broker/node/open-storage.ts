@@ -206,7 +206,7 @@ function createReplicaManager(
     brokerEpoch: () => life.epoch,
     mayBeFenced: () => life.mayBeFenced,
     image: () => metadata.image(),
-    uncleanEpoch: (topicId, partition) => metadata.uncleanEpoch(topicId, partition),
+    uncleanElection: (topicId, partition) => metadata.uncleanElection(topicId, partition),
     alterPartitions: (request) => channel.alterPartitions(request),
     maxLagMs: config.replicaLagTimeMaxMs,
     throttle: {

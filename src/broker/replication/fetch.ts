@@ -8,6 +8,7 @@ import { ABORTED_HEAP_BYTES, ABORTED_WIRE_BYTES, abortedCount } from '../log/fet
 import type { FetchData, Isolation } from '../log/log.ts';
 import type { FetchMemory } from './fetch-memory.ts';
 import { FetchWait, type PartitionSnapshot } from './fetch-wait.ts';
+import type { DivergingEpoch } from './follower.ts';
 import type { ParkedRequests } from './parked-requests.ts';
 import type { Partition } from './partition.ts';
 import { type FetchPartition, failedRead, NO_RECORDS, type PartitionRead, readOf } from './partition-read.ts';
@@ -464,7 +465,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     // While the partition is being restored from a backup, return no records rather than OFFSET_OUT_OF_RANGE, so that
     // consumers keep their positions.
     if (partition.isHiddenFrom(isolation)) return readOf(standing, NO_RECORDS, 0, 0);
-    const divergingEpoch = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
+    const divergingEpoch = this.#divergingEpoch(partition, wanted);
     // Skip the read if the reader is already caught up. This minimizes the cost of serving idle consumers.
     const isAtEnd = wanted.fetchOffset === standing.endOffset;
     if (divergingEpoch !== undefined || isAtEnd || this.#isHeldBack(partition)) {
@@ -475,6 +476,12 @@ export class Fetch extends SyncPromise<FetchReads> {
       return this.#readRemote(standing, wanted, bytesLeft, minOneMessage);
     }
     return this.#readLocal(standing, wanted, bytesLeft, minOneMessage);
+  }
+
+  #divergingEpoch(partition: Partition, wanted: FetchPartition): DivergingEpoch | undefined {
+    const diverging = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
+    if (diverging === undefined || this.#options.follower?.isSamsa !== true) return diverging;
+    return { ...diverging, isLeaderDurable: partition.isDurableUpTo(diverging.endOffset) };
   }
 
   #readLocal(

@@ -2,6 +2,14 @@ import { DiskFullError } from '../log/directories/disk-space.ts';
 import { appendCopied } from '../log/directories/log-copy.ts';
 import type { Log } from '../log/log.ts';
 import type { LocalStart, TieredLeader } from '../log/remote-part.ts';
+import type { UncleanElection } from '../metadata/unclean-elections.ts';
+
+export interface DivergingEpoch {
+  readonly epoch: number;
+  readonly endOffset: number;
+  /** See `Partition.isDurableUpTo`. Only Samsa's leaders report it. */
+  readonly isLeaderDurable?: boolean;
+}
 
 /** The leader's response for the partition. */
 export interface FetchedFromLeader {
@@ -12,7 +20,7 @@ export interface FetchedFromLeader {
   readonly highWatermark: number;
   readonly logStartOffset: number;
   /** The point where this log diverges from the leader's. */
-  readonly divergingEpoch?: { readonly epoch: number; readonly endOffset: number } | undefined;
+  readonly divergingEpoch?: DivergingEpoch | undefined;
 }
 
 interface Replica {
@@ -21,8 +29,9 @@ interface Replica {
   readonly mayBeElected: boolean;
   /** Whether the leader is the only member of the ISR. */
   readonly isLeaderAlone?: boolean;
-  /** The leader epoch of the last unclean election, if this broker knows of one. */
-  readonly uncleanEpoch?: number | undefined;
+  readonly leaderId: number;
+  /** The last unclean election, if this broker knows of one. */
+  readonly uncleanElection?: UncleanElection | undefined;
 }
 
 /**
@@ -137,9 +146,9 @@ export class Follower {
       if (isOutdated) return;
       // Truncate to the lower of the two logs' end offsets for the diverging epoch. If the epoch is unknown locally,
       // the end of the previous epoch is used, and the next fetch may require further truncation (KIP-279).
-      const { epoch, endOffset } = divergingEpoch;
+      const { epoch, endOffset, isLeaderDurable } = divergingEpoch;
       const offset = Math.min(endOffset, log.endOffsetForEpoch(epoch)?.endOffset ?? endOffset);
-      await this.#truncate(offset, `it diverges from the leader of epoch ${this.leaderEpoch}`);
+      await this.#truncate(offset, `it diverges from the leader of epoch ${this.leaderEpoch}`, isLeaderDurable);
       return;
     }
     try {
@@ -176,7 +185,7 @@ export class Follower {
     if (this.#isOver) return;
     const plausibleEnd = log.plausibleEndOffset(this.leaderEpoch);
     if (plausibleEnd < log.logEndOffset && !mayBeElected) {
-      const isLoss = leader.logEndOffset < log.highWatermark || this.#replica.uncleanEpoch !== undefined;
+      const isLoss = leader.logEndOffset < log.highWatermark || this.#replica.uncleanElection !== undefined;
       await log.truncateTo(plausibleEnd, { reason: 'its leader epoch at that offset is corrupt', isLoss });
     } else if (leader.logEndOffset < log.logEndOffset) {
       await this.#truncate(leader.logEndOffset, `the leader of epoch ${this.leaderEpoch} has a shorter log`);
@@ -186,18 +195,20 @@ export class Follower {
   /**
    * Truncates the log, and checks whether committed records may be lost. The local high watermark can understate what
    * was committed, because a follower learns it one fetch late and a restart restores it from a periodic checkpoint.
-   * Any truncated records that were written before an unclean election are therefore also treated as lost.
+   * Any truncated records that were written before an unclean election are therefore also treated as lost, unless
+   * it re-elected a durable leader. What that one lacks was copied during a flush that never completed.
    */
-  #truncate(offset: number, reason: string): Promise<void> {
-    const { log } = this.#replica;
+  #truncate(offset: number, reason: string, isLeaderDurable = false): Promise<void> {
+    const { log, leaderId, uncleanElection } = this.#replica;
     const first = Math.max(offset, log.logStartOffset);
-    const isLoss = first < log.highWatermark || this.#precedesUncleanElection(first);
+    const isLeaderComplete = isLeaderDurable && uncleanElection?.reelected === leaderId;
+    const isLoss = first < log.highWatermark || (this.#precedesUncleanElection(first) && !isLeaderComplete);
     return log.truncateTo(offset, { reason, isLoss });
   }
 
   #precedesUncleanElection(offset: number): boolean {
-    const { log, uncleanEpoch = -1 } = this.#replica;
-    return offset < log.logEndOffset && (log.epochForOffset(offset) ?? -1) < uncleanEpoch;
+    const { log, uncleanElection } = this.#replica;
+    return offset < log.logEndOffset && (log.epochForOffset(offset) ?? -1) < (uncleanElection?.epoch ?? -1);
   }
 
   /**

@@ -1,6 +1,7 @@
 import { ErrorCode, type KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import type { FetchData } from '../log/log.ts';
 import type { FirstRead, PartitionSnapshot } from './fetch-wait.ts';
+import type { DivergingEpoch } from './follower.ts';
 import type { Partition } from './partition.ts';
 
 /** A partition in a fetch request. `topic` is undefined if the topic ID is unknown. */
@@ -38,7 +39,7 @@ export interface PartitionRead extends FetchPartitionOutcome, FirstRead {
   readonly error: KafkaError | undefined;
   readonly lastStableOffset: number;
   /** The point where the reader's log diverges from the leader's (KIP-595). The reader must truncate there. */
-  readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
+  readonly divergingEpoch: DivergingEpoch | undefined;
   /** The broker from which the consumer should fetch instead (KIP-392). */
   readonly preferredReadReplica: number | undefined;
   /** The records, which stay valid until the response is sent. */

@@ -14,6 +14,7 @@ import type {
   TransactionRules,
 } from '../log/log.ts';
 import { isUncleanlyElected, type PartitionRegistration } from '../metadata/image/image.ts';
+import type { UncleanElection } from '../metadata/unclean-elections.ts';
 import { Follower } from './follower.ts';
 import type { FollowerFetch } from './follower-progress.ts';
 import { type AlteredIsr, Leader, type LeaderPorts } from './leader.ts';
@@ -34,11 +35,8 @@ export interface PartitionOptions {
   readonly onChange: PartitionListener;
   /** Called when the leader, leader epoch or ISR may have changed, and when the replica goes offline or is deleted. */
   readonly onAssignment?: PartitionListener;
-  /**
-   * Returns the leader epoch of the partition's last unclean election, if one is known. See
-   * `MetadataNode.uncleanEpoch`.
-   */
-  readonly uncleanEpoch?: () => number | undefined;
+  /** See `MetadataNode.uncleanElection`. */
+  readonly uncleanElection?: () => UncleanElection | undefined;
 }
 
 /**
@@ -55,7 +53,7 @@ export class Partition {
   readonly #ports: LeaderPorts;
   readonly #onChange: PartitionListener;
   readonly #onAssignment: PartitionListener;
-  readonly #uncleanEpoch: PartitionOptions['uncleanEpoch'];
+  readonly #uncleanElection: PartitionOptions['uncleanElection'];
   #log: Log;
   #registration: PartitionRegistration;
   /**
@@ -79,7 +77,7 @@ export class Partition {
     ports,
     onChange,
     onAssignment = () => {},
-    uncleanEpoch,
+    uncleanElection,
   }: PartitionOptions) {
     this.#log = log;
     this.topicPartition = log.topicPartition;
@@ -88,7 +86,7 @@ export class Partition {
     this.#ports = ports;
     this.#onChange = onChange;
     this.#onAssignment = onAssignment;
-    this.#uncleanEpoch = uncleanEpoch;
+    this.#uncleanElection = uncleanElection;
     this.#registration = registration;
     log.watchAppends(this.#onAppended);
     this.#takeRole();
@@ -145,9 +143,9 @@ export class Partition {
     return this.#registration.isr.length < 2;
   }
 
-  /** The leader epoch of the last unclean election, if this broker knows of one. */
-  get uncleanEpoch(): number | undefined {
-    return this.#uncleanEpoch?.();
+  /** The last unclean election, if this broker knows of one. */
+  get uncleanElection(): UncleanElection | undefined {
+    return this.#uncleanElection?.();
   }
 
   /**
@@ -332,6 +330,16 @@ export class Partition {
     }
     const { leaderEpoch: epoch, endOffset } = end;
     return epoch < lastFetchedEpoch || endOffset < fetchOffset ? { epoch, endOffset } : undefined;
+  }
+
+  /**
+   * Whether a crash cannot have cost this replica a record that it has acknowledged: it flushes them first, and its log
+   * shows no damage.
+   * @param endOffset where a follower's log diverges. A log that has nothing before it may be on a replaced disk.
+   */
+  isDurableUpTo(endOffset: number): boolean {
+    const { config, hasLostRecords, damagedFrom } = this.log;
+    return config.flushMessages === 1 && !hasLostRecords && damagedFrom === undefined && endOffset > 0;
   }
 
   /**

@@ -14,6 +14,7 @@ import {
   type PartitionRegistration,
   type TopicImage,
 } from '../metadata/image/image.ts';
+import type { UncleanElection } from '../metadata/unclean-elections.ts';
 import { IsrChanges, type IsrChangesOptions } from './isr-changes.ts';
 import type { IsrCounts, LeaderPorts } from './leader.ts';
 import { logPartitions } from './log-partitions.ts';
@@ -29,10 +30,8 @@ export interface ReplicaManagerOptions {
   readonly logger: Logger;
   /** Returns the latest metadata image, which may not have been applied to the replicas yet. */
   readonly image: () => MetadataImage;
-  /**
-   * Returns the leader epoch of a partition's last unclean election, if one is known. See `MetadataNode.uncleanEpoch`.
-   */
-  readonly uncleanEpoch?: (topicId: string, partition: number) => number | undefined;
+  /** See `MetadataNode.uncleanElection`. */
+  readonly uncleanElection?: (topicId: string, partition: number) => UncleanElection | undefined;
   readonly mayBeFenced: LeaderPorts['mayBeFenced'];
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
@@ -93,7 +92,7 @@ export class ReplicaManager {
   readonly #isrChanges: IsrChanges;
   readonly #logs: LogManager;
   readonly #logger: Logger;
-  readonly #uncleanEpoch: ReplicaManagerOptions['uncleanEpoch'];
+  readonly #uncleanElection: ReplicaManagerOptions['uncleanElection'];
   readonly #onMisplaced: NonNullable<ReplicaManagerOptions['onMisplaced']>;
   readonly #byTopic = new Map<string, Map<number, Partition>>();
   /** The replicas whose log could not be opened or created, by partition name. */
@@ -137,7 +136,7 @@ export class ReplicaManager {
     this.throttles = { leader: throttle('leader'), follower: throttle('follower') };
 
     this.#logs = logs;
-    this.#uncleanEpoch = options.uncleanEpoch;
+    this.#uncleanElection = options.uncleanElection;
     this.#logger = logger;
     this.#onMisplaced = options.onMisplaced ?? (() => {});
     this.#isrCheck = clock.after(maxLagMs / 2, () => this.#shrinkIsrs(), 'upkeep');
@@ -304,7 +303,7 @@ export class ReplicaManager {
         for (const listener of this.#listeners) listener(changed);
       },
       onAssignment: (changed) => this.#onAssignment(changed),
-      uncleanEpoch: () => this.#uncleanEpoch?.(topicId, index),
+      uncleanElection: () => this.#uncleanElection?.(topicId, index),
     });
     const partitions = this.#byTopic.get(topic.name) ?? new Map<number, Partition>();
     this.#byTopic.set(topic.name, partitions.set(registration.partition, partition));

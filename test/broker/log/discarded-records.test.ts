@@ -26,7 +26,10 @@ function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
 it('before a follower truncates committed records to match its leader, it saves them to disk, in one file per segment', async () => {
   const { log, fs, bytes } = await filled();
   log.updateHighWatermark(6);
-  await new Follower({ log, mayBeElected: false }, 1, () => {}).outOfRange({ logStartOffset: 0, logEndOffset: 1 });
+  await new Follower({ log, leaderId: 2, mayBeElected: false }, 1, () => {}).outOfRange({
+    logStartOffset: 0,
+    logEndOffset: 1,
+  });
   const paths = [1, 2, 4].map((offset) => `${DIRECTORY}/0000000000000000000${offset}.log.salvage`);
   expect([log.logEndOffset, log.discarded.lostFiles]).toEqual([1, paths]);
   expect(Buffer.concat(paths.map((path) => fs.startup.readFile(path)!))).toEqual(bytes.subarray(bytes.length / 6));
@@ -74,7 +77,7 @@ it.each([
       { fs, isNew: false, wasCleanlyClosed: false, keptWrites: true },
     );
     fs.inject({ operation: 'write', path: /salvage/, code: 'ENOSPC' });
-    await new Follower({ log, mayBeElected: false, isLeaderAlone }, 1, () => {}).begin().catch(() => {});
+    await new Follower({ log, leaderId: 2, mayBeElected: false, isLeaderAlone }, 1, () => {}).begin().catch(() => {});
     expect([log.isOffline, log.logEndOffset]).toEqual([false, end]);
   },
 );

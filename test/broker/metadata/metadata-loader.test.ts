@@ -157,21 +157,45 @@ describe('an unclean election', () => {
       leaderRecoveryState: 1,
     });
     loading.replay(batch(0, ...created, change));
-    expect(loading.uncleanEpoch(UUID, 0, 1)).toBe(5);
+    expect(loading.uncleanElection(UUID, 0, 1)?.epoch).toBe(5);
     return loading;
   }
+
+  /** The partition loses its leader, and then `leader` is elected. */
+  function electAfter(lastLeader: number, leader: number) {
+    const changes = [
+      { isr: [], leader: -1, lastKnownElr: [lastLeader] },
+      { isr: [leader], leader, leaderRecoveryState: 1, lastKnownElr: [] },
+      { leaderRecoveryState: 0 },
+    ];
+    return changes.map((change) => metadataRecord('PartitionChangeRecord', 2, { ...place, ...change }));
+  }
+
+  const rejoined = metadataRecord('PartitionChangeRecord', 0, { ...place, isr: [1, 2] });
+
+  it.each([
+    ['the last leader', 1, electAfter(1, 1)],
+    ['the last leader twice', 1, [...electAfter(1, 1), ...electAfter(1, 1)]],
+    ['another replica', undefined, electAfter(1, 2)],
+    ['a leader that was elected without all records before', undefined, [...electAfter(1, 2), ...electAfter(2, 2)]],
+    ['such a leader after all replicas have rejoined', 2, [...electAfter(1, 2), rejoined, ...electAfter(2, 2)]],
+  ])('of %s counts as a re-election of %s', (_, reelected, changes) => {
+    const loading = loader();
+    loading.replay(batch(0, ...created, ...changes));
+    expect(loading.uncleanElection(UUID, 0, 3)).toMatchObject({ reelected });
+  });
 
   it('is forgotten when its topic is deleted', () => {
     const loading = elected();
     loading.replay(batch(3, metadataRecord('RemoveTopicRecord', 0, { topicId: UUID })));
-    expect(loading.uncleanEpoch(UUID, 0, 1)).toBeUndefined();
+    expect(loading.uncleanElection(UUID, 0, 1)).toBeUndefined();
   });
 
   it('outlasts a snapshot only if its topic does', () => {
     const loading = elected();
     loading.loadSnapshot([batch(0, ...created)], { endOffset: 10, epoch: 1 });
-    expect(loading.uncleanEpoch(UUID, 0, 1)).toBe(5);
+    expect(loading.uncleanElection(UUID, 0, 1)?.epoch).toBe(5);
     loading.loadSnapshot([], { endOffset: 20, epoch: 1 });
-    expect(loading.uncleanEpoch(UUID, 0, 1)).toBeUndefined();
+    expect(loading.uncleanElection(UUID, 0, 1)).toBeUndefined();
   });
 });

@@ -143,7 +143,7 @@ describe('a follower', () => {
   it('waits for an in-flight write to finish, and then resumes fetching at the offset that follows the written batch', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
-    const follower = new Follower({ log, mayBeElected: false }, 1, () => {});
+    const follower = new Follower({ log, leaderId: 2, mayBeElected: false }, 1, () => {});
     const writing = fs.hold('write');
     const records = batch(['a'], { partitionLeaderEpoch: 1 });
     const taken = follower.take({ fetchOffset: 0, records, highWatermark: 0, logStartOffset: 0 });
@@ -173,7 +173,7 @@ describe('a follower', () => {
       [0, 'v0'],
       [2, 'v2'],
     ]);
-    const follower = new Follower({ log, mayBeElected }, 1, () => {});
+    const follower = new Follower({ log, leaderId: 2, mayBeElected }, 1, () => {});
     await follower.begin();
     expect(follower.nextFetch).toMatchObject({ fetchOffset, lastFetchedEpoch: 1 });
     if (mayBeElected) return;

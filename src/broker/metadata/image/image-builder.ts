@@ -60,9 +60,9 @@ export class ImageBuilder {
     return this.#topics.hasEdited(topicId);
   }
 
-  /** The leader epoch of a partition that a replayed record has changed. */
-  leaderEpoch(topicId: string, partition: number): number {
-    return this.#topics.leaderEpoch(topicId, partition);
+  /** A partition as of the last replayed record. */
+  partition(topicId: string, partition: number): PartitionRegistration | undefined {
+    return this.#topics.partition(topicId, partition);
   }
 
   /** Applies a record. Throws if it is inconsistent with earlier records, which indicates a corrupt log or a bug. */

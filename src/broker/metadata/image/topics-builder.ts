@@ -62,9 +62,9 @@ export class TopicsBuilder {
     return this.#edited.has(topicId);
   }
 
-  /** The leader epoch of a partition that this builder has added or changed. */
-  leaderEpoch(topicId: string, partition: number): number {
-    return this.#edited.get(topicId)!.partitions.get(partition)!.leaderEpoch;
+  /** A partition as of the last replayed record. */
+  partition(topicId: string, partition: number): PartitionRegistration | undefined {
+    return (this.#edited.get(topicId) ?? this.#from.topicsById.get(topicId))?.partitions.get(partition);
   }
 
   /** Removes a topic and returns its name. */
