@@ -1,9 +1,12 @@
 /** Tests that a broker with default settings is durable. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { allBatches } from '../../protocol/records/batch.ts';
 import { MemoryFile } from '../../src/common/platform/files/memory-file.ts';
 import { batch } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
+import { bytesOf } from './cluster/replica-watch.ts';
 import { brokerConfig, OneBroker } from './one-broker.ts';
+import { TransactionalProducer } from './transactions/transactional-producer.ts';
 
 const PARTITIONS = 50;
 
@@ -35,3 +38,31 @@ it.each([
     expect([1, 2]).toContain(flush.mock.calls.length);
   }
 });
+
+it.each([1, 2] as const)(
+  'the completion of a transaction shares its flush with the start of the next (transaction.version %i)',
+  async (transactionVersion) => {
+    const world = new OneBroker(1);
+    await world.boot(brokerConfig({ 'transaction.state.log.num.partitions': '1' }));
+    await world.createTopics([{ name: 'orders', numPartitions: 1 }]);
+    const options = { transactionalId: 'shop', transactionTimeoutMs: 60_000, retryTimeoutMs: 10_000 };
+    const producer = new TransactionalProducer(world.newClient(), { ...options, transactionVersion });
+    await world.finish(producer.init());
+    await world.finish(producer.send({ topic: 'orders', partition: 0 }, ['first']));
+
+    // The marker waits for its flush until the next transaction's request has arrived.
+    const { log } = world.broker.replicas.get({ topic: 'orders', partition: 0 });
+    world.broker.replicas.onPartitionChange(() => {
+      if (log.logEndOffset === 2 && log.durableOffset === 1) world.machine.stallDisk('flushes');
+    });
+    expect(await world.finish(producer.commit())).toBe('committed');
+    const sent = producer.send({ topic: 'orders', partition: 0 }, ['second']);
+    await world.run(10);
+    world.machine.resumeDisk();
+    await world.finish(sent);
+
+    // EMPTY, ONGOING, PREPARE_COMMIT, and then COMPLETE_COMMIT with ONGOING.
+    const written = allBatches(bytesOf(world.machine.disk, '__transaction_state-0')!);
+    expect(written.map(({ count }) => count)).toEqual([1, 1, 1, 2]);
+  },
+);

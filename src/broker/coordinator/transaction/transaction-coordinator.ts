@@ -60,6 +60,8 @@ export interface TransactionCoordinatorOptions {
     take(): number;
   };
   readonly markers: MarkerChannel;
+  /** See `RunnerOptions.afterQueuedWork`. */
+  readonly afterQueuedWork?: (callback: () => void) => void;
 }
 
 /** How long to wait for a record to be committed. Apache Kafka uses the transaction's own timeout for this instead. */
@@ -88,8 +90,9 @@ export class TransactionCoordinator implements Coordinator {
       topic: TRANSACTION_STATE_TOPIC,
       serde: transactionRecordSerde(transactionVersion),
       buildShard: (ports) => new TransactionShard(ports, (shard) => this.#continueEndings(shard)),
-      // No linger time is needed: requests that arrive while a batch is being written are grouped into the next batch.
-      appendLingerMs: 0,
+      // A completion record shares its batch, and so its flush, with the requests that have been waiting for it.
+      appendLingerMs: -1,
+      afterQueuedWork: options.afterQueuedWork,
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
       loadBufferBytes: config.loadBufferBytes,

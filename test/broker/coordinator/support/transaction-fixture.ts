@@ -106,6 +106,7 @@ export class TransactionFixture {
       numPartitions: () => numPartitions,
       transactionVersion: () => this.transactionVersion,
       producerIds: { reserve: () => Promise.resolve(), take: () => this.#nextProducerId++ },
+      afterQueuedWork: queueMicrotask,
     });
   }
 
