@@ -36,6 +36,7 @@ interface FlushedLog {
 /**
  * Flushes a log, and is the only owner of what is durable up to where:
  *
+ * - Records below the *durable offset* are as durable as the log's config requires. Only they may be acknowledged.
  * - Records below the *recovery point* are flushed in their segments. Later ones may be durable in the journal.
  * - The recovery point passes a record only once the name of its segment is flushed too.
  * - A sealed segment's index files are flushed after its roll, and the checkpointed recovery point waits for them.
@@ -46,6 +47,8 @@ export class Flusher {
   readonly #lock = new Mutex();
   readonly #epochCheckpoint: LeaderEpochCheckpoint;
   #recoveryPoint: number;
+  /** The first offset of the write that `persistStaged` is flushing. It stays set if that flush fails. */
+  #persistingFrom: number | undefined;
   #lastFlushMs: number;
   /** The offsets without records that the last truncation left at the end of the log. */
   #gapAtEnd: { readonly from: number; readonly to: number } | undefined;
@@ -74,6 +77,11 @@ export class Flusher {
   }
 
   // What is durable
+
+  /** It is below the log end offset while a leader flushes records that its followers can already fetch. */
+  get durableOffset(): number {
+    return this.#persistingFrom ?? this.#log.logEndOffset;
+  }
 
   get recoveryPoint(): number {
     return this.#recoveryPoint;
@@ -306,17 +314,27 @@ export class Flusher {
   // Durable appends
 
   /**
-   * Makes the staged batches durable if the log's config requires it, through the journal if possible.
+   * Makes the staged batches durable if the log's config requires it. They may be published as soon as this returns and
+   * they are written, because the durable offset stays below them until the promise resolves.
    * @param writing the pending write of these batches to the active segment, or undefined if it has already completed
-   * @returns undefined if there is nothing to wait for
+   * @returns undefined if they need no flush; otherwise a promise that also waits for `writing`
    */
   persistStaged(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
-    const { nextOffset, config } = this.#log;
-    if (nextOffset - this.#recoveryPoint < config.flushMessages) return writing;
+    const { logEndOffset, nextOffset, config } = this.#log;
+    if (nextOffset - this.#recoveryPoint < config.flushMessages) return undefined;
+    assert(this.#persistingFrom === undefined, 'a write starts before the previous one is durable');
+    this.#persistingFrom = logEndOffset;
+    return this.#persist(buffers, writing).then(() => {
+      this.#persistingFrom = undefined;
+    });
+  }
+
+  #persist(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> {
+    const { active, config } = this.#log;
     const journal = config.flushMessages === 1 ? this.#options.journal : undefined;
     if (journal === undefined) return this.#flushStaged(writing);
     if (this.#journaled === undefined) return this.#joinJournal(journal, buffers, writing);
-    return this.#journaled.append(buffers, writing) ?? this.#flushStaged(writing);
+    return this.#journaled.append(active.sizeInBytes, buffers, writing) ?? this.#flushStaged(writing);
   }
 
   /** Flushes the segment itself, which also covers its earlier appends. */
@@ -329,6 +347,10 @@ export class Flusher {
   /** Makes the first append to the active segment durable, and prepares the journal for the later ones. */
   async #joinJournal(journal: Journal, buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> {
     const { active: segment, metadataFile, storage } = this.#log;
+    // Both change when the batches are published, which does not wait for the steps below.
+    const position = segment.sizeInBytes;
+    const isReplayable = this.#isReplayable;
+
     await writing;
     await Promise.all([journal.open(), metadataFile.sync()]);
 
@@ -337,13 +359,13 @@ export class Flusher {
       directory: basename(storage.directory),
       baseOffset: segment.baseOffset,
     };
-    const journaled: JournaledSegment = new JournaledSegment(journal, segment, key, () =>
+    const journaled: JournaledSegment = new JournaledSegment(journal, segment, position, key, () =>
       this.#lock.run(async () => {
         if (this.#journaled === journaled) await this.#syncForJournal(segment);
       }),
     );
     this.#journaled = journaled;
-    await ((this.#isReplayable ? journaled.append(buffers, undefined) : undefined) ?? this.#flushStaged(undefined));
+    await ((isReplayable ? journaled.append(position, buffers, undefined) : undefined) ?? this.#flushStaged(undefined));
   }
 
   /**

@@ -206,7 +206,7 @@ export class LogOpener {
    * Returns the journal of a log directory. Its file is not created until the first append to a durable log.
    */
   journalOf(home: LogDirectory): Journal {
-    const { fs, random, diskSpaces, largeAppendBytes, onStorageFailure } = this.#options;
+    const { fs, clock, random, diskSpaces, largeAppendBytes, onStorageFailure } = this.#options;
     const onFailure = (cause: unknown): void => {
       const message = `cannot write to the journal of ${home.path}, or free space in it: ${cause instanceof Error ? cause.message : cause}`;
       onStorageFailure(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
@@ -214,6 +214,7 @@ export class LogOpener {
     const options = {
       directory: home.path,
       fs,
+      clock,
       random,
       diskSpace: diskSpaces?.get(home.path),
       largeAppendBytes,

@@ -178,8 +178,8 @@ export class LogState {
   }
 
   /**
-   * The offset after the last record that has been written. If `flush.messages` requires a flush, a record counts only
-   * once it has been flushed.
+   * The offset after the last record that has been written. On a leader, its flush may still be in progress (see
+   * `Flusher.durableOffset`).
    */
   get logEndOffset(): number {
     return this.#logEndOffset;
@@ -222,7 +222,7 @@ export class LogState {
   }
 
   updateHighWatermark(offset: number): void {
-    this.#highWatermark = Math.min(Math.max(offset, this.localStartOffset), this.#logEndOffset);
+    this.#highWatermark = Math.min(Math.max(offset, this.localStartOffset), this.flusher.durableOffset);
     this.producers.onHighWatermark(this.#highWatermark);
   }
 

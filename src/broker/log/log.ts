@@ -151,6 +151,11 @@ export class Log {
     return this.#state.logEndOffset;
   }
 
+  /** The offset after the last record that may be acknowledged. The high watermark cannot pass it. */
+  get durableOffset(): number {
+    return this.#state.flusher.durableOffset;
+  }
+
   get highWatermark(): number {
     return this.#state.highWatermark;
   }
@@ -269,7 +274,7 @@ export class Log {
     return this.#state.flusher.lastFlushMs;
   }
 
-  /** Sets the high watermark, clamped to the log's offset range. On a follower it may decrease. */
+  /** Sets the high watermark, clamped to the log's durable offsets. On a follower it may decrease. */
   updateHighWatermark(offset: number): void {
     this.#state.updateHighWatermark(offset);
   }
@@ -278,6 +283,7 @@ export class Log {
 
   /**
    * Registers a listener that is called after each write to the log, before the appends in that write are acknowledged.
+   * If the write was not durable yet, it is called again, with zeros, once it is.
    */
   watchAppends(listener: (bytes: number, messages: number) => void): void {
     this.#appender.watch(listener);

@@ -316,15 +316,16 @@ export class Leader {
   // Committing records
 
   /**
-   * Advances the high watermark to the lowest log end offset in the ISR, and returns whether it moved. Replicas that
-   * are about to join the ISR are included, because otherwise they might never catch up with the high watermark. The
-   * high watermark does not advance while the ISR is smaller than `min.insync.replicas`.
+   * Advances the high watermark to the lowest offset that is durable in the whole ISR, and returns whether it moved.
+   * Followers may be ahead of the leader's own flush. Replicas that are about to join the ISR are included, because
+   * otherwise they might never catch up with the high watermark. The high watermark does not advance while the ISR is
+   * smaller than `min.insync.replicas`.
    */
   advanceHighWatermark(): boolean {
     const { log } = this.#replica;
     if (this.#begun === undefined) return false;
     const { logEndOffset, highWatermark } = log;
-    let committed = logEndOffset;
+    let committed = log.durableOffset;
     if (this.#followers.length > 0) {
       if (this.#registration.isr.length < this.#minIsr) return false;
       const isr = this.#maximalIsr;

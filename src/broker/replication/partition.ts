@@ -425,8 +425,8 @@ export class Partition {
     const { totalTraffic } = this.#ports;
     totalTraffic.bytesIn += bytes;
     totalTraffic.messagesIn += messages;
-    this.#commit(this.#leader);
-    this.#changed();
+    // Without new bytes, a flush has completed, which matters only if it commits records.
+    if (this.#commit(this.#leader) || bytes > 0) this.#changed();
   };
 
   /** Advances the high watermark as far as the followers allow. Returns whether it advanced. */

@@ -28,6 +28,7 @@ const OTHER = { topic: 'orders', partition: 1 };
 const JOURNAL = '/data/.samsa-journal';
 const SEGMENT = '/data/orders-0/00000000000000000000.log';
 const PAGE = 4096;
+const LEADER = { leaderEpoch: 0, origin: 'client' } as const;
 
 /** A simulated machine on which a power failure loses every unflushed write but keeps all directory changes. */
 class Machine {
@@ -141,10 +142,10 @@ describe('after a power failure with flush.messages=1, the log', () => {
     const held = machine.fs.hold('sync', /\.log$/);
     const writing = write(log, ...values('v', 100));
     await held;
-    while (log.logEndOffset < 64) await machine.clock.advance(1);
+    while (log.durableOffset < 64) await machine.clock.advance(1);
     for (let turn = 0; turn < 10; turn++) await machine.clock.advance(1);
     // The journal has 64 pages.
-    expect(log.logEndOffset).toBe(64);
+    expect(log.durableOffset).toBe(64);
     machine.fs.release();
     await writing;
     expect(await machine.reboot()).toEqual(['first', ...values('v', 100)]);
@@ -271,7 +272,7 @@ describe('an append with flush.messages=1', () => {
     ['the journal, for a new log,', 'write', /journal$/, [], 1024],
     ['the journal', 'write', /journal$/, ['a'], 1024],
   ] as const)(
-    'is not visible or replicated while %s is being flushed',
+    'is neither visible nor reported by a follower while %s is being flushed',
     async (_, operation, path, earlier, largeAppendBytes) => {
       const machine = new Machine();
       const log = await machine.start({ largeAppendBytes });
@@ -287,6 +288,57 @@ describe('an append with flush.messages=1', () => {
       expect(await valuesIn(log)).toEqual([...earlier, 'b']);
     },
   );
+
+  it.each([
+    ['the segment', 'sync', /\.log$/, ['a'], 0],
+    ['the journal, for a new log,', 'write', /journal$/, [], 1024],
+    ['the journal', 'write', /journal$/, ['a'], 1024],
+  ] as const)(
+    'can be fetched from a leader, but not committed, while %s is being flushed',
+    async (_, operation, path, earlier, largeAppendBytes) => {
+      const machine = new Machine();
+      const log = await machine.start({ largeAppendBytes });
+      await write(log, ...earlier);
+      const held = machine.fs.hold(operation, path);
+      const appended = log.appendAsLeader(batch(['b']), LEADER);
+      await held;
+      log.updateHighWatermark(100);
+      expect([log.durableOffset, log.highWatermark]).toEqual([earlier.length, earlier.length]);
+      expect(log.logEndOffset).toBe(earlier.length + 1);
+      expect(await valuesIn(log)).toEqual([...earlier, 'b']);
+
+      machine.fs.release();
+      await appended;
+      expect(log.durableOffset).toBe(log.logEndOffset);
+      expect(await machine.reboot()).toEqual([...earlier, 'b']);
+    },
+  );
+
+  it('never becomes durable if its flush fails', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, 'a');
+    machine.fs.inject({ operation: 'write', path: /journal$/, code: 'EIO', times: 1 });
+    await expect(write(log, 'b')).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    log.updateHighWatermark(100);
+    expect([log.logEndOffset, log.durableOffset, log.highWatermark]).toEqual([2, 1, 1]);
+  });
+
+  it('joins the next write of the journal if it has waited for the previous one', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    const other = await machine.logs.getOrCreate(OTHER, TOPIC_ID);
+    await Promise.all([write(log, 'a'), write(other, 'a')]);
+    const held = machine.fs.hold('write', /journal$/);
+    const first = write(log, 'b');
+    await held;
+    const waiting = [write(log, 'behind its own log'), write(other, 'behind the journal')];
+    await machine.clock.advance(0);
+    machine.fs.release();
+    await Promise.all([first, ...waiting]);
+    const pageOf = async (value: string) => Math.floor((await machine.find(value)) / PAGE);
+    expect(await pageOf('behind its own log')).toBe(await pageOf('behind the journal'));
+  });
 
   it('does not use the journal once flush.messages has been raised above 1', async () => {
     const machine = new Machine();
@@ -316,7 +368,7 @@ describe('an append with flush.messages=1', () => {
     machine.fs.inject({ operation: 'sync', path: /\.log$/, code: 'EIO', times: 1 });
     await expect(write(log, ...values('v', 100))).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     expect(machine.failures).toEqual(['/data']);
-    const acknowledged = log.logEndOffset;
+    const acknowledged = log.durableOffset;
     await machine.logs.close();
     expect((await machine.reboot()).length).toBeGreaterThanOrEqual(acknowledged);
   });

@@ -3,15 +3,14 @@
  * detect it.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { AppendPipeline } from '../../../src/broker/coordinator/runtime/append-pipeline.ts';
 import { ShardRunner } from '../../../src/broker/coordinator/runtime/shard-runner.ts';
 import { ConfigView } from '../../../src/broker/effective-config/config-view.ts';
 import { Appender } from '../../../src/broker/log/appends/appender.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
+import { Flusher } from '../../../src/broker/log/flusher.ts';
 import { Journal } from '../../../src/broker/log/journal/journal.ts';
 import { Log } from '../../../src/broker/log/log.ts';
-import { Segment } from '../../../src/broker/log/segments/segment.ts';
 import { StallHandover } from '../../../src/broker/metadata/stall-handover.ts';
 import { Follower } from '../../../src/broker/replication/follower.ts';
 import { FollowerProgress } from '../../../src/broker/replication/follower-progress.ts';
@@ -21,7 +20,7 @@ import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { runPowerCuts } from '../transactions/run-transactions.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { UNCLEAN_TOPIC } from './loss-watch.ts';
-import { LARGE_APPEND_BYTES, runCluster, runDurableCluster, runUncleanCluster } from './run-cluster.ts';
+import { runCluster, runDurableCluster, runUncleanCluster } from './run-cluster.ts';
 import { runPlannedOperations } from './run-planned.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
@@ -62,15 +61,42 @@ function skipWaitForJournal(role: 'leader' | 'follower'): () => void {
   };
 }
 
-/** Skips the flush of a segment whose append is in progress, which is how a large append becomes durable. */
+/** Lets a leader's high watermark pass the records that it has published. The appends still wait for their flush. */
+function countWrittenAsDurable(): () => void {
+  let logEndOffset: number | undefined;
+  const original = Object.getOwnPropertyDescriptor(Flusher.prototype, 'durableOffset')!;
+  Object.defineProperty(Flusher.prototype, 'durableOffset', {
+    get(this: Flusher): number {
+      return logEndOffset ?? original.get!.call(this);
+    },
+  });
+  const restoreFetched = replace(
+    Partition.prototype,
+    'followerFetched',
+    (followerFetched) =>
+      function (this: Partition, ...args) {
+        ({ logEndOffset } = this.log);
+        try {
+          followerFetched.apply(this, args);
+        } finally {
+          logEndOffset = undefined;
+        }
+      },
+  );
+  return () => {
+    restoreFetched();
+    Object.defineProperty(Flusher.prototype, 'durableOffset', original);
+  };
+}
+
+/** Skips the flush of a segment by a large append, which does not go to the journal. */
 function skipFlushOfLargeAppend(): () => void {
   return replace(
-    Segment.prototype,
-    'sync',
-    (sync) =>
-      async function (this: Segment) {
-        const isLarge = this.stagedBytes - this.sizeInBytes >= LARGE_APPEND_BYTES;
-        if (!isLarge || this.path('.log').includes(METADATA_TOPIC)) await sync.call(this);
+    Journal.prototype,
+    'append',
+    (append) =>
+      function (this: Journal, ...args) {
+        return append.apply(this, args) ?? Promise.resolve();
       },
   );
 }
@@ -102,7 +128,13 @@ function readAtHighWatermark(): () => void {
 
 /** These need no fault to be detected, so any seed of the gate must find them. */
 export const plantedFlushBugs = {
-  'a leader commits records before it has flushed them': {
+  'the high watermark does not wait for the flush of the leader': {
+    run: runCluster,
+    violation: /early commit: .* and it has not flushed/,
+    plant: countWrittenAsDurable,
+  },
+
+  'a leader acknowledges and commits records before it has flushed them': {
     run: runCluster,
     violation: /early (commit: .* and it|acknowledgement: broker \d) has not flushed/,
     plant: () => skipWaitForJournal('leader'),

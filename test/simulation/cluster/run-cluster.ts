@@ -26,7 +26,7 @@ import { TroubledCluster } from './troubled-cluster.ts';
 
 const REPLICAS = 3;
 /** Low enough that one log gets both appends that go to the journal, and appends that flush their segment. */
-export const LARGE_APPEND_BYTES = 100;
+const LARGE_APPEND_BYTES = 100;
 /** The timeouts are shorter than the defaults, so that even a short simulation includes many elections. */
 export const SETTINGS = {
   'broker.heartbeat.interval.ms': '300',

@@ -122,15 +122,17 @@ const MAX_CACHED_OFFSETS = 2 ** 18;
  * Appends to a log: validates all pending batches, assigns their offsets, updates the log state, and writes them in a
  * single call. Synchronous unless it has to wait for the disk or a segment roll.
  *
- *   pending ── #stage ──▶ staged ── #write ──▶ written ── #acknowledge ──▶ listener.appended
- *    │ ▲         │                    │
- *    ▼ │         └────────────────────┴── invalid, fenced, or a disk error ──▶ listener.refused
+ *   pending ── #stage ──▶ staged ── #write ──▶ written ── flush ──▶ durable ── #acknowledge ──▶ listener.appended
+ *    │ ▲         │                    │                     │
+ *    ▼ │         └────────────────────┴─────────────────────┴── invalid, fenced, or a disk error ──▶ listener.refused
  *   waiting
  *
  * - pending: in the log's work queue. It stays there while a segment is rolled, or its original is searched for.
  * - waiting: a client's append whose preparation, such as decompression, is not done. It has left the queue for now.
  * - staged: validated and given offsets, but invisible to readers. A duplicate is staged without bytes.
- * - written: in the segment, and visible to followers. Waiting for them is the job of `Leader`.
+ * - written: in the segment. A leader publishes it now, so that its followers flush at the same time (ADR 0090).
+ * - durable: flushed, if the config requires it. A follower publishes it only now. Waiting for followers is the job of
+ *   `Leader`.
  */
 export class Appender {
   readonly waiting: WaitingAppends<PendingAppend>;
@@ -494,23 +496,53 @@ export class Appender {
       return undefined;
     }
 
-    const pending = this.#log.flusher.persistStaged(buffers, writing);
+    const flushing = this.#log.flusher.persistStaged(buffers, writing);
+    // A follower's log end offset is its next fetch offset, which tells the leader that the records are durable.
+    if (flushing !== undefined && staged.every(({ pending }) => pending.source.origin !== 'replication')) {
+      return this.#publishDuringFlush(staged, stagedBytes, writing, flushing);
+    }
+
+    const pending = flushing ?? writing;
     if (pending === undefined) {
-      this.#written(staged, stagedBytes, segment);
+      this.#complete(staged, stagedBytes, segment);
       return undefined;
     }
     return pending.then(
-      () => this.#written(staged, stagedBytes, segment),
+      () => this.#complete(staged, stagedBytes, segment),
       (error) => this.#rejectStaged(staged, error),
     );
   }
 
+  #complete(staged: readonly StagedAppend[], bytes: number, segment: Segment): void {
+    this.#publish(staged, bytes, segment);
+    this.#acknowledge(staged);
+  }
+
   /**
-   * Makes the staged batches visible and acknowledges them, once they have been written (and flushed, if
-   * `flush.messages` requires it). Until then, they are not included in the log end offset, the high watermark or a
-   * follower's fetch offset.
+   * Lets followers fetch the batches as soon as they are written, and acknowledges them after the flush. If the flush
+   * fails, the next leader may have the batches although they are refused.
    */
-  #written(staged: StagedAppend[], bytes: number, segment: Segment): void {
+  #publishDuringFlush(
+    staged: readonly StagedAppend[],
+    bytes: number,
+    writing: Promise<void> | undefined,
+    flushing: Promise<void>,
+  ): Promise<void> {
+    const { active: segment } = this.#log;
+    const publish = (): void => this.#publish(staged, bytes, segment);
+    // A failed write is reported by `flushing`, once the journal no longer uses the buffers.
+    const publishing = writing === undefined ? publish() : writing.then(publish, () => {});
+    return Promise.all([publishing, flushing]).then(
+      () => {
+        this.#notify(0, 0);
+        this.#acknowledge(staged);
+      },
+      (error) => this.#rejectStaged(staged, error),
+    );
+  }
+
+  /** Includes the staged batches in the log end offset, which lets followers fetch them. */
+  #publish(staged: readonly StagedAppend[], bytes: number, segment: Segment): void {
     assert(segment === this.#log.active, 'the active segment was replaced during a write');
     segment.publish();
     for (const { bytes: appended, info, pending } of staged) {
@@ -521,19 +553,21 @@ export class Appender {
         this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
       }
     }
-    const messages = this.#log.publishStaged();
-    // Notify the watcher once for the whole write, so that the high watermark advances before the first acknowledgement.
+    this.#notify(bytes, this.#log.publishStaged());
+  }
+
+  /** Called for a whole write, so that the high watermark advances before the first acknowledgement. */
+  #notify(bytes: number, messages: number): void {
     try {
       this.#onAppended(bytes, messages);
     } catch (error) {
       this.#log.onListenerError(error);
     }
-    this.#acknowledge(staged);
   }
 
   #acknowledge(staged: readonly StagedAppend[]): void {
     // A duplicate has no write of its own, so it relies on the original's having completed.
-    assert(this.#log.logEndOffset === this.#log.nextOffset, 'an append is acknowledged before it is written');
+    assert(this.#log.flusher.durableOffset === this.#log.nextOffset, 'an append is acknowledged before it is durable');
     for (const { pending, info } of staged) {
       pending.preparation?.appended();
       try {

@@ -1,5 +1,7 @@
 import { inParallel } from '../../../common/async/in-parallel.ts';
+import { nextIteration } from '../../../common/async/sleep.ts';
 import { Ring } from '../../../common/collections/ring.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
@@ -19,6 +21,7 @@ import {
 export interface JournalOptions {
   readonly directory: string;
   readonly fs: FileSystem;
+  readonly clock: Clock;
   readonly random: Random;
   readonly diskSpace: DiskSpace | undefined;
   /** The size from which an append flushes its segment instead, because writing it twice would take longer. */
@@ -214,6 +217,8 @@ export class Journal {
         round.reject(error);
         this.fail(error);
       }
+      // The logs of that round may have appends waiting, which would otherwise just miss the next one.
+      if (this.#rounds.length > 0) await nextIteration(this.#options.clock);
     }
     this.#writing = undefined;
   }

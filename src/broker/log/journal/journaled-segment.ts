@@ -22,15 +22,15 @@ export class JournaledSegment implements JournalClient {
   #writing: Promise<void> | undefined;
 
   /**
-   * @param segment its published batches must be flushed
+   * @param flushedBytes the size of the segment's flushed part
    * @param sync flushes the segment's file
    */
-  constructor(journal: Journal, segment: Segment, key: SegmentKey, sync: () => Promise<void>) {
+  constructor(journal: Journal, segment: Segment, flushedBytes: number, key: SegmentKey, sync: () => Promise<void>) {
     this.key = encodeKey(key);
     this.#journal = journal;
     this.#segment = segment;
     this.#sync = sync;
-    this.#durableBytes = segment.sizeInBytes;
+    this.#durableBytes = flushedBytes;
   }
 
   /** Call this when the log has flushed the segment itself, including the staged batches. */
@@ -41,16 +41,16 @@ export class JournaledSegment implements JournalClient {
   /**
    * Adds the staged batches to the journal, and resolves when they are written and durable. Returns undefined if the
    * log must flush them itself.
+   * @param position where these batches start in the segment
    * @param writing the pending write of these batches to the segment, or undefined if it has already completed
    */
-  append(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
-    const { sizeInBytes, stagedBytes } = this.#segment;
+  append(position: number, buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
     // Earlier appends may not be durable yet if `flush.messages` has changed since they were made.
-    if (sizeInBytes !== this.#durableBytes) return undefined;
-    const flushed = this.#journal.append(this, sizeInBytes, buffers);
+    if (position !== this.#durableBytes) return undefined;
+    const flushed = this.#journal.append(this, position, buffers);
     if (flushed === undefined) return undefined;
     this.#hasEntries = true;
-    this.#durableBytes = stagedBytes;
+    this.#durableBytes = this.#segment.stagedBytes;
     this.#writing = writing;
     if (writing === undefined) return flushed;
     // Wait for both the segment write and the journal flush even if one fails, because the buffers are reused
