@@ -48,7 +48,10 @@ it.each([1, -1])('a record with acks=%i is replicated during its flush, and comm
 });
 
 it('a batch whose flush fails after the follower has it is stored once by the retry', async () => {
-  const world = await ObservedCluster.start([LEADER, FOLLOWER], { 'log.dirs': '/metadata,/data', 'cordoned.log.dirs': '/metadata' });
+  const world = await ObservedCluster.start([LEADER, FOLLOWER], {
+    'log.dirs': '/metadata,/data',
+    'cordoned.log.dirs': '/metadata',
+  });
   const producer = new Producer(world.client);
   await world.finish(producer.send('orders', [{ value: 'first' }]));
   const { machine } = world.node(LEADER);

@@ -18,7 +18,7 @@ const STALL_MS = [1, 5000] as const;
 const STAGGERED_STALL_MS = [3000, 6000] as const;
 const STAGGER_MS = [1000, 3000] as const;
 /** The disks differ, so that a leader may flush long after its followers, or long before them. */
-const FLUSH_MS = [1, 5, 5, 25];
+const FLUSH_MS = [1, 5, 25];
 
 export class TroubledCluster extends BrokerCluster {
   readonly durability = new DurabilityWatch(() => this.nodes);
@@ -40,7 +40,8 @@ export class TroubledCluster extends BrokerCluster {
   override async boot(...args: Parameters<BrokerCluster['boot']>): Promise<void> {
     await super.boot(...args);
     this.losses.excusesNothing = args[2]?.['samsa.durable'] !== 'false';
-    for (const machine of this.machines) machine.flushMs = this.pick(FLUSH_MS)!;
+    const first = this.count(0, FLUSH_MS.length - 1);
+    for (const [at, machine] of this.machines.entries()) machine.flushMs = FLUSH_MS[(first + at) % FLUSH_MS.length]!;
   }
 
   /** Injects a temporary fault, in addition to any that are already active. */
