@@ -398,8 +398,8 @@ it('a stored dead-letter topic name that is illegal is reported, and does not st
     await a.take();
     await a.say([0, 1, REJECT, ACCEPT]);
     expect(await scene.completed()).toBe(2);
-    const { deadLetters } = await readReports(scene.client, 1, ['deadLetters']);
-    expect(deadLetters).toMatchObject([
+    const reports = await readReports(scene.client, 1, ['deadLetters']);
+    expect(reports?.deadLetters).toMatchObject([
       { status: 'problem', text: expect.stringContaining("'dlq.my orders' contains") },
     ]);
   });

@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { NewRecord } from '../../../../protocol/records/batch.ts';
 import { buildBatches } from '../../../../protocol/records/builder.ts';
@@ -300,6 +301,7 @@ export class AppendPipeline<R> {
       this.#options.onOutOfSync();
       return;
     }
+    assert(this.#batches[0] === batch && batch.baseOffset === this.#writtenOffset, 'batches are written in order');
     this.#isWriting = false;
     this.#batches.shift();
     this.#writtenOffset = batch.nextOffset;
@@ -317,6 +319,7 @@ export class AppendPipeline<R> {
 
   /** Reverts the records of `batch` and of all later batches. */
   #revertFrom(batch: CoordinatorBatch, error: KafkaError): void {
+    assert(this.#batches.includes(batch), 'only a pending batch is reverted');
     const [first, ...later] = this.#batches.splice(this.#batches.indexOf(batch));
     this.#options.registry.revertTo(batch.baseOffset);
     if (first !== undefined) failAll(first, error);

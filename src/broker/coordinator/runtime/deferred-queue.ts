@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { Offset } from './timeline.ts';
 
@@ -17,6 +18,7 @@ export class DeferredQueue {
   #waiting: { readonly offset: Offset; readonly completion: Completion }[] = [];
 
   add(offset: Offset, completion: Completion): void {
+    assert(offset >= (this.#waiting.at(-1)?.offset ?? offset), 'operations wait in the order of their offsets');
     this.#waiting.push({ offset, completion });
   }
 

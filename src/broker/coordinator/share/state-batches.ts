@@ -1,4 +1,5 @@
 /** Merges a share partition's state batches. The results match Kafka's `PersisterStateBatchCombiner`. */
+import assert from 'node:assert';
 import type { StateBatch } from './persister.ts';
 
 /**
@@ -30,6 +31,7 @@ function append(combined: StateBatch[], like: StateBatch, firstOffset: number, l
   if (firstOffset > lastOffset) return;
   const { deliveryState, deliveryCount } = like;
   const last = combined.at(-1);
+  assert(last === undefined || last.lastOffset < firstOffset, 'combined batches are sorted and do not overlap');
   if (last?.lastOffset === firstOffset - 1 && compareDeliveries(last, like) === 0) {
     combined[combined.length - 1] = { firstOffset: last.firstOffset, lastOffset, deliveryState, deliveryCount };
   } else if (like.firstOffset === firstOffset && like.lastOffset === lastOffset) combined.push(like);
