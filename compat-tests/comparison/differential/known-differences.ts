@@ -142,8 +142,21 @@ export const knownDifferences = new Map([
   ]),
   [
     'share fetch, dead-true: other headers of the dead letters',
-    'with ACLs, Samsa also copies the headers and timestamp, because a retry may use only what the letter holds',
+    "Samsa also copies the original's headers (KAFKA-21197) and timestamp",
   ],
+  ...named('a repeated initialization keeps the progress of its state epoch (KAFKA-21516)', [
+    'share state: initialized again, read (ReadShareGroupState v0)',
+    'share state: initialized again, summary (ReadShareGroupStateSummary v1)',
+  ]),
+  ...named('altering offsets bumps the group epoch, and with it the state epoch (KAFKA-20910)', [
+    'share offsets: altering creates the group (ShareGroupDescribe v1)',
+    'share state: after an alteration (ReadShareGroupState v0)',
+  ]),
+  ['txn: commit without an open transaction (EndTxn v5)', 'an empty transaction can be committed (KAFKA-21181)'],
+  ...named('a commit that follows an abort gets PRODUCER_FENCED instead of INVALID_TXN_STATE (KAFKA-20785)', [
+    'txn: commit an aborted transaction (EndTxn v5)',
+    'txn: commit after the timeout (EndTxn v5)',
+  ]),
 ]);
 
 function named(why: string, names: string[]): [string, string][] {

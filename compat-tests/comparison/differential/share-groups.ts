@@ -149,6 +149,9 @@ async function states(ask: Ask, topicId: string) {
   await read('initialized again, read by an earlier leader', { leaderEpoch: 2 });
   await read('initialized again, read', epochs);
   await summary('initialized again, summary');
+  await initialize('initialized with a later epoch', { stateEpoch: 3, startOffset: 4 });
+  await read('initialized with a later epoch, read', epochs);
+  await summary('initialized with a later epoch, summary');
   await remove('deleted');
   await read('deleted, read', epochs);
   await initialize('deleted, initialized with an earlier epoch', { stateEpoch: 1, startOffset: 0 });
@@ -328,7 +331,7 @@ async function offsets(ask: Ask, topicId: string) {
   await describe('described by name', named);
   await describe('described with version 0', null, 0);
   await read(null, { leaderEpoch: 0 });
-  await write(null, { stateEpoch: 1, startOffset: 4, deliveryCompleteCount: 2, stateBatches: batches([6, 7, 2, 1]) });
+  await write(null, { stateEpoch: 2, startOffset: 4, deliveryCompleteCount: 2, stateBatches: batches([6, 7, 2, 1]) });
   await describe('with delivery-complete records');
   await alter('altered beyond the end', 'altered', [[0, 50]]);
   await describe('beyond the end');

@@ -20,6 +20,8 @@ export const transactionLogValue = message({
     producerId: int64('0+'),
     previousProducerId: int64('1+', { tagged: '1+', tag: 0, default: -1 }),
     nextProducerId: int64('1+', { tagged: '1+', tag: 1, default: -1 }),
+    /** From KAFKA-20357. Kafka 4.4.0 ignores it. */
+    lastProducerEpoch: int16('1+', { tagged: '1+', tag: 4, default: -1 }),
     producerEpoch: int16('0+'),
     nextProducerEpoch: int16('1+', { tagged: '1+', tag: 3, default: -1 }),
     transactionTimeoutMs: int32('0+'),

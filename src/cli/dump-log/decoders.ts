@@ -98,7 +98,11 @@ function coordinatorDecoder(types: RecordTypes): Decoder {
       const version = valueReader.int16();
       const data = decoded(tables.value, version, valueReader);
       if (tables.value === groupMetadataValue) unwrapMembers(data);
-      if (tables.value === transactionLogValue) nameStatus(data);
+      if (tables.value === transactionLogValue) {
+        nameStatus(data);
+        // The tool of Kafka 4.4.0 does not know this field.
+        delete data.lastProducerEpoch;
+      }
       return { key: keyText, payload: javaJsonText({ version: String(version), data }) };
     } catch (error) {
       return { key: skipping(record, error) };

@@ -62,7 +62,6 @@ export async function ownPartitions({ ask, start, settled }: Context) {
   const second = await end('with an epoch bump', true, first);
   await end('retried, as if the response was lost', true, first);
   await end('a committed transaction', false, first);
-  await end('without an open transaction', true, second);
   const third = await end('without an open transaction', false, second);
   await end('retried, as if the response was lost', false, second);
   await end('an aborted transaction', true, second);
@@ -75,4 +74,10 @@ export async function ownPartitions({ ask, start, settled }: Context) {
   await ask('txn: init after the abort', 'InitProducerId', 4, both);
   await end('after being fenced', true, third);
   await produce('after being fenced', producer, batchOf({ ...producer, ...third, baseSequence: 1 }));
+
+  const { identity } = await start('empty');
+  await ask('txn: commit without an open transaction', 'EndTxn', 5, { ...identity, committed: true });
+  await settled('empty');
+  // Leave the ID in the same state on both brokers, because later scenarios list it.
+  await start('empty');
 }

@@ -3,7 +3,10 @@ import type { Transaction } from './transaction.ts';
 
 /** The outcome of a request for one transactional ID: the state to store and the response to return. */
 export interface TransactionDecision<T> {
-  /** The transaction's next state, or null if the state does not change. */
+  /**
+   * The state to write, or null to write nothing. Writing the unchanged state proves that this broker is still the
+   * coordinator.
+   */
   readonly next: Transaction | null;
   readonly response: T;
 }

@@ -63,7 +63,7 @@ function endWithSameEpoch(
     return { next: decided(transaction, committed, 0, NONE, nowMs), response: NO_IDENTITY };
   }
   if (transaction.state !== resultState(committed)) throw invalidState(request, transaction);
-  return { next: null, response: NO_IDENTITY };
+  return { next: transaction, response: NO_IDENTITY };
 }
 
 /**
@@ -73,9 +73,9 @@ function endWithSameEpoch(
  * | state           | abort, current | abort, retry      | commit, current   | commit, retry     |
  * | --------------- | -------------- | ----------------- | ----------------- | ----------------- |
  * | ONGOING         | aborts         | PRODUCER_FENCED   | commits           | PRODUCER_FENCED   |
- * | EMPTY           | aborts         | PRODUCER_FENCED   | INVALID_TXN_STATE | PRODUCER_FENCED   |
- * | COMPLETE_ABORT  | aborts         | original response | INVALID_TXN_STATE | INVALID_TXN_STATE |
- * | COMPLETE_COMMIT | aborts         | INVALID_TXN_STATE | INVALID_TXN_STATE | original response |
+ * | EMPTY           | aborts         | PRODUCER_FENCED   | commits           | PRODUCER_FENCED   |
+ * | COMPLETE_ABORT  | aborts         | original response | commits           | PRODUCER_FENCED   |
+ * | COMPLETE_COMMIT | aborts         | INVALID_TXN_STATE | commits           | original response |
  */
 function endWithNewEpoch(
   known: Transaction | undefined,
@@ -94,13 +94,13 @@ function endWithNewEpoch(
   const mayBeRepeated = isComplete && bumpsEpoch(known.transactionVersion);
   const isRepeated = mayBeRepeated && (hadPreviousId || known.producerEpoch === producerEpoch + 1);
   if (isRepeated) {
+    // The coordinator has aborted the transaction, for a timeout or a successor.
+    if (committed && known.state === 'COMPLETE_ABORT') throw producerFenced(transactionalId);
     if (known.state !== resultState(committed)) throw invalidState(request, known);
-    return { next: null, response: { producerId: known.producerId, producerEpoch: known.producerEpoch } };
+    return { next: known, response: { producerId: known.producerId, producerEpoch: known.producerEpoch } };
   }
   if (known.producerEpoch !== producerEpoch) throw producerFenced(transactionalId);
-  // Only a commit requires an open transaction. An abort is allowed without one, because the producer may not know
-  // whether its transaction has started.
-  if (committed && known.state !== 'ONGOING') throw invalidState(request, known);
+  // No transaction need be open, because the producer may not know whether its transaction has started.
   const nextProducerId = isEpochExhausted(producerEpoch) ? takeProducerId() : NONE;
   const next = decided(known, committed, transactionVersion, nextProducerId, nowMs);
   return { next, response: followingProducer(next) };

@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
@@ -5,7 +6,7 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MarkerErrors, TransactionMarker } from './requests.ts';
-import { partitionList, type Transaction } from './transaction.ts';
+import { isEnding, partitionList, type Transaction } from './transaction.ts';
 
 /** Delivers transaction markers to partition leaders. */
 export interface MarkerChannel {
@@ -85,6 +86,7 @@ export class TransactionEndings {
 
   /** Starts completing a transaction whose prepare record is committed. Supersedes any earlier attempt for this ID. */
   begin(transactionalId: string, transaction: Transaction): void {
+    assert(isEnding(transaction), 'markers are written only for a stored decision');
     if (this.#isClosed) return;
     const earlier = this.#endings.get(transactionalId);
     earlier?.retry?.cancel();

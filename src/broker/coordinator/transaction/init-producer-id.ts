@@ -53,7 +53,11 @@ export function initProducerId(
   const transaction = known ?? unknownTransaction(context.takeProducerId());
   if (isEnding(transaction)) throw concurrentTransactions(transactionalId);
   if (current !== null && !mayContinue(transaction, current)) throw producerFenced(transactionalId);
-  if (transaction.state === 'ONGOING') return { next: fence(transaction, context), response: null };
+  if (transaction.state === 'ONGOING') {
+    // Unlike in Kafka, the request of a fenced producer, or a delayed one, does not abort its successor's transaction.
+    if (current !== null && current.producerEpoch !== transaction.producerEpoch) throw producerFenced(transactionalId);
+    return { next: fence(transaction, context), response: null };
+  }
   const timeoutMs = enableTwoPhaseCommit ? NO_TIMEOUT : transactionTimeoutMs;
   const producer = newIdentity(transaction, current, context);
   if (producer === undefined) throw producerFenced(transactionalId);

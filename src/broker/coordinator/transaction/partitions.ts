@@ -8,7 +8,7 @@ import {
   unknownProducerId,
 } from './decision.ts';
 import type { AddPartitionsRequest, PartitionsRequest, TransactionalProducer } from './requests.ts';
-import { includesAll, isEnding, type Transaction, withPartitions } from './transaction.ts';
+import { bumpsEpoch, includesAll, isEnding, type Transaction, withPartitions } from './transaction.ts';
 
 /**
  * Responds with the transaction's start time.
@@ -25,10 +25,18 @@ export function addPartitions(
   if (known !== undefined && isEnding(known)) throw concurrentTransactions(transactionalId);
   const transaction = checkedProducer(known, request);
   if (transaction.state === 'ONGOING' && includesAll(transaction.partitions, partitions)) {
-    return { next: null, response: transaction.startMs };
+    // Without an epoch per transaction, outdated state may show an earlier transaction.
+    return { next: bumpsEpoch(transactionVersion) ? null : transaction, response: transaction.startMs };
   }
   const next = withPartitions(transaction, partitions, transactionVersion, nowMs);
   return { next, response: next.startMs };
+}
+
+/** Whether the partitions all belong to this producer's open transaction. */
+export function hasPartitions(known: Transaction | undefined, request: PartitionsRequest): boolean {
+  const { producerId, producerEpoch, partitions } = request;
+  const isOwn = known?.producerId === producerId && known.producerEpoch === producerEpoch;
+  return isOwn && known.state === 'ONGOING' && includesAll(known.partitions, partitions);
 }
 
 /**

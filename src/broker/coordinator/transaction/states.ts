@@ -14,8 +14,8 @@ interface StateRow {
 
 /**
  * EMPTY means that a producer is initialized but has no transaction. PREPARE_* records the outcome; markers are then
- * written to all partitions, and COMPLETE_* follows. From transaction.version 2, a producer may abort in any idle
- * state.
+ * written to all partitions, and COMPLETE_* follows. From transaction.version 2, a producer may commit or abort in
+ * any idle state.
  *
  * Kafka also has the states Dead (6) and PrepareEpochFence (7), which it never writes.
  */
@@ -32,7 +32,12 @@ export const STATES: Readonly<Record<TransactionState, StateRow>> = {
     predecessors: ['ONGOING', 'EMPTY', 'COMPLETE_COMMIT', 'COMPLETE_ABORT'],
     isIdle: false,
   },
-  PREPARE_COMMIT: { id: 2, name: 'PrepareCommit', predecessors: ['ONGOING'], isIdle: false },
+  PREPARE_COMMIT: {
+    id: 2,
+    name: 'PrepareCommit',
+    predecessors: ['ONGOING', 'EMPTY', 'COMPLETE_COMMIT', 'COMPLETE_ABORT'],
+    isIdle: false,
+  },
   PREPARE_ABORT: {
     id: 3,
     name: 'PrepareAbort',

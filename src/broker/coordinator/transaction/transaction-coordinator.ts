@@ -20,7 +20,7 @@ import { concurrentTransactions, type DecisionContext, type TransactionDecision 
 import { endTransaction } from './end-transaction.ts';
 import { type MarkerChannel, TransactionEndings } from './endings.ts';
 import { checkInitRequest, fence, initProducerId } from './init-producer-id.ts';
-import { addPartitions, verifyPartitions } from './partitions.ts';
+import { addPartitions, hasPartitions, verifyPartitions } from './partitions.ts';
 import type {
   AddPartitionsRequest,
   DescribedTransaction,
@@ -67,9 +67,15 @@ export interface TransactionCoordinatorOptions {
 /** How long to wait for a record to be committed. Apache Kafka uses the transaction's own timeout for this instead. */
 const WRITE_TIMEOUT_MS = 30_000;
 
+/** The errors that depend on a transaction's state, and that end a producer. */
+const FATAL: readonly ErrorName[] = ['PRODUCER_FENCED', 'INVALID_TXN_STATE', 'INVALID_PRODUCER_ID_MAPPING'];
+
 /**
  * Coordinates the transactions in the __transaction_state partitions that this broker leads. Methods reject with a
  * `KafkaError` if the whole request fails.
+ *
+ * A coordinator that has been replaced without knowing it has outdated state, but cannot commit a record. So before it
+ * gives a producer a final answer that changes nothing, it writes the unchanged state again.
  */
 export class TransactionCoordinator implements Coordinator {
   readonly #options: TransactionCoordinatorOptions;
@@ -167,9 +173,16 @@ export class TransactionCoordinator implements Coordinator {
     const { transactionalId, partitions } = request;
     try {
       requireId(transactionalId);
-      return await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
-        verifyPartitions(transactions.get(transactionalId, committed), request),
+      const isVerified = await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
+        hasPartitions(transactions.get(transactionalId, committed), request),
       );
+      if (isVerified) return partitions.map(() => 'NONE');
+
+      // Only a refusal needs a write, so that ordinary transactions do not pay for one.
+      return await this.#write('refuse-partitions', transactionalId, (transaction) => ({
+        next: transaction ?? null,
+        response: verifyPartitions(transaction, request),
+      }));
     } catch (failure) {
       const error = toCoordinatorError(failure);
       return partitions.map(() => error);
@@ -261,22 +274,33 @@ export class TransactionCoordinator implements Coordinator {
     }
   }
 
-  #write<T>(
+  async #write<T>(
     name: string,
     transactionalId: string,
     operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
   ): Promise<T> {
-    const decide: WriteOperation<TransactionShard, TransactionRecord, T> = (shard) => {
-      const { next, response } = operation(shard.transactions.get(transactionalId), this.#context());
+    const decide: WriteOperation<TransactionShard, TransactionRecord, T | KafkaError> = (shard) => {
+      const known = shard.transactions.get(transactionalId);
+      let decision: TransactionDecision<T>;
+      try {
+        decision = operation(known, this.#context());
+      } catch (refusal) {
+        if (!(refusal instanceof KafkaError && FATAL.includes(refusal.error))) throw refusal;
+        return { records: [{ transactionalId, transaction: known ?? null }], response: refusal };
+      }
+
+      const { next, response } = decision;
       if (next === null) return { records: [], response };
-      if (!shard.transactions.has(transactionalId)) this.#checkIdLimit();
+      if (known === undefined) this.#checkIdLimit();
       return {
         records: [{ transactionalId, transaction: next }],
         response,
         onCompleted: isEnding(next) ? (error) => this.#onDecided(transactionalId, next, error) : undefined,
       };
     };
-    return this.#runtime.write(name, this.partitionFor(transactionalId), decide);
+    const result = await this.#runtime.write(name, this.partitionFor(transactionalId), decide);
+    if (result instanceof KafkaError) throw result;
+    return result;
   }
 
   usage(): LimitUsage {

@@ -12,7 +12,7 @@ import { Writer } from '../../../../protocol/wire/writer.ts';
 import { withPrefix } from '../runtime/record-bytes.ts';
 import type { RecordSerde } from '../runtime/shard.ts';
 import { STATES, stateWithId } from './states.ts';
-import { NONE, type Transaction } from './transaction.ts';
+import type { Transaction } from './transaction.ts';
 
 export interface TransactionRecord {
   readonly transactionalId: string;
@@ -68,7 +68,12 @@ function encodeValue(transaction: Transaction, version: number): Buffer {
       transactionStartTimestampMs: transaction.startMs,
       ...(version === 0
         ? {}
-        : { previousProducerId, nextProducerId, clientTransactionVersion: transaction.transactionVersion }),
+        : {
+            previousProducerId,
+            nextProducerId,
+            lastProducerEpoch: transaction.lastProducerEpoch,
+            clientTransactionVersion: transaction.transactionVersion,
+          }),
     },
     writer,
   );
@@ -84,7 +89,7 @@ function fromValue(value: Decoded<typeof transactionLogValue>): Transaction {
     producerEpoch: value.producerEpoch,
     previousProducerId: value.previousProducerId,
     nextProducerId: value.nextProducerId,
-    lastProducerEpoch: NONE,
+    lastProducerEpoch: value.lastProducerEpoch,
     timeoutMs: value.transactionTimeoutMs,
     partitions: new Map(
       (value.transactionPartitions ?? []).map(({ topic, partitionIds }) => [topic, new Set(partitionIds)]),

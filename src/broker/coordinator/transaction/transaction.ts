@@ -2,6 +2,7 @@
  * The state of a transactional ID and its transitions (Kafka's `TransactionMetadata`). States are immutable: each
  * transition creates a new state, which is also the value of its record.
  */
+import assert from 'node:assert';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ProducerIdentity } from './requests.ts';
@@ -18,7 +19,7 @@ export interface Transaction extends ProducerIdentity {
    * The producer ID to switch to after this transaction, if the current ID has run out of epochs. Otherwise it is −1.
    */
   readonly nextProducerId: number;
-  /** The epoch before the last bump, used to detect retries. Not persisted, so it is −1 after loading. */
+  /** The epoch before the last bump, used to detect retries. −1 if there can be none. */
   readonly lastProducerEpoch: number;
   readonly timeoutMs: number;
   readonly partitions: TransactionPartitions;
@@ -100,7 +101,14 @@ export function withPartitions(
     partitions.set(topic, getOrInsert(copies, topic, () => new Set(partitions.get(topic))).add(partition));
   }
   const startMs = transaction.state === 'ONGOING' ? transaction.startMs : nowMs;
-  return next(transaction, 'ONGOING', { partitions, startMs, updatedMs: nowMs, transactionVersion });
+  // The producer evidently has its current epoch, so a request with the previous one is no retry, but delayed.
+  return next(transaction, 'ONGOING', {
+    lastProducerEpoch: NONE,
+    partitions,
+    startMs,
+    updatedMs: nowMs,
+    transactionVersion,
+  });
 }
 
 /**
@@ -121,7 +129,7 @@ export function decided(
   return next(transaction, committed ? 'PREPARE_COMMIT' : 'PREPARE_ABORT', {
     ...epochs,
     nextProducerId,
-    // A producer may abort when no transaction is open. In that case, use the current time as the start time.
+    // A producer may commit or abort when no transaction is open. In that case, use the current time as the start time.
     startMs: transaction.state === 'ONGOING' ? startMs : nowMs,
     updatedMs: nowMs,
     transactionVersion,
@@ -188,8 +196,9 @@ export function partitionList(partitions: TransactionPartitions): TopicPartition
 }
 
 function next(transaction: Transaction, state: TransactionState, changes: Partial<Transaction>): Transaction {
-  if (!STATES[state].predecessors.includes(transaction.state)) {
-    throw new Error(`a transaction cannot transition from ${transaction.state} to ${state}`);
-  }
-  return { ...transaction, previousProducerId: transaction.producerId, ...changes, state };
+  assert(STATES[state].predecessors.includes(transaction.state), `${transaction.state} cannot precede ${state}`);
+  const after = { ...transaction, previousProducerId: transaction.producerId, ...changes, state };
+  const hasNewId = after.producerId !== transaction.producerId;
+  assert(hasNewId || after.producerEpoch >= transaction.producerEpoch, 'a fenced epoch never becomes valid again');
+  return after;
 }

@@ -214,9 +214,7 @@ export class WriteCollector {
 
     const owner = this.#owners.peek(transactionalId);
     const hasSuccessor = owner?.tookOver === true && owner.producer !== this.#producerOf(link);
-    // A fenced producer gets INVALID_TXN_STATE if it commits just after its successor has aborted the transaction.
-    const isFenced = FENCED.has(error) || (error === 'INVALID_TXN_STATE' && hasSuccessor);
-    if (!isFenced) return false;
+    if (!FENCED.has(error)) return false;
 
     const by = hasSuccessor ? owner.producer.client : null;
     this.#incidents.add(transactionalId, { kind: 'fenced', client: link.client.sender, transactionalId, by, atMs });

@@ -19,13 +19,13 @@ async function inState(fixture: TransactionFixture, state: string, version: numb
 }
 
 describe('EndTxn with transaction.version 2', () => {
-  // Mirrors the table in Apache Kafka's TransactionCoordinator. `bump` means that the request succeeds with a new
+  // Mirrors the table in Apache Kafka's TransactionCoordinator, after KAFKA-20785 and KAFKA-21181. `bump` means that the request succeeds with a new
   // epoch.
   it.each([
     ['Ongoing', 'bump', 'PRODUCER_FENCED', 'bump', 'PRODUCER_FENCED'],
-    ['Empty', 'bump', 'PRODUCER_FENCED', 'INVALID_TXN_STATE', 'PRODUCER_FENCED'],
-    ['CompleteAbort', 'bump', 'NONE', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
-    ['CompleteCommit', 'bump', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE', 'NONE'],
+    ['Empty', 'bump', 'PRODUCER_FENCED', 'bump', 'PRODUCER_FENCED'],
+    ['CompleteAbort', 'bump', 'NONE', 'bump', 'PRODUCER_FENCED'],
+    ['CompleteCommit', 'bump', 'INVALID_TXN_STATE', 'bump', 'NONE'],
   ])(
     'in state %s returns %s for an abort, %s for a retried abort, %s for a commit and %s for a retried commit',
     async (state, ...expected) => {
@@ -49,6 +49,13 @@ describe('EndTxn with transaction.version 2', () => {
       expect(outcomes).toEqual(expected);
     },
   );
+
+  it('commits an empty transaction without markers', async () => {
+    const fixture = await TransactionFixture.elected();
+    await fixture.add(await fixture.end(await fixture.init(), true));
+    expect(fixture.states()).toEqual(['EMPTY', 'PREPARE_COMMIT', 'COMPLETE_COMMIT', 'ONGOING']);
+    expect(fixture.markers.written).toEqual([]);
+  });
 
   it('returns a new producer ID when the producer epoch is exhausted, even if the first response was lost', async () => {
     const fixture = await TransactionFixture.elected();

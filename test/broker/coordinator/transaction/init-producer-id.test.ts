@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { errorOf } from '../support/group-fixture.ts';
-import { ID, TransactionFixture } from '../support/transaction-fixture.ts';
+import { ID, ORDERS, TransactionFixture } from '../support/transaction-fixture.ts';
 
 describe('InitProducerId', () => {
   it('returns epoch 0 for a new transactional ID, and bumps the epoch for each later producer', async () => {
@@ -28,11 +28,38 @@ describe('InitProducerId', () => {
     expect(await errorOf(fixture.end(zombie, true))).toBe('PRODUCER_FENCED');
   });
 
-  it('fences a producer that retries its request after a coordinator failover, as Kafka does', async () => {
+  it('recognizes a retry after a coordinator failover', async () => {
     const fixture = await TransactionFixture.elected();
     const first = await fixture.init();
-    await fixture.init(first);
-    expect(await errorOf((await fixture.failover()).init(first))).toBe('PRODUCER_FENCED');
+    const second = await fixture.init(first);
+    expect(await (await fixture.failover()).init(first)).toEqual(second);
+  });
+
+  it("does not let a fenced producer abort its successor's transaction", async () => {
+    const fixture = await TransactionFixture.elected();
+    const zombie = await fixture.init();
+    const successor = await fixture.init();
+    await fixture.add(successor);
+    expect(await errorOf(fixture.init(zombie))).toBe('PRODUCER_FENCED');
+    expect(await errorOf(fixture.end(successor, true))).toBe('NONE');
+  });
+
+  it('lets a producer abort its own transaction by bumping its epoch', async () => {
+    const fixture = await TransactionFixture.elected();
+    const producer = await fixture.init();
+    await fixture.add(producer);
+    expect(await errorOf(fixture.init(producer))).toBe('CONCURRENT_TRANSACTIONS');
+    expect(await fixture.init(producer)).toEqual({ ...producer, producerEpoch: producer.producerEpoch + 1 });
+  });
+
+  it('ignores a delayed copy of a request once the producer has used its result', async () => {
+    const fixture = await TransactionFixture.elected();
+    const first = await fixture.init();
+    const second = await fixture.init(first);
+    await fixture.add(second, ORDERS, 0);
+    await fixture.end(second, true, 0);
+    expect(await errorOf(fixture.init(first))).toBe('PRODUCER_FENCED');
+    expect(await errorOf(fixture.end(second, true, 0))).toBe('NONE');
   });
 
   it.each([

@@ -15,7 +15,7 @@ it('a transaction that exceeds its timeout is aborted and its producer is fenced
   expect(fixture.markers.written).toMatchObject([{ committed: false, producerEpoch: 1 }]);
   expect(fixture.lines).toEqual([expect.stringContaining('aborted timed-out transactions')]);
   expect(await errorOf(fixture.add(producer))).toBe('PRODUCER_FENCED');
-  expect(await errorOf(fixture.end(producer, true))).toBe('INVALID_TXN_STATE');
+  expect(await errorOf(fixture.end(producer, true))).toBe('PRODUCER_FENCED');
   // The producer's abort succeeds and returns its new epoch, as if the producer had aborted the transaction itself.
   expect(await fixture.end(producer, false)).toEqual({ ...producer, producerEpoch: 1 });
 });
