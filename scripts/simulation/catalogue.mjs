@@ -73,6 +73,11 @@ export const simulations = {
   },
   tiered: { does: 'the same with tiered topics, and a store that fails', seeds: 1000, short: '--seeds 20' },
   transactions: { does: 'transactions on one broker', seeds: 1000, short: '--seeds 20' },
+  fencing: {
+    does: 'transactional producers whose coordinators are paused and deposed',
+    seeds: 1000,
+    short: '--seeds 20',
+  },
   mirror: { does: 'a mirror between two clusters that both fail, and its promotion', seeds: 250, short: '--seeds 6' },
   copies: {
     does: 'a queue that is restored, promoted, restarted and recreated, against a model',

@@ -36,6 +36,8 @@ import { runReplica } from './storage/run-replica.ts';
 import { runStorageCluster } from './storage/run-storage-cluster.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
 import type { LostRecord } from './transactions/history.ts';
+import { plantedFencingBugs } from './transactions/planted-bugs.ts';
+import { runFencing } from './transactions/run-fencing.ts';
 import { runPowerCuts, runTransactions } from './transactions/run-transactions.ts';
 import { holdWaitersWeakly } from './weak-waits.ts';
 
@@ -60,6 +62,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   balancing: runBalancing,
   tiered: runTieredCluster,
   transactions: runTransactions,
+  fencing: runFencing,
   queues: runShareGroup,
   fairness: runFairness,
   scheduler: runScheduler,
@@ -82,6 +85,7 @@ if (kind === 'planted') {
     ...plantedBugs,
     ...plantedShareBugs,
     ...plantedFairnessBugs,
+    ...plantedFencingBugs,
     ...plantedSchedulerBugs,
     ...plantedTierBugs,
     ...plantedGroupBugs,

@@ -3,7 +3,7 @@
  * brokers are killed, lose power and lose connections. The brokers flush before they respond.
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
@@ -115,10 +115,24 @@ async function runClients(
   isOver = true;
   await world.settled('readers and copiers end', Promise.all([reading, copying]), CALM_MS);
 
+  const finalReads = await readToEnd(world, recorder, [...written, ...copies], client);
+  const { transactions } = recorder;
+  const copiedPartitions = written.map(partitionName);
+  throwIfAny(faultsOf({ transactions, reads: clients.reads, finalReads, copiedPartitions }));
+  return { digest: world.digest, outcomes: outcomesOf(recorder) };
+}
+
+/** Reads the committed records of these partitions, in which all transactions have completed. */
+export async function readToEnd(
+  world: BrokerWorld,
+  recorder: Recorder,
+  partitions: readonly TopicPartition[],
+  client = world.newClient(),
+): Promise<Read[]> {
   const finalReads: Read[] = [];
   const reader = new PartitionReader(client, { isolation: 'read_committed' });
-  const left = await world.finish(listOffsets(client, [...written, ...copies], LATEST_TIMESTAMP));
-  reader.assign([...written, ...copies].map((each) => ({ ...each, offset: 0 })));
+  const left = await world.finish(listOffsets(client, partitions, LATEST_TIMESTAMP));
+  reader.assign(partitions.map((each) => ({ ...each, offset: 0 })));
   const readAll = async (): Promise<void> => {
     while (left.size > 0) {
       for (const batch of await reader.poll()) {
@@ -128,11 +142,11 @@ async function runClients(
     }
   };
   await world.settled('all partitions can be read to their ends', readAll(), CALM_MS);
+  return finalReads;
+}
 
-  const { transactions } = recorder;
-  const copiedPartitions = written.map(partitionName);
-  throwIfAny(faultsOf({ transactions, reads: clients.reads, finalReads, copiedPartitions }));
+export function outcomesOf({ transactions }: Recorder): TransactionsRun['outcomes'] {
   const outcomes = { committed: 0, aborted: 0, unknown: 0 };
   for (const { outcome } of transactions) outcomes[outcome]++;
-  return { digest: world.digest, outcomes };
+  return outcomes;
 }

@@ -77,13 +77,24 @@ export class TransactionalProducer {
     this.#options = options;
   }
 
+  /** Continues with this coordinator, as after a FindCoordinator response that names it. */
+  async switchCoordinator(address: { readonly host: string; readonly port: number }): Promise<void> {
+    this.#coordinator = await this.#cluster.at(address).catch(() => undefined);
+  }
+
+  get transactionVersion(): number {
+    return this.#options.transactionVersion;
+  }
+
   /**
    * Fences all earlier producers with this transactional ID, and completes any transaction that they left unfinished.
+   * @param onUnanswered called for each request that got no response, and so may still reach the coordinator
    */
-  async init(): Promise<void> {
+  async init(onUnanswered?: () => void): Promise<void> {
     const { transactionalId, transactionTimeoutMs } = this.#options;
     const body = { transactionalId, transactionTimeoutMs, ...this.#identity };
-    this.#begin(await this.#retrying(() => this.#ask(api.initProducerId, body, INIT_PRODUCER_ID_VERSION)));
+    const ask = () => this.#ask(api.initProducerId, body, INIT_PRODUCER_ID_VERSION, onUnanswered);
+    this.#begin(await this.#retrying(ask));
   }
 
   /**
@@ -170,6 +181,12 @@ export class TransactionalProducer {
     }
   }
 
+  /** Like `commit`, but rejects with the error that prevents it. */
+  async commitOrThrow(): Promise<Outcome> {
+    await this.#retrying(() => this.#end(true));
+    return 'committed';
+  }
+
   async abort(): Promise<void> {
     const isUnsettled = this.#isUnsettled;
     await this.#retrying(() => this.#end(false));
@@ -224,10 +241,14 @@ export class TransactionalProducer {
     request: Api<Req, Res>,
     body: Encodable<Req>,
     maxVersion = Number.POSITIVE_INFINITY,
+    onUnanswered?: () => void,
   ): Promise<Decoded<Res>> {
     try {
       this.#coordinator ??= await this.#cluster.coordinator(this.#options.transactionalId, 'transaction');
-      const response = await this.#coordinator.send(request, body, { maxVersion });
+      const response = await this.#coordinator.send(request, body, { maxVersion }).catch((failure) => {
+        onUnanswered?.();
+        throw failure;
+      });
       if ('errorCode' in response && typeof response.errorCode === 'number') {
         throwIfFailed({ errorCode: response.errorCode }, request[0].name);
       }

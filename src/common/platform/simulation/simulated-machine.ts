@@ -109,6 +109,14 @@ export class SimulatedMachine {
     for (const perform of waiting) perform();
   }
 
+  /**
+   * Holds the process's timers and disk operations until the returned function is called. To hold its traffic too, cut
+   * its links.
+   */
+  pause(): () => void {
+    return this.#process?.pause() ?? (() => {});
+  }
+
   /** Kills the process. Its writes stay on disk, its connections are closed, and its ports refuse new connections. */
   kill(): void {
     this.#stop();
@@ -135,6 +143,8 @@ export class ProcessClock implements Clock {
   readonly #skewMs: () => number;
   readonly #timers = new Set<Timer>();
   #isStopped = false;
+  /** The timers that have expired during a pause; undefined if the process is not paused. */
+  #held: (() => void)[] | undefined;
 
   constructor(clock: Clock, skewMs: () => number) {
     this.#clock = clock;
@@ -147,6 +157,17 @@ export class ProcessClock implements Clock {
     this.#timers.clear();
   }
 
+  /** Holds the timers that expire until the returned function is called. A paused process cannot be paused again. */
+  pause(): () => void {
+    if (this.#held !== undefined) return () => {};
+    const held: (() => void)[] = [];
+    this.#held = held;
+    return () => {
+      this.#held = undefined;
+      for (const expire of held) this.#clock.nextIteration(expire);
+    };
+  }
+
   now(): number {
     return this.#clock.now() + this.#skewMs();
   }
@@ -157,14 +178,11 @@ export class ProcessClock implements Clock {
 
   after(delayMs: number, run: () => void, kind?: TimerKind): Timer {
     if (this.#isStopped) return { cancel: () => {} };
-    const inner = this.#clock.after(
-      delayMs,
-      () => {
-        this.#timers.delete(timer);
-        run();
-      },
-      kind,
-    );
+    const expire = (): void => {
+      if (this.#held !== undefined) this.#held.push(expire);
+      else if (this.#timers.delete(timer)) run();
+    };
+    const inner = this.#clock.after(delayMs, expire, kind);
     const timer = {
       cancel: () => {
         inner.cancel();
