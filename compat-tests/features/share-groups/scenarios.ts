@@ -264,7 +264,10 @@ export const scenarios: Record<string, Scenario> = {
       '__dlq.errors.delivery.count': '1',
       '__dlq.errors.message': 'Offset rejected by client.',
     };
-    assert.deepEqual(await dead.stored(), [{ value: 'bad', headers }]);
+    const letters = await dead.stored();
+    // Only Samsa adds the original's timestamp.
+    for (const letter of letters) delete letter.headers['samsa-dlq-timestamp'];
+    assert.deepEqual(letters, [{ value: 'bad', headers }]);
     await q.drained();
   },
 };
