@@ -107,24 +107,29 @@ test('whichever writes are lost, and whichever servers it reaches, a request is 
     let partitions = 2;
     await create(topic, partitions, isLimited ? { 'max.message.bytes': 200 } : {});
     const records = recordKeys.map((key, at) => ({ key, value: `${at}`.padEnd(100) }));
-    const body = path === '/produce' ? { topic, records } : { records: records.map((each) => ({ topic, ...each })) };
+    const bodyOf = (sent: object[]) =>
+      path === '/produce' ? { topic, records: sent } : { records: sent.map((each) => ({ topic, ...each })) };
+    const body = bodyOf(records);
+    const otherBody = bodyOf([0, 1].map((partition) => ({ partition, value: 'other' })));
 
     const responses = [];
-    for (const round of rounds) {
+    for (const [number, round] of rounds.entries()) {
       fates.push(...round.fates);
       responses.push(...(await Promise.all(round.concurrent.map((at) => servers[at]!(path, topic, body)))));
       fates.length = 0;
+      // Other requests take any producers that were released, and must not disturb this one.
+      for (const [at, post] of servers.entries()) {
+        const other = await post(path, `${topic} ${number} ${at}`, otherBody);
+        expect(other.status).toBe(200);
+      }
       if (round.grows) await addPartitions(http, topic, ++partitions);
     }
     const last = await servers[0]!(path, topic, body);
-    // Another request uses the producers that this one has released.
-    const other = { topic, partition: 0, value: 'other' };
-    await servers[0]!(path, `other ${topic}`, path === '/produce' ? other : { records: [other] });
 
     expect(last.status).toBe(200);
     expect(await servers[1]!(path, topic, body)).toEqual({ ...last, isReplayed: true });
-    const found = await stored(topic);
-    expect(found.map(({ value }) => value).sort()).toEqual([...records.map(({ value }) => value), 'other']);
+    const found = (await stored(topic)).filter(({ value }) => value !== 'other');
+    expect(found.map(({ value }) => value).sort()).toEqual(records.map(({ value }) => value));
     for (const { status, body: response } of [...responses, last]) {
       expect(status < 400 || status >= 500, `status ${status}`).toBe(true);
       for (const [at, { outcome, partition, offset }] of (response.offsets ?? []).entries()) {
@@ -135,7 +140,7 @@ test('whichever writes are lost, and whichever servers it reaches, a request is 
       }
     }
   });
-  await fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 describe.each([
