@@ -59,6 +59,8 @@ export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6;
 
 /** The replica ID in a Fetch or ListOffsets request that does not come from a follower. */
 export const CONSUMER_REPLICA_ID = -1;
+/** The replica ID of a request that is not a follower's, but may see offsets above the high watermark. */
+export const DEBUGGING_REPLICA_ID = -2;
 /** The leader ID of an offline partition. */
 export const NO_LEADER = -1;
 

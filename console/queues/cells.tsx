@@ -2,9 +2,14 @@ import { idOf } from '../api/messages.ts';
 import { href } from '../app/navigation.ts';
 import { count } from '../format/numbers.ts';
 
+/** Formats a count, and marks it if it is not exact. */
+export function estimate(value: number, isApproximate = false): string {
+  return isApproximate && value > 0 ? `≈ ${count(value)}` : count(value);
+}
+
 /** Shows a count. Zeros are dimmed so that nonzero counts stand out. */
-export function Count({ of }: { readonly of: number | null }) {
-  return of ? count(of) : <span className="muted">{of ?? '–'}</span>;
+export function Count({ of, isApproximate }: { readonly of: number | null; readonly isApproximate?: boolean }) {
+  return of ? estimate(of, isApproximate) : <span className="muted">{of ?? '–'}</span>;
 }
 
 interface MessageLinkProps {

@@ -13,7 +13,7 @@ import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
 import { DataPreview } from '../topic/data-preview.tsx';
 import { TopicName } from '../topics/topic-name.tsx';
-import { MessageLink } from './cells.tsx';
+import { estimate, MessageLink } from './cells.tsx';
 
 const REFRESH_MS = 3000;
 
@@ -37,7 +37,12 @@ export function DeadLetters({ queue, onChange }: DeadLettersProps) {
       {topic === null ? (
         <NoTopic queue={queue} onChange={onChange} />
       ) : (
-        <Letters name={queue.queue} total={queue.deadLetters} onChange={onChange} />
+        <Letters
+          name={queue.queue}
+          total={queue.deadLetters}
+          isApproximate={queue.approximate === true}
+          onChange={onChange}
+        />
       )}
     </section>
   );
@@ -74,6 +79,7 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
 interface LettersProps {
   readonly name: string;
   readonly total: number | null;
+  readonly isApproximate: boolean;
   readonly onChange: () => void;
 }
 
@@ -85,7 +91,7 @@ interface LaterPage {
   readonly visit: number;
 }
 
-function Letters({ name, total, onChange }: LettersProps) {
+function Letters({ name, total, isApproximate, onChange }: LettersProps) {
   const [pages, setPages] = useState<readonly LaterPage[]>([]);
   const { after, before = 0 } = pages.at(-1) ?? {};
   const load = (signal: AbortSignal) => readDeadLetters(name, after, signal);
@@ -103,7 +109,7 @@ function Letters({ name, total, onChange }: LettersProps) {
   const isEmpty = data !== undefined && letters.length === 0 && next === undefined;
   // The last page becomes empty once its dead letters have been retried or discarded.
   if (isEmpty && pages.length > 0) turnTo(pages.slice(0, -1));
-  const position = `${count(before + 1)} to ${count(before + letters.length)}${total === null ? '' : ` of ${count(total)}`}`;
+  const position = `${count(before + 1)} to ${count(before + letters.length)}${total === null ? '' : ` of ${estimate(total, isApproximate)}`}`;
   const resolve = async ({ action, ids }: NonNullable<typeof asked>): Promise<void> => {
     const resolved = await resolveDeadLetters(name, action, ids);
     setWarning(resolved.warning);

@@ -5,13 +5,13 @@ import { href } from '../app/navigation.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { ApplicationFindings, useFindings } from '../findings/application-findings.tsx';
-import { count, counted } from '../format/numbers.ts';
+import { counted } from '../format/numbers.ts';
 import { duration } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
-import { Count, MessageLink } from './cells.tsx';
+import { Count, estimate, MessageLink } from './cells.tsx';
 import { DeadLetters } from './dead-letters.tsx';
 import { QueueActions } from './queue-actions.tsx';
 
@@ -44,6 +44,12 @@ export function QueuePage({ name }: { readonly name: string }) {
             <p className="alarm problem" role="status">
               <strong>Failed jobs are kept, but their dead letters cannot be written:</strong>{' '}
               <VisibleText text={queue.deadLetterProblem} />
+            </p>
+          )}
+          {queue.deleted !== undefined && (
+            <p className="alarm problem" role="status">
+              <strong>Retention has deleted {counted(queue.deleted, 'unfinished message')}.</strong> Raise or remove the
+              retention limits of the queue's topics.
             </p>
           )}
           <Figures queue={queue} />
@@ -105,31 +111,33 @@ function factsOf({ workers, attempts, lockMs }: Queue): string {
 }
 
 function Figures({ queue }: { readonly queue: Queue }) {
-  const { waiting, inFlight, retrying, delayed, deadLetters, deadLetterTopic, workers } = queue;
+  const { waiting, inFlight, retrying, delayed, deadLetters, deadLetterTopic, workers, approximate } = queue;
   const isStalled = workers.length === 0 && (waiting ?? 0) > 0;
   const figures = [
     {
       title: 'Waiting',
       value: waiting,
+      approximate,
       caption: isStalled ? 'but no worker is running' : 'for a worker',
       tone: isStalled && 'warning',
     },
     { title: 'In flight', value: inFlight, caption: 'being processed' },
-    { title: 'Retrying', value: retrying, caption: 'after a failed attempt', tone: 'warning' },
+    { title: 'Retrying', value: retrying, approximate, caption: 'after a failed attempt', tone: 'warning' },
     { title: 'Delayed', value: delayed, caption: 'not due yet, including retries' },
     {
       title: 'Dead letters',
       value: deadLetters,
+      approximate,
       caption: deadLetterTopic === null ? 'not kept' : 'rejected or failed',
       tone: 'danger',
     },
   ];
   return (
     <dl className="figures">
-      {figures.map(({ title, value, caption, tone }) => (
+      {figures.map(({ title, value, caption, tone, approximate: isApproximate }) => (
         <div key={title} className={value && tone ? `figure is-${tone}` : 'figure'}>
           <dt>{title}</dt>
-          <dd className="figure-value">{value === null ? '–' : count(value)}</dd>
+          <dd className="figure-value">{value === null ? '–' : estimate(value, isApproximate)}</dd>
           <dd className="muted">{caption}</dd>
         </div>
       ))}

@@ -72,7 +72,16 @@ const columns: Column<Group>[] = [
   countColumn('Dead letters', 'deadLetters'),
 ];
 
-function countColumn(title: string, name: Exclude<keyof QueueSummary, 'deadLetterTopic'>): Column<Group> {
+function countColumn(
+  title: string,
+  name: Exclude<keyof QueueSummary, 'deadLetterTopic' | 'approximate'>,
+): Column<Group> {
   const by = ({ queue }: Group): number | null => queue?.[name] ?? null;
-  return { title, isNumber: true, by, cell: (group) => <Count of={by(group)} /> };
+  const mayBeApproximate = name !== 'inFlight' && name !== 'delayed';
+  return {
+    title,
+    isNumber: true,
+    by,
+    cell: (group) => <Count of={by(group)} isApproximate={mayBeApproximate && group.queue?.approximate === true} />,
+  };
 }

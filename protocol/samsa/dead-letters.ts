@@ -11,6 +11,11 @@ export const DLQ_HEADER_PREFIX = '__dlq.errors.';
 export const ERROR_HEADER = 'samsa-dlq-error';
 /** The header that holds the timestamp of the original record, if the letter also has its key, value and headers. */
 export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
+/**
+ * The header of a queue's letters that holds the ID of the original's topic and the state epoch, as `ID:EPOCH`. With it,
+ * a partition leader recognizes the letters that it or its predecessor has already written (ADR 0152).
+ */
+export const SOURCE_HEADER = 'samsa-dlq-source';
 
 /** Appended to a dead-letter topic's name, for the topic that tracks which letters were retried or discarded. */
 export const RESOLVED_TOPIC_SUFFIX = '.resolved';
@@ -37,5 +42,5 @@ export const MAX_ERROR_LENGTH = 1000;
  * record.
  */
 export function isDeadLetterHeader({ key }: { readonly key: string }): boolean {
-  return key.startsWith(DLQ_HEADER_PREFIX) || key === ERROR_HEADER || key === TIMESTAMP_HEADER;
+  return key.startsWith(DLQ_HEADER_PREFIX) || key === ERROR_HEADER || key === TIMESTAMP_HEADER || key === SOURCE_HEADER;
 }

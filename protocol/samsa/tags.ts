@@ -21,6 +21,8 @@ export const TAGS = {
   asksLeader: 10_000,
   asksStates: 10_001,
   deliveries: 10_000,
+  deletedJobs: 10_002,
+  isConfigured: 10_000,
   // ListGroups and ListTransactions
   asksCoverage: 10_000,
   coverage: 10_000,

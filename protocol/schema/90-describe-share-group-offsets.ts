@@ -66,14 +66,28 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
               }),
               /** Why the leader cannot write the partition's dead letters. */
               deadLetterProblem: string('0+', { tagged: '0+', tag: 0, nullable: '0+', default: null }),
+              /** Whether the partition has had transactions lately, whose markers take offsets but are not jobs. */
+              hasMarkers: bool('0+', { tagged: '0+', tag: 1, default: false }),
+              /** The number of finished records from the leader's start offset on. */
+              completed: int64('0+', { tagged: '0+', tag: 2, default: -1 }),
             },
             { tagged: '0+', tag: TAGS.deliveries, nullable: '0+', default: null, ignorable: true },
           ),
           states: recordStates(10_001),
+          /**
+           * Samsa extension, returned if `asksLeader` is set: how many of the queue's unfinished jobs or dead letters
+           * this leader's retention has deleted lately.
+           */
+          deletedJobs: int64('0+', { tagged: '0+', tag: TAGS.deletedJobs, default: 0, ignorable: true }),
         }),
       }),
       errorCode: int16('0+'),
       errorMessage: string('0+', { nullable: '0+', default: null }),
+      /**
+       * Samsa extension, returned if `asksLeader` is set: whether somebody has chosen a dead-letter topic for the group,
+       * or chosen to have none. Workers that may not describe the group's configs rely on it.
+       */
+      isConfigured: bool('0+', { tagged: '0+', tag: TAGS.isConfigured, default: false, ignorable: true }),
     }),
   },
 });

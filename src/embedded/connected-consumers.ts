@@ -1,5 +1,7 @@
+import { ConfigSource } from '../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import type { PartitionSummary } from '../../protocol/samsa/diagnostics.ts';
+import { DEAD_LETTER_TOPIC } from '../../protocol/samsa/queues.ts';
 import { RETRY_TOPIC_PREFIX } from '../../protocol/samsa/scheduling.ts';
 import { FETCH } from '../../protocol/schema/01-fetch.ts';
 import { METADATA } from '../../protocol/schema/03-metadata.ts';
@@ -18,6 +20,8 @@ import type { BrokerContext } from '../broker/handlers/context.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
+import { writeQueueConfigs } from '../client/share/failure-defaults.ts';
+import { describeQueueConfigs, isQueue, prepareDeadLetters } from '../client/share/queue-settings.ts';
 import { alterShareOffsets } from '../client/share/share-offsets.ts';
 import { waitAtMost } from '../common/async/sleep.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
@@ -127,11 +131,13 @@ export class ConnectedConsumers {
           if (position.offset !== 0) reset.rewinding.add(rewindKey(clientId, position));
         }
       }
+      const queues = await Promise.all(groups.map((members) => saveQueue(link, members)));
       if (names.size === 0) await steps.wipe();
       else await wipeAndRecreate(link, reset, [...names], steps);
       // Without a group, only OFFSET_OUT_OF_RANGE moves a consumer, so the logs must stay empty until it has fetched.
       const rewoundAtMs = this.#clock.monotonic() + REACTION_TIMEOUT_MS;
       await this.#waitUntil(() => (reset.rewinding.size > 0 ? rewoundAtMs : 0));
+      for (const restore of queues) await restore?.().catch(ignoreDenied);
       await steps.seed();
       await Promise.all(groups.map((members) => commitStart(link, members)));
     } finally {
@@ -363,12 +369,28 @@ async function commitStart(link: EmbeddedLink, { groupId, isShareGroup, topics }
     Array.from({ length: numPartitions }, (_, partition) => ({ topic, partition, offset: 0 })),
   );
   if (offsets.length === 0) return;
-  try {
-    await (isShareGroup ? alterShareOffsets : commitOffsets)(link.cluster, groupId, offsets);
-  } catch (failure) {
-    // If ACLs deny the built-in client, the consumer's `auto.offset.reset` applies.
-    if (!(failure instanceof KafkaError && failure.error.endsWith('_AUTHORIZATION_FAILED'))) throw failure;
-  }
+  await (isShareGroup ? alterShareOffsets : commitOffsets)(link.cluster, groupId, offsets).catch(ignoreDenied);
+}
+
+/**
+ * Returns a function that restores the settings and the dead-letter topic of a queue with connected workers. They would
+ * write these again when they rejoin, but their pending fetches deliver jobs before that.
+ */
+async function saveQueue({ cluster }: EmbeddedLink, { groupId, isShareGroup, topics }: Members) {
+  const configs = isShareGroup ? ((await describeQueueConfigs(cluster, groupId).catch(ignoreDenied)) ?? []) : [];
+  const own = configs.filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG);
+  const deadLetterTopic = own.find(({ name }) => name === DEAD_LETTER_TOPIC)?.value;
+  if (!isQueue(configs)) return undefined;
+
+  return async (): Promise<void> => {
+    if (deadLetterTopic) await prepareDeadLetters(cluster, deadLetterTopic, [...topics]);
+    await writeQueueConfigs(cluster, groupId, new Map(own.map(({ name, value }) => [name, value ?? ''])));
+  };
+}
+
+/** If ACLs deny the built-in client, consumers start with their own settings, such as `auto.offset.reset`. */
+function ignoreDenied(failure: unknown): undefined {
+  if (!(failure instanceof KafkaError && failure.error.endsWith('_AUTHORIZATION_FAILED'))) throw failure;
 }
 
 async function existingTopics(link: EmbeddedLink, names: readonly string[]) {

@@ -1,5 +1,6 @@
 /** The share group configs that partition leaders apply. */
 
+import { hasQueueConfigs } from '../../../protocol/samsa/queues.ts';
 import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -13,6 +14,8 @@ const JITTER = 0.2;
 const UNIT_MS: Readonly<Record<string, number>> = { D: 86_400_000, H: 3_600_000, M: 60_000, S: 1000 };
 
 export interface ShareGroupSettings {
+  /** Whether the group is a queue, rather than a plain share group. */
+  readonly isQueue: boolean;
   readonly lockDurationMs: number;
   readonly deliveryCountLimit: number;
   readonly maxRecordLocks: number;
@@ -58,6 +61,7 @@ export function shareGroupSettings(
     grows: mode === 'exponential',
   };
   return {
+    isQueue: hasQueueConfigs(configs),
     lockDurationMs: number('share.record.lock.duration.ms'),
     deliveryCountLimit: number('share.delivery.count.limit'),
     maxRecordLocks: number('share.partition.max.record.locks'),

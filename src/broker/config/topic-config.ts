@@ -72,6 +72,9 @@ export function logConfigFor(
     segmentJitterMs: number('segment.jitter.ms'),
     segmentIndexBytes: number('segment.index.bytes'),
     retentionMs: number('retention.ms'),
+    isDefaultRetention:
+      !overrides.has('retention.ms') &&
+      !topicKeys['retention.ms'].brokerKeys.some((key) => settings.originals.has(key)),
     retentionBytes: number('retention.bytes'),
     indexIntervalBytes: number('index.interval.bytes'),
     maxMessageBytes: number('max.message.bytes'),

@@ -240,6 +240,13 @@ export interface BlockedQueue extends TopicPartition {
   readonly sinceMs: number;
 }
 
+/** Unfinished jobs or dead letters of a queue that an explicit retention has deleted. */
+export interface DeletedJobs extends TopicPartition {
+  readonly groupId: string;
+  readonly kind: string;
+  readonly count: number;
+}
+
 export interface Evidence {
   /** Set only in a test broker that presents a chosen Kafka release. */
   readonly unmetNeeds?: readonly UnmetNeed[] | undefined;
@@ -256,6 +263,7 @@ export interface Evidence {
   /** The clients outside any group that began a topic at its end, with the partitions of that topic. */
   readonly tailing: readonly (TopicReader & { readonly logs: readonly PartitionView[] })[];
   readonly queues: readonly BlockedQueue[];
+  readonly deletedJobs: readonly DeletedJobs[];
   readonly failures: readonly Failure[];
   readonly incidents: readonly Incident[];
   /** The samples of all brokers, for the topics that this broker has sampled. */

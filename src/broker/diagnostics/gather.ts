@@ -89,6 +89,7 @@ export class Gatherer {
         .filter(({ client }) => leaders.isComplete && !leaders.inGroups.has(client.clientId))
         .map((reader) => ({ ...reader, logs: leaders.partitions.filter(({ topic }) => topic === reader.topic) })),
       queues: this.#local.blockedQueues(nowMs),
+      deletedJobs: this.#ports.queueRetention.losses(),
       failures: failures.all(nowMs),
       incidents,
       keys: leaders.keys.filter(({ topic }) => sampled.has(topic)),

@@ -84,7 +84,7 @@ export class LedPartitions {
       lastStableOffset: log.lastStableOffset,
       highWatermark: log.highWatermark,
       logEndOffset: log.logEndOffset,
-      isTransactional: hasMarkers(log),
+      isTransactional: log.producers.hasMarkers,
       transaction: transaction && {
         ...transaction,
         isHanging: transactionWatch.hangsAt(topicPartition, log.lastStableOffset),
@@ -92,9 +92,4 @@ export class LedPartitions {
       reads: reads.get(partitionKey({ topicId, partition: topicPartition.partition })) ?? [],
     };
   }
-}
-
-function hasMarkers({ producers }: Partition['log']): boolean {
-  for (const { coordinatorEpoch } of producers.entries()) if (coordinatorEpoch >= 0) return true;
-  return false;
 }

@@ -6,6 +6,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
+import type { QueueRetention } from '../peers/queues/queue-retention.ts';
 import type { TransactionWatch } from '../peers/transaction-watch.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
@@ -23,6 +24,7 @@ export interface DiagnosticsPorts {
   readonly replicas: Pick<ReplicaManager, 'find' | 'all'>;
   readonly groups: Pick<GroupCoordinator, 'list' | 'describe' | 'describeConsumerGroup' | 'fetchOffsets' | 'leave'>;
   readonly shares: Pick<SharePartitions, 'groups' | 'ports'>;
+  readonly queueRetention: Pick<QueueRetention, 'losses'>;
   readonly brokerClient: Pick<BrokerClient, 'send'>;
   readonly transactionWatch: Pick<TransactionWatch, 'hangsAt'>;
   /** Opens an anonymous in-process client, which the caller closes. */

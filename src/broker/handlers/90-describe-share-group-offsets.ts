@@ -1,7 +1,9 @@
 /** DescribeShareGroupOffsets: the start offsets (KIP-932) and lag (KIP-1226) of share groups. */
 
 import { AclOperation, groupForbidden, topicForbidden } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { DEAD_LETTER_TOPIC } from '../../../protocol/samsa/queues.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { nextIteration } from '../../common/async/sleep.ts';
 import { checkShareGroupId } from '../coordinator/share/coordinator-key.ts';
@@ -51,7 +53,9 @@ export const describeShareGroupOffsets = handler({
         if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
         checkShareGroupId(groupId);
         if (request.asksLeader) {
-          return { groupId, topics: await describeLed(groupId, topics ?? [], request.asksStates, context, broker) };
+          const isConfigured = broker.image().configs(ConfigResourceType.GROUP, groupId).has(DEAD_LETTER_TOPIC);
+          const led = await describeLed(groupId, topics ?? [], request.asksStates, context, broker);
+          return { groupId, isConfigured, topics: led };
         }
         return { groupId, topics: await describe(groupId, topics, yieldAfter, context, broker) };
       } catch (failure) {
@@ -129,13 +133,20 @@ async function describeLed(
 ) {
   const client = poolClientOf(context);
   const describeOne = async (topic: string, partitionIndex: number) => {
+    // This is also reported for a dead-letter topic, in which the group has no state.
+    let deletedJobs = 0;
     try {
       if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic)) throw topicForbidden(topic);
       const partition = broker.replicas.get({ topic, partition: partitionIndex });
       partition.checkLeader(-1);
-      return { partitionIndex, ...(await deliveriesIn(broker.shares, groupId, partition, withStates, client)) };
+      deletedJobs = broker.queueRetention.deletedJobs(groupId, partition);
+      return {
+        partitionIndex,
+        deletedJobs,
+        ...(await deliveriesIn(broker.shares, groupId, partition, withStates, client)),
+      };
     } catch (failure) {
-      return response(partitionIndex, toKafkaError(failure));
+      return { ...response(partitionIndex, toKafkaError(failure)), deletedJobs };
     }
   };
   // Remove duplicate partitions, because describing a partition requires a scan of its in-flight records.

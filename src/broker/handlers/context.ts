@@ -35,6 +35,7 @@ import type { FetchMemory } from '../replication/fetch-memory.ts';
 import type { FetchSessionCache } from '../replication/fetch-session.ts';
 import type { LogDirMoves } from '../replication/log-dir-moves.ts';
 import type { ParkedRequests } from '../replication/parked-requests.ts';
+import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { MessageScheduler } from '../scheduler/message-scheduler.ts';
 import type { SchedulerClient } from '../scheduler/scheduler-client.ts';
@@ -224,6 +225,7 @@ export interface BrokerContext extends ControllerContext {
   readonly fetchMemory: FetchMemory;
   readonly parked: ParkedRequests;
   readonly shares: SharePartitions;
+  readonly queueRetention: { deletedJobs(queue: string, partition: Partition): number };
   readonly topics: TopicCreation;
   readonly clientTopics: ClientTopicCreation;
   /**

@@ -13,6 +13,8 @@ export interface LogConfig {
   readonly segmentIndexBytes: number;
   /** `retention.ms`; −1 means no limit. */
   readonly retentionMs: number;
+  /** Whether neither the topic nor the broker sets `retention.ms`. It then spares the unfinished jobs of queues. */
+  readonly isDefaultRetention: boolean;
   /** `retention.bytes`; −1 means no limit. */
   readonly retentionBytes: number;
   /** `index.interval.bytes` */
@@ -111,6 +113,7 @@ export const defaultLogConfig: LogConfig = {
   segmentJitterMs: 0,
   segmentIndexBytes: 10 * 1024 ** 2,
   retentionMs: WEEK_MS,
+  isDefaultRetention: true,
   retentionBytes: -1,
   indexIntervalBytes: 4096,
   maxMessageBytes: 1_048_588,

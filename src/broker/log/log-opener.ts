@@ -145,6 +145,7 @@ export class LogOpener {
       fs,
       clock,
       expiryClock: this.#options.expiryClock,
+      retentionGuard: this.#options.retentionGuard,
       logger,
       random,
       executor,

@@ -13,6 +13,7 @@ import type { Journal } from './journal/journal.ts';
 import type { LogConfig } from './log-config.ts';
 import type { IndexCache } from './segments/index-cache.ts';
 import type { OpenFiles } from './segments/open-files.ts';
+import type { RetentionGuard } from './segments/retention.ts';
 import type { TailBudget } from './tail-cache.ts';
 
 export interface LogOptions {
@@ -24,6 +25,7 @@ export interface LogOptions {
   readonly clock: Clock;
   /** The clock used to decide whether data has expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'> | undefined;
+  readonly retentionGuard?: RetentionGuard | undefined;
   readonly logger: Logger;
   readonly random?: Random;
   /** Compresses and decompresses large batches. By default, this runs on the event loop. */

@@ -7,7 +7,7 @@ import type { LogState } from './log-state.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { removeCheckpoint } from './recovery/segment-checkpoint.ts';
 import type { LocalStart } from './remote-part.ts';
-import { type RetentionBounds, segmentsToDelete } from './segments/retention.ts';
+import { type DueRecords, type RetentionBounds, segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
 import { verifySearch } from './segments/verify-search.ts';
 
@@ -267,12 +267,29 @@ export class LogShortener {
     log.updateConfig(config);
   }
 
-  async deleteOldSegments(resumeAppends: () => void): Promise<number> {
-    const log = this.#log;
-    const { config, logStartOffset, logEndOffset, highWatermark } = log;
+  #retentionBounds(): RetentionBounds {
+    const { config, logStartOffset, logEndOffset, highWatermark } = this.#log;
     const nowMs = expiryNow(this.#options);
     const { retentionMs, retentionBytes } = config.cleanupPolicy.has('delete') ? config : NO_LIMITS;
-    const limits = { retentionMs, retentionBytes, nowMs, logStartOffset, logEndOffset, highWatermark };
+    return { retentionMs, retentionBytes, nowMs, logStartOffset, logEndOffset, highWatermark };
+  }
+
+  /** What `deleteOldSegments` would delete now; undefined if nothing. */
+  async dueRecords(): Promise<DueRecords | undefined> {
+    const log = this.#log;
+    const bounds = this.#retentionBounds();
+    const endWith = async (retentionMs: number): Promise<number | undefined> => {
+      const last = (await segmentsToDelete([...log.segments.values()], { ...bounds, retentionMs })).at(-1);
+      return last && (log.segments.higher(last.baseOffset)?.[0] ?? bounds.logEndOffset);
+    };
+    const dueEnd = await endWith(bounds.retentionMs);
+    if (dueEnd === undefined) return undefined;
+    return { dueEnd, explicitEnd: log.config.isDefaultRetention ? ((await endWith(-1)) ?? 0) : dueEnd };
+  }
+
+  async deleteOldSegments(resumeAppends: () => void, allowedEnd = Number.POSITIVE_INFINITY): Promise<number> {
+    const log = this.#log;
+    const limits = { ...this.#retentionBounds(), allowedEnd };
     const deletable = await segmentsToDelete([...log.segments.values()], limits);
     if (deletable.length === 0) return 0;
     if (deletable.length === log.segments.size) await log.roll(log.logEndOffset);

@@ -446,6 +446,7 @@ export class Log {
     | 'size'
     | 'endOffset'
     | 'has'
+    | 'hasMarkers'
     | 'entries'
     | 'ongoing'
     | 'ongoingCount'

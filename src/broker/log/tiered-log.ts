@@ -9,7 +9,7 @@ import type { LogShortener } from './log-shortener.ts';
 import type { LogState } from './log-state.ts';
 import { missingIn } from './missing-head.ts';
 import type { LocalStart, RemotePart } from './remote-part.ts';
-import { segmentsToDelete } from './segments/retention.ts';
+import { type DueRecords, segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
 import { type AbortedCollector, collectAborted } from './segments/transaction-index.ts';
 import type { Exclusive } from './work-queue.ts';
@@ -199,7 +199,27 @@ export class TieredLog {
    */
   deleteOldSegments(mayRoll: boolean): Promise<number> {
     if (this.#state.config.tiering?.isCopying === true) return this.#mutex.run(() => this.#deleteCopied(mayRoll));
-    return this.#alone('delete old segments of', (resumeAppends) => this.#shortener.deleteOldSegments(resumeAppends));
+    return this.#isGuarded ? this.#deleteAllowed() : this.#deleteBelow();
+  }
+
+  get #isGuarded(): boolean {
+    return this.#options.retentionGuard?.covers(this.#options.topicPartition.topic) === true;
+  }
+
+  /** See `RetentionGuard.allowedEnd`. */
+  async allowedEnd(due: DueRecords): Promise<number> {
+    const { retentionGuard, topicPartition } = this.#options;
+    return this.#isGuarded ? retentionGuard!.allowedEnd(topicPartition, due) : due.dueEnd;
+  }
+
+  /** The guard may have to ask other brokers, so it runs outside the log's queue. */
+  async #deleteAllowed(): Promise<number> {
+    const due = await this.#alone('delete old segments of', () => this.#shortener.dueRecords());
+    return due === undefined ? 0 : this.#deleteBelow(await this.allowedEnd(due));
+  }
+
+  #deleteBelow(allowedEnd?: number): Promise<number> {
+    return this.#alone('delete old segments of', (resume) => this.#shortener.deleteOldSegments(resume, allowedEnd));
   }
 
   /**

@@ -141,6 +141,7 @@ export interface BrokerParts extends NodeParts {
   readonly transactionalWrites: TransactionalWrites;
   readonly parked: ParkedRequests;
   readonly shares: SharePartitions;
+  readonly queueRetention: BrokerContext['queueRetention'];
   readonly fetchSessions: FetchSessionCache;
   readonly fetchMemory: FetchMemory;
   readonly clientMetrics: ClientMetrics;

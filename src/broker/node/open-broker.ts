@@ -4,6 +4,7 @@
  * arrive earlier are queued in order.
  */
 
+import type { Cluster } from '../../client/cluster.ts';
 import type { ClientPorts } from '../../client/connection/broker-connection.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
@@ -28,10 +29,12 @@ import { unusableConfigFindings } from '../health/unusable-configs.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
+import { openOwnClient } from '../peers/admin-client.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
 import { IdempotencyTopic } from '../peers/idempotency-topic.ts';
 import { LostOffsets } from '../peers/lost-offsets.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
+import { QueueRetention } from '../peers/queues/queue-retention.ts';
 import { TopicCreation } from '../peers/topic-creation.ts';
 import { TransactionWatch } from '../peers/transaction-watch.ts';
 import type { BrokerPorts } from '../ports.ts';
@@ -126,7 +129,9 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   const image = () => metadata.image();
   const member = { metadata, channel, life: brokerLife(ports, metadata, channel) };
 
-  const storage = await openStorage(ports, member, node.failedDirs, running);
+  const logger = ports.loggers.named('samsa.broker');
+  const queueRetention = new QueueRetention({ nodeId: config.nodeId, clock, logger, image });
+  const storage = await openStorage(ports, member, node.failedDirs, queueRetention, running);
   const { replicas } = storage;
   const waiters = openWaiters(clock, replicas);
 
@@ -140,7 +145,8 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
 
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
   const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
-  const shares = openShares(ports, { ...shared, image, persister: coordinating.persister });
+  const queueSources = { replicas, image, persister: coordinating.persister, withClient: peers.withClient };
+  const shares = openShares(ports, { ...shared, ...queueSources });
   const { repair, scrub, losses } = openScrub(ports, { ...shared, logs: storage.logs, image }, running);
   const tier = await openTier(ports, { ...shared, metadata, channel, repair }, makeTier);
   if (tier !== null) running.add('tiered storage', () => tier.close());
@@ -150,14 +156,17 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   ports.limits.watch('fetch-sessions', () => ({ used: fetchSessions.size, max: slots }));
   ports.limits.watch('fetch-memory', () => ({ used: fetchMemory.heldBytes, max: config.samsaFetchMaxInFlightBytes }));
 
-  const logger = ports.loggers.named('samsa.broker');
   const transactionWatch = new TransactionWatch({ ...shared, nodeId: config.nodeId, image, clock, logger });
   ports.reports.provide('transactions', () => transactionWatch.findings());
   running.add('transaction checks', () => transactionWatch.stop());
 
   const logConfig = (topic: string) => view.logConfig(topic);
   const lostOffsets = new LostOffsets({ ...peers, ...coordinating, image, clock, logger, logConfig });
-  ports.reports.provide('dataSafety', () => [...storage.logFindings(), ...lostOffsets.findings()]);
+  ports.reports.provide('dataSafety', () => [
+    ...storage.logFindings(),
+    ...lostOffsets.findings(),
+    ...queueRetention.findings(),
+  ]);
   running.add('checks of committed offsets', () => lostOffsets.stop());
 
   return {
@@ -174,6 +183,8 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     topics,
     fetchMemory,
     shares,
+    queueRetention,
+    queueSources,
     tier,
     repair,
     scrub,
@@ -219,7 +230,16 @@ function openPeers(ports: BrokerPorts, { metadata, channel, life }: ClusterMembe
     (...request) => ownDispatcher.dispatch(...request),
   );
   running.add('connections to brokers', () => brokerClient.close());
-  return { producerIds, ownDispatcher, brokerClient };
+
+  let client: Cluster | undefined;
+  const withClient = async <T>(read: (cluster: Cluster) => Promise<T>): Promise<T> => {
+    client ??= openOwnClient(ports, metadata.image(), 'queues', (...request) => ownDispatcher.dispatch(...request));
+    // Each use has its own connections, so that none stays open, and a slow read does not delay others.
+    const child = client.createChild();
+    return read(child).finally(() => child.close());
+  };
+  running.add('reads of dead letters', () => client?.close());
+  return { producerIds, ownDispatcher, brokerClient, withClient };
 }
 
 function openTopicCreation(
@@ -331,6 +351,7 @@ function startServing({ clientDispatcher }: OpenNode, parts: Parts, apis: NodeAp
   parts.transactionWatch.start();
   clientDispatcher.start(apis.serve);
   parts.ownDispatcher.start(apis.serveBroker);
+  parts.queueRetention.start(parts.queueSources);
 }
 
 function stopClients(node: OpenNode, parts: Parts, localClients: LocalClients): Promise<unknown> {

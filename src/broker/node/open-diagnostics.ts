@@ -8,13 +8,13 @@ import type { OpenNode } from './open-node.ts';
 
 type Parts = Pick<
   DiagnosticsPorts,
-  'authorizer' | 'replicas' | 'groups' | 'shares' | 'brokerClient' | 'transactionWatch'
+  'authorizer' | 'replicas' | 'groups' | 'shares' | 'queueRetention' | 'brokerClient' | 'transactionWatch'
 >;
 
 /** @param localClient is not called before the broker serves requests */
 export function openDiagnostics(
   { ports, parts: { metadata }, sockets }: OpenNode,
-  { authorizer, replicas, groups, shares, brokerClient, transactionWatch }: Parts,
+  { authorizer, replicas, groups, shares, queueRetention, brokerClient, transactionWatch }: Parts,
   localClient: (options: LocalClientOptions) => LocalClient,
   tests: TestDiagnostics | undefined,
   running: RunningParts,
@@ -31,6 +31,7 @@ export function openDiagnostics(
       replicas,
       groups,
       shares,
+      queueRetention,
       brokerClient,
       transactionWatch,
       // Injected faults spare this client ID.

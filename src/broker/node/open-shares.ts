@@ -6,6 +6,8 @@ import { excerptsBy } from '../../common/records/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import { brokerProducer } from '../peers/broker-producer.ts';
+import type { JobSources } from '../peers/queues/unfinished-jobs.ts';
+import { findWrittenLetters } from '../peers/queues/written-letters.ts';
 import type { TopicCreation } from '../peers/topic-creation.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
@@ -22,6 +24,7 @@ interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'pers
   readonly replicas: ReplicaManager;
   readonly brokerClient: BrokerClient;
   readonly topics: TopicCreation;
+  readonly withClient: JobSources['withClient'];
 }
 
 export function openShares(ports: BrokerPorts, neighbours: Dependencies): SharePartitions {
@@ -52,6 +55,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     warn,
     createTopic: (name, configs) => topics.createWith(name, configs),
     produce: brokerProducer(brokerClient, { connection: 'dead letters' }),
+    findWritten: (search) => neighbours.withClient((cluster) => findWrittenLetters(cluster, search)),
   };
 
   const shares = new SharePartitions({
@@ -65,6 +69,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
       warn,
       stats,
+      memberGrace: ports.memberGrace,
       timeBudget: ports.timeBudget,
     },
   });

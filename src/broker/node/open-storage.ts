@@ -6,6 +6,7 @@ import type { RunningParts } from '../../common/async/running-parts.ts';
 import { dataSafetyFindings, missingHeadFindings } from '../health/data-safety.ts';
 import { strayFindings } from '../health/stray-logs.ts';
 import { LogManager, type LogManagerOptions } from '../log/directories/log-manager.ts';
+import type { RetentionGuard } from '../log/segments/retention.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { LogDirs } from '../peers/log-dirs.ts';
 import type { BrokerPorts } from '../ports.ts';
@@ -30,6 +31,7 @@ export async function openStorage(
   ports: BrokerPorts,
   member: ClusterMember,
   failed: ReadonlyMap<string, Error>,
+  retentionGuard: RetentionGuard,
   running: RunningParts,
 ): Promise<Storage> {
   const { config, expiryClock } = ports;
@@ -43,6 +45,7 @@ export async function openStorage(
   let onLogFailure = (): void => {};
   let onMissingHead = (_: TopicPartition): void => {};
   const logs = await openLogs(ports, metadata, failed, logDirs, {
+    retentionGuard,
     onLogFailure: () => onLogFailure(),
     onMissingHead: (topicPartition) => onMissingHead(topicPartition),
   });
@@ -105,7 +108,7 @@ function openLogs(
   metadata: MetadataNode,
   failed: ReadonlyMap<string, Error>,
   logDirs: LogDirs,
-  listeners: Pick<LogManagerOptions, 'onLogFailure' | 'onMissingHead'>,
+  listeners: Pick<LogManagerOptions, 'onLogFailure' | 'onMissingHead' | 'retentionGuard'>,
 ): Promise<LogManager> {
   return LogManager.open({
     fs,

@@ -6,9 +6,11 @@
 import { brokerClientId } from '../../../protocol/samsa/client-ids.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { type ClientConfig, clientConfig } from '../../client/connection/client-config.ts';
+import type { FrameHandler } from '../../common/net/connection.ts';
 import { type Excerpt, excerptsBy, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
-import type { MetadataImage } from '../metadata/image/image.ts';
+import type { BrokerRegistration, MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
+import { linkTo } from './node-client.ts';
 
 /** Opens a Kafka client that runs in the broker. It decompresses in worker threads, and shares the event loop. */
 export function openClient(
@@ -27,11 +29,36 @@ export function openClient(
 export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, purpose: string): Cluster {
   const { config, nodeConnections } = ports;
   const { nodeId, interBrokerListenerName: listener } = config;
-  const settings = {
-    ...clientConfig(new Map(), () => ''),
-    clientId: brokerClientId(nodeId, purpose),
-    bootstrapServers: brokers.get(nodeId)!.endpoints.filter(({ name }) => name === listener),
-  };
+  const settings = adminSettings(ports, brokers.get(nodeId)!, purpose);
   const { clientId, requestTimeoutMs } = settings;
   return openClient(ports, settings, nodeConnections.to(listener, { clientId, requestTimeoutMs }));
+}
+
+/**
+ * Like `openAdminClient`, but reaches this broker without a socket. A single broker need not be able to connect to its
+ * own advertised address, or have credentials for it.
+ * @param serve handles this broker's requests to itself
+ */
+export function openOwnClient(
+  ports: BrokerPorts,
+  { brokers }: MetadataImage,
+  purpose: string,
+  serve: FrameHandler,
+): Cluster {
+  const { nodeId, interBrokerListenerName: listener } = ports.config;
+  const settings = adminSettings(ports, brokers.get(nodeId)!, purpose);
+  const { clientId, requestTimeoutMs, bootstrapServers } = settings;
+  const connect = ports.nodeConnections.to(listener, { clientId, requestTimeoutMs });
+  return openClient(ports, settings, async (address) => {
+    const isOwn = bootstrapServers.some(({ host, port }) => host === address.host && port === address.port);
+    return isOwn ? linkTo({ id: nodeId, clientId, serve }, listener) : connect(address);
+  });
+}
+
+function adminSettings({ config }: BrokerPorts, { endpoints }: BrokerRegistration, purpose: string): ClientConfig {
+  return {
+    ...clientConfig(new Map(), () => ''),
+    clientId: brokerClientId(config.nodeId, purpose),
+    bootstrapServers: endpoints.filter(({ name }) => name === config.interBrokerListenerName),
+  };
 }

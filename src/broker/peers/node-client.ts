@@ -89,11 +89,12 @@ export class NodeClient {
   }
 }
 
-function linkTo({ serve, clientId }: ThisNode): BrokerLink {
+/** @param listenerName the listener whose addresses the responses list */
+export function linkTo({ serve, clientId }: ThisNode, listenerName = OWN_LISTENER): BrokerLink {
   const requests = new LocalRequests({
     serve,
     clientId,
-    identity: { listenerName: OWN_LISTENER, securityProtocol: 'PLAINTEXT', clientHost: '127.0.0.1', clientPort: 0 },
+    identity: { listenerName, securityProtocol: 'PLAINTEXT', clientHost: '127.0.0.1', clientPort: 0 },
     // No size limit is needed, because the request's size was already checked when the client sent it.
     maxRequestBytes: Number.POSITIVE_INFINITY,
   });

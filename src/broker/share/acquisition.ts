@@ -89,6 +89,7 @@ export function acquire(
   demand: Demand,
   settings: Pick<ShareGroupSettings, 'maxRecordLocks' | 'deliveryCountLimit'>,
   dueMs: number,
+  isHeld?: Run['isHeld'],
 ): Acquisition {
   const read = { firstOffset: fetchOffset, lastOffset: found.at(-1)!.lastOffset };
   const deliverable = found.filter(({ isDeliverable }) => isDeliverable);
@@ -110,6 +111,7 @@ export function acquire(
     deliveryCount: Math.min(run.deliveryCount + 1, MAX_DELIVERIES),
     memberId,
     dueMs,
+    isHeld,
   }));
 
   const acquired = locked.map(({ firstOffset, lastOffset, deliveryCount }) => ({

@@ -10,12 +10,16 @@ import {
   ERROR_HEADER,
   isDeadLetterHeader,
   reservedNameProblem,
+  SOURCE_HEADER,
   TIMESTAMP_HEADER,
 } from '../../../protocol/samsa/dead-letters.ts';
+import { JOB_HEADROOM_BYTES, LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import { bufferOf } from '../../common/collections/kept-copy.ts';
+import { IntegerSet } from '../../common/collections/safe-keys.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
@@ -27,7 +31,7 @@ import type { FetchPorts } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
 import { readLogs } from './log-read.ts';
 import type { DeadRecords, SharePorts } from './share-ports.ts';
-import type { Run } from './window.ts';
+import type { OffsetRange, Run } from './window.ts';
 
 export const ENABLE = 'errors.deadletterqueue.group.enable';
 const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
@@ -52,8 +56,8 @@ const ALSO_TRANSIENT: readonly ErrorName[] = [
  */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
-/** The largest record that is copied, whatever the dead-letter topic accepts. */
-const MAX_ORIGINAL_BYTES = 16 * 1024 ** 2;
+/** The memory that is reserved for copying one job of a queue, until a larger one is found. */
+const USUAL_JOB_BYTES = 1024 ** 2 + JOB_HEADROOM_BYTES;
 const MIN_COMPRESSED_BYTES = 1024;
 /** How long `writePart` may run before it releases its memory to other share partitions. */
 const MAX_PART_MS = 250;
@@ -82,6 +86,19 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly createTopic: (name: string, configs: readonly { name: string; value: string }[]) => Promise<void>;
   /** Sends a batch to the partition leader with acks=all. Rejects with a `KafkaError` on failure. */
   readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
+  /** Resolves with those of the offsets that already have a letter. Rejects if that may be known later. */
+  readonly findWritten: (search: LetterSearch) => Promise<number[]>;
+}
+
+/** A search for the letters of one share partition. */
+export interface LetterSearch {
+  readonly queue: string;
+  /** The partition of the dead-letter topic that receives them. */
+  readonly target: TopicPartition;
+  /** Their `SOURCE_HEADER`. */
+  readonly source: string;
+  readonly partition: number;
+  readonly offsets: readonly OffsetRange[];
 }
 
 /**
@@ -91,11 +108,17 @@ export interface DeadLetterPorts extends FetchPorts {
 export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
   const { group, partition, signal } = dead;
   const { memory, clock } = ports;
-  const progress = { client: group.client, offset: 0, readsFrom: 0 };
+  const progress: Progress = {
+    client: group.client,
+    offset: 0,
+    readsFrom: 0,
+    written: dead.isResumed ? undefined : new IntegerSet(),
+    hasLargeJob: false,
+  };
 
   // Retries wait outside `attempt`, so that they hold no memory.
   for (let failedReads = 0, failedWrites = 0; progress.offset !== END;) {
-    const { deadLetters } = group.settings();
+    const { deadLetters, isQueue } = group.settings();
     // There is nothing more to write if the dead-letter topic was removed from the group config after these records were
     // marked for archiving.
     if (deadLetters === undefined) return;
@@ -103,9 +126,16 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
     const { topic, copiesRecords } = deadLetters;
     const attempt = async () => {
       await prepareTopic(topic, ports);
+      if (isQueue) progress.written ??= await writtenLetters(dead, topic, ports);
+
       const maxBytes = ports.maxMessageBytes(topic);
-      const bytes = MAX_BYTES + (copiesRecords ? Math.min(maxBytes, MAX_ORIGINAL_BYTES) : 0);
-      const target = { ...deadLetters, maxBytes };
+      const largestBytes = Math.max(LARGE_JOB_BYTES, isQueue ? partition.log.config.maxMessageBytes : 0);
+      const jobBytes = progress.hasLargeJob ? largestBytes : USUAL_JOB_BYTES;
+      const copyBytes = !copiesRecords ? 0 : isQueue ? jobBytes : Math.min(maxBytes, largestBytes);
+      const bytes = MAX_BYTES + copyBytes;
+      // A record may fit once its headers are left out.
+      const maxOriginalBytes = Math.min(bytes, largestBytes);
+      const target = { ...deadLetters, maxBytes, maxOriginalBytes, needsCopies: isQueue && copiesRecords };
       return memory.run(progress.client, () => writePart(dead, progress, target, ports), { signal, weight: bytes });
     };
 
@@ -119,6 +149,8 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
 
     if (progress.offset !== END) dead.checkState();
     if (outcome instanceof KafkaError) {
+      // A write that has failed may still have taken effect.
+      progress.written = undefined;
       const isTransient = isRetriable(outcome.error) || ALSO_TRANSIENT.includes(outcome.error);
       if (!isTransient || failedWrites >= FIRST_REPORTED_RETRY) {
         const records = `records of ${partition.name} in share group ${group.id}`;
@@ -145,6 +177,10 @@ interface Progress {
   offset: number;
   /** The log is unreadable below this offset. */
   readsFrom: number;
+  /** The offsets whose letters an interrupted write has stored. Undefined if they have to be looked up. */
+  written: IntegerSet | undefined;
+  /** Whether a job was too large for `USUAL_JOB_BYTES`. */
+  hasLargeJob: boolean;
 }
 
 interface Letter {
@@ -158,6 +194,22 @@ interface Target {
   readonly copiesRecords: boolean;
   /** The topic's `max.message.bytes`. */
   readonly maxBytes: number;
+  readonly maxOriginalBytes: number;
+  /** Whether a record waits until its whole copy fits. A queue could not retry a letter without one. */
+  readonly needsCopies: boolean;
+}
+
+function sourceOf({ partition, stateEpoch }: DeadRecords): string {
+  return `${partition.topicId}:${stateEpoch}`;
+}
+
+async function writtenLetters(dead: DeadRecords, topic: string, ports: DeadLetterPorts): Promise<IntegerSet> {
+  const { partition } = dead.partition.topicPartition;
+  const target = { topic, partition: partition % (ports.image().topicsByName.get(topic)?.partitions.size ?? 1) };
+  const search = { queue: dead.group.id, target, source: sourceOf(dead), partition, offsets: dead.runs };
+  const written = new IntegerSet();
+  for (const offset of await ports.findWritten(search)) written.add(offset);
+  return written;
 }
 
 /**
@@ -167,14 +219,12 @@ interface Target {
 async function writePart(
   dead: DeadRecords,
   progress: Progress,
-  { topic, copiesRecords, maxBytes }: Target,
+  { topic, copiesRecords, maxBytes, maxOriginalBytes, needsCopies }: Target,
   ports: DeadLetterPorts,
 ): Promise<boolean> {
   const { clock } = ports;
   const requester = { client: progress.client, signal: dead.signal };
   const maxRecordsBytes = maxBytes - BATCH_HEADER_BYTES;
-  // A record may fit once its headers are left out.
-  const maxOriginalBytes = (copiesRecords ? maxRecordsBytes : 0) + MAX_BYTES;
   const deadlineMs = clock.monotonic() + MAX_PART_MS;
 
   // Each letter keeps all the originals in memory that were read with its own.
@@ -194,6 +244,7 @@ async function writePart(
   let originals = unknown(progress.readsFrom);
   for (const run of dead.runs) {
     for (let offset = Math.max(run.firstOffset, progress.offset); offset <= run.lastOffset; offset++) {
+      if (progress.written?.has(offset)) continue;
       if (offset >= originals.nextOffset) {
         const mustYield = readBytes >= MAX_BYTES || clock.monotonic() > deadlineMs;
         const read = mustYield
@@ -202,6 +253,11 @@ async function writePart(
         if (read === undefined) {
           await flush(offset);
           return mustYield;
+        }
+        if (read.isTooLarge && needsCopies && !progress.hasLargeJob) {
+          progress.hasLargeJob = true;
+          await flush(offset);
+          return true;
         }
         originals = read;
         readBytes += originals.bytes ?? 0;
@@ -217,6 +273,11 @@ async function writePart(
       const bare = { timestamp: clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const candidates = lettersFor(bare, original, run.error);
       const letter = candidates.find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
+      if (needsCopies && original !== undefined && letter !== candidates[0]) {
+        await flush(offset);
+        const fix = `Raise its max.message.bytes to ${bytesOf(candidates[0]!) + BATCH_HEADER_BYTES} or more.`;
+        throw new KafkaError('MESSAGE_TOO_LARGE', `a job does not fit the topic ${topic}. ${fix}`);
+      }
 
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull) await flush(offset);
@@ -266,10 +327,12 @@ export function acceptsDeadLetters(image: MetadataImage, topic: string): boolean
   return image.configs(ConfigResourceType.TOPIC, topic).get(ENABLE)?.trim().toLowerCase() === 'true';
 }
 
-function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: Run, offset: number) {
+function headersOf(dead: DeadRecords, run: Run, offset: number) {
+  const { group } = dead;
+  const { topicPartition } = dead.partition;
   // The reason for dead-lettering is not persisted, so a new leader infers it from the delivery count.
   const isRejected = run.isRejected || run.deliveryCount < group.settings().deliveryCountLimit;
-  return Object.entries({
+  const headers = Object.entries({
     topic: topicPartition.topic,
     partition: topicPartition.partition,
     offset,
@@ -278,6 +341,7 @@ function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: R
     // Consumers of the dead-letter topic can tell the two causes apart only by these values, so they match Kafka's.
     message: isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.',
   }).map(([name, value]) => ({ key: DLQ_HEADER_PREFIX + name, value: Buffer.from(String(value)) }));
+  return group.settings().isQueue ? [...headers, { key: SOURCE_HEADER, value: Buffer.from(sourceOf(dead)) }] : headers;
 }
 
 /**
@@ -324,6 +388,8 @@ interface Originals {
   /** Their total size, uncompressed. */
   readonly bytes?: number;
   readonly compression?: CompressionType;
+  /** Whether the record could not be read because it exceeds a limit. */
+  readonly isTooLarge?: boolean;
 }
 
 function unknown(nextOffset: number): Originals {
@@ -373,10 +439,7 @@ async function readOriginals(
     if (batch.isControl) return none(batch.nextOffset);
 
     const limits = { fromOffset: offset, maxRecords: MAX_LETTERS, maxBytes: MAX_BYTES };
-    const copy = await ports.excerptFor(requester)(batch.bytes(), {
-      ...limits,
-      maxRecordBytes: Math.min(maxRecordBytes, MAX_ORIGINAL_BYTES),
-    });
+    const copy = await ports.excerptFor(requester)(batch.bytes(), { ...limits, maxRecordBytes });
 
     // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
@@ -389,7 +452,7 @@ async function readOriginals(
   } catch (error) {
     // A cancelled read does not mean that the record is unreadable.
     requester.signal.throwIfAborted();
-    if (error instanceof KafkaError) return unknown(offset + 1);
+    if (error instanceof KafkaError) return { ...unknown(offset + 1), isTooLarge: error.error === 'MESSAGE_TOO_LARGE' };
     throw error;
   } finally {
     release();

@@ -31,7 +31,11 @@ export async function deliveriesIn(
   const share = shares.find(groupId, partition);
   const windowOf = share === undefined ? await readStored(shares, groupId, partition) : () => share.window;
   const found = await timeBudget.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
-  return { ...found, deliveries: { ...found.deliveries, deadLetterProblem: share?.deadLetterProblem ?? null } };
+  const deadLetterProblem = share?.deadLetterProblem ?? null;
+  return {
+    ...found,
+    deliveries: { ...found.deliveries, deadLetterProblem, hasMarkers: partition.log.producers.hasMarkers },
+  };
 }
 
 function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, withStates: boolean, nowMs: number) {
@@ -50,6 +54,7 @@ function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, w
   );
   const deliveries = {
     holders: [...held].map(([memberId, count]) => ({ memberId, count })),
+    completed: runs.reduce((sum, run) => sum + (isComplete(run.deliveryState) ? sizeOf(run) : 0), 0),
     retrying: failed.reduce((sum, run) => sum + sizeOf(run), 0),
     delayed: failed.filter(isDelayed).reduce((sum, run) => sum + sizeOf(run), 0),
     mostDelivered: mostDelivered.slice(0, MAX_LISTED),

@@ -21,6 +21,7 @@ const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 /** The count is stored as an int32, which the gaps behind an unfinished record can exceed. */
 const MAX_COMPLETE_COUNT = 2 ** 31 - 1;
+const HELD_LOCK_CHECK_MS = 100;
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
 const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
@@ -71,9 +72,12 @@ export class SharePartition {
   #searching: AbortController | undefined;
   /** Set while dead-letter records are being written. */
   #archiving: AbortController | undefined;
+  /** Whether the loaded state has records that wait for dead letters, and writing these has yet to start. */
+  #hasLoadedDead = false;
   #failure: KafkaError | undefined;
   #timer: Timer | undefined;
   #timerMs = NEVER;
+  #heldTimer: Timer | undefined;
   #wakeUps = 0;
 
   /** @param onClosed called once, when the share partition has failed or is no longer needed */
@@ -149,6 +153,7 @@ export class SharePartition {
     if (this.#failure !== undefined) return;
     this.#failure = failure;
     this.#timer?.cancel();
+    this.#heldTimer?.cancel();
     this.#archiving?.abort(failure);
     this.#searching?.abort(failure);
     this.#onClosed();
@@ -173,6 +178,7 @@ export class SharePartition {
     await timeBudget.call(owner, () => {
       if (this.#failure !== undefined) throw this.#failure;
       this.#window = new Window(first, stateBatches);
+      this.#hasLoadedDead = stateBatches.some(({ deliveryState }) => deliveryState === ARCHIVING);
       this.#stateEpoch = stateEpoch;
       this.#storedStartOffset = startOffset;
     });
@@ -268,7 +274,7 @@ export class SharePartition {
     const settings = this.group.settings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
     const read = { fetchOffset, found };
-    const acquisition = acquire(window, read, demand, settings, dueMs);
+    const acquisition = acquire(window, read, demand, settings, dueMs, this.#graceOf(demand.memberId));
 
     // Persist archived offsets, because the group's lag is computed from the persisted state.
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
@@ -350,7 +356,7 @@ export class SharePartition {
         case AcknowledgeType.GAP:
           return { ...run, nextState: ARCHIVED };
         default:
-          if (mayRenew) return { ...run, dueMs };
+          if (mayRenew) return { ...run, dueMs, isHeld: this.#graceOf(memberId) };
           throw new KafkaError(
             'INVALID_RECORD_STATE',
             'the group has share.renew.acknowledge.enable=false; set it to true to renew locks',
@@ -385,12 +391,35 @@ export class SharePartition {
     const isDue = ({ dueMs, nextState }: Run): boolean => dueMs <= nowMs && nextState === undefined;
     const delayed = this.#delays();
     this.#window.changeAll((run) => (run.deliveryState === AVAILABLE && isDue(run) ? inState(run, AVAILABLE) : run));
+    if (this.#ports.memberGrace !== undefined) this.#holdLocks(nowMs);
     const expired = this.#window.changeAll((run) =>
       run.deliveryState === ACQUIRED && isDue(run) ? delayed(inState(run, this.#stateAfterFailure(run))) : run,
     );
     for (const run of expired) this.expiredLocks += sizeOf(run);
     if (expired.length > 0) this.#writeLater(expired);
     this.#changed();
+  }
+
+  #graceOf(memberId: string): Run['isHeld'] {
+    return this.#ports.memberGrace?.(this.group.id, this.group.settings().lockDurationMs, () => [memberId]);
+  }
+
+  /** Suspends the expiry of locks that are due only because a test has advanced the clock, and resumes it for others. */
+  #holdLocks(nowMs: number): void {
+    let isAnyHeld = false;
+    this.#window.changeAll((run) => {
+      if (run.deliveryState !== ACQUIRED || (run.dueMs > nowMs && run.dueMs !== NEVER)) return run;
+      const isHeld = run.isHeld?.() === true;
+      isAnyHeld ||= isHeld;
+      return { ...run, dueMs: isHeld ? NEVER : nowMs };
+    });
+    this.#heldTimer?.cancel();
+    if (!isAnyHeld) return;
+    this.#heldTimer = this.#ports.clock.after(
+      HELD_LOCK_CHECK_MS,
+      () => this.#withinBudget(() => this.expire()),
+      'upkeep',
+    );
   }
 
   #stateAfterFailure({ deliveryCount }: Run): number {
@@ -424,12 +453,17 @@ export class SharePartition {
     const { group, partition } = this;
     const window = this.#window;
     this.#archiving = archiving;
+    const records = { group, partition, runs, stateEpoch: this.#stateEpoch!, isResumed: this.#hasLoadedDead };
+    this.#hasLoadedDead = false;
     try {
+      // A lock that ends without an acknowledgement is stored in the background. If the letter overtook that write, a
+      // restart could deliver the job again.
+      if (group.settings().isQueue && runs.some(({ isRejected }) => !isRejected)) await this.#write(runs);
       const checkState = () => this.#writeLater([]);
       const onProblem = (problem: string | undefined): void => {
         this.deadLetterProblem = problem;
       };
-      await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal, checkState, onProblem });
+      await this.#ports.writeDeadLetters({ ...records, signal: archiving.signal, checkState, onProblem });
       onProblem(undefined);
     } catch (thrown) {
       // The records stay in the stored state as archiving, so the next load writes their letters.

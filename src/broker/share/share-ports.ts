@@ -2,6 +2,7 @@
 
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import type { MemberGrace } from '../../common/platform/member-grace.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
@@ -14,6 +15,9 @@ export interface DeadRecords {
   readonly group: ShareGroup;
   readonly partition: Partition;
   readonly runs: readonly Run[];
+  readonly stateEpoch: number;
+  /** Whether the records were loaded in this state, so that an earlier leader may have written their letters. */
+  readonly isResumed: boolean;
   /** Aborted when this broker stops serving the share partition. */
   readonly signal: AbortSignal;
   /** Starts a check that aborts `signal` if the group has been deleted, or its offsets altered. */
@@ -31,6 +35,8 @@ export interface SharePorts extends FetchPorts {
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
   readonly stats: ShareStats;
+  /** On a test broker, keeps the locks of a running member while the clock is advanced. */
+  readonly memberGrace?: MemberGrace | undefined;
   /**
    * Every operation that passes over a window runs in this budget, under its group's owner. That keeps a group's
    * operations in order, and large windows from stalling the broker.

@@ -24,6 +24,8 @@ export interface Run extends StateBatch {
   readonly memberId: string;
   /** The monotonic time at which the lock or redelivery delay expires; `NEVER` if there is neither. */
   readonly dueMs: number;
+  /** Only on a test broker: whether the lock still has time in reality, however far the clock was advanced. */
+  readonly isHeld: (() => boolean) | undefined;
   /** The state that the records will enter once their acknowledgement is persisted. Until then, they stay acquired. */
   readonly nextState: number | undefined;
   /** The offset range in which this run's records were originally added to the window. */
@@ -66,6 +68,7 @@ function newRun(batch: OffsetRange, deliveryState: number, deliveryCount: number
     deliveryCount,
     memberId: '',
     dueMs: NEVER,
+    isHeld: undefined,
     nextState: undefined,
     batch,
     isRejected: false,

@@ -111,6 +111,8 @@ function printQueue(output: Output, queue: QueueState): void {
   if (delayed) output.line(`${count(delayed, 'message')} not due yet`);
   if (retrying) output.line(`${count(retrying, 'message')} being retried`);
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
+  if (queue.approximate) output.line('these counts are approximate, and may be too high');
+  if (queue.deleted) output.line(`retention has deleted ${count(queue.deleted, 'unfinished message')}`);
   if (deadLetterProblem !== null) output.line(`dead letters cannot be written: ${deadLetterProblem}`);
 }
 

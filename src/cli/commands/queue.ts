@@ -31,6 +31,12 @@ export async function listQueues({ cluster, output, stderr }: Session): Promise<
     }
   }
   output.table(rows.sort(byText('queue')), ['queue', 'waiting', 'active', 'delayed', 'dead', 'retrying']);
+  for (const row of rows) {
+    if ('approximate' in row) output.line(`the counts of ${row.queue} are approximate, and may be too high`);
+    if ('deleted' in row) {
+      output.line(`retention has deleted ${count(row.deleted ?? 0, 'unfinished message')} of ${row.queue}`);
+    }
+  }
   return exitCode;
 }
 

@@ -1,16 +1,20 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { nextIteration, waitAtMost } from '../../common/async/sleep.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
-import type { Cluster } from '../cluster.ts';
+import { type Cluster, isTransientFailure } from '../cluster.ts';
 import type { Message } from '../messages.ts';
 import { type ProducedMessage, produceMessages } from '../produce/produced-message.ts';
 import { Sender } from '../produce/sender.ts';
 import { cancelScheduled } from '../samsa/scheduling.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../share/dead-letters.ts';
 import { type JobCounts, jobCounts } from '../share/job-counts.ts';
-import { CONFIG_OF, type QueueSettings } from '../share/queue-settings.ts';
+import { CONFIG_OF, declareQueue, type QueueSettings } from '../share/queue-settings.ts';
 import { explained } from './explain.ts';
 import { type DeadLetter, toDeadLetter } from './queue-message.ts';
 import { type CloseOptions, type Handler, Worker, type WorkerOptions } from './worker.ts';
+
+/** How long `close` waits for the brokers to store that a new queue exists. */
+const DECLARATION_MS = 5000;
 
 /**
  * The topics and settings of a queue.
@@ -60,6 +64,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   readonly #settings: QueueSettings;
   readonly #workers = new Set<Worker<T>>();
   #sender: Sender | undefined;
+  #declared: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
   #isEnded = false;
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
@@ -121,10 +126,23 @@ export class Queue<T = unknown> implements AsyncDisposable {
     this.#sender ??= new Sender(cluster);
     const sender = this.#sender;
     try {
-      return await produceMessages(given, (messages) => sender.send(topic, messages));
+      const produced = await produceMessages(given, (messages) => sender.send(topic, messages));
+      this.#declared ??= this.#declare();
+      return produced;
     } catch (failure) {
       throw explained(failure, cluster.config);
     }
+  }
+
+  /**
+   * Tells the brokers that the topic holds jobs, in case no worker has ever started. They take a queue without offsets
+   * for a reader of the topic with its name. A producer needs no permission on the group, so failures are not reported.
+   */
+  async #declare(): Promise<void> {
+    if (this.#workers.size > 0 || !this.topics.includes(this.name)) return;
+    await declareQueue(this.#parts.cluster, this.name, this.#settings).catch((failure: unknown) => {
+      if (isTransientFailure(failure)) this.#declared = undefined;
+    });
   }
 
   /**
@@ -202,6 +220,9 @@ export class Queue<T = unknown> implements AsyncDisposable {
     await workers;
     this.#isEnded = true;
     await this.#sender?.idle();
+    // The last send may have yet to start its declaration.
+    await nextIteration(this.#parts.cluster.ports.clock);
+    await waitAtMost(this.#parts.cluster.ports.clock, DECLARATION_MS, this.#declared);
     this.#disconnect();
     this.#parts.onClosed?.();
   }

@@ -12,6 +12,7 @@ import {
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
   DLQ_HEADER_PREFIX,
+  ERROR_HEADER,
   MAX_ERROR_LENGTH,
   RESOLVED_TOPIC_SUFFIX,
   SPAN_HEADER,
@@ -19,8 +20,9 @@ import {
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { parseRecordJson } from '../../common/json/untrusted-json.ts';
+import { MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
-import { QUEUE_MAX_OBJECTS } from '../../common/records/unpacker.ts';
+import { QUEUE_MAX_OBJECTS, tooLarge } from '../../common/records/unpacker.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../consume/fetch.ts';
 import { type Isolation, listOffsetsOnce } from '../consume/offsets.ts';
@@ -305,7 +307,10 @@ export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Of
     while (left.length > 0) {
       const offset = left[0]![0];
       const maxMessages = Math.min(CHUNK_MESSAGES, left.at(-1)![1] - offset);
-      const { messages, nextOffset, bytes } = await readAt(cluster, { topic, partition, offset }, { maxMessages });
+      const position = { topic, partition, offset };
+      const { messages, nextOffset, bytes } = await readAt(cluster, position, { maxMessages }).catch(
+        (failure: unknown) => standIn(queue, position, tooLarge(failure)),
+      );
       const covered = without(left, [[nextOffset, Number.POSITIVE_INFINITY]]);
       const isOwn = (each: ConsumedMessage) => dlqHeader(each, 'group', Buffer.byteLength(queue) + 1) === queue;
       const letters = messages.filter((each) => contains(covered, each.offset) && isOwn(each));
@@ -313,6 +318,28 @@ export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Of
       left = without(left, covered);
     }
   }
+}
+
+const standIns = new WeakSet<ConsumedMessage>();
+
+/**
+ * A client in a broker cannot read records above a size limit. Such a letter is replaced by an empty one, so that it is
+ * still listed and counted, and does not hide later ones.
+ */
+function standIn(queue: string, position: Position, { message }: KafkaError) {
+  const error = `this dead letter cannot be read here (${message.split(';')[0]}): use samsa queue or the Node API`;
+  const headers = [
+    { key: `${DLQ_HEADER_PREFIX}group`, value: Buffer.from(queue) },
+    { key: ERROR_HEADER, value: Buffer.from(error) },
+  ];
+  const letter = { ...position, timestamp: 0, key: null, value: null, headers };
+  standIns.add(letter);
+  return { messages: [letter], nextOffset: position.offset + 1, bytes: MAX_RECORD_BYTES };
+}
+
+/** Whether this is what `chunksOf` returns in place of a letter that is too large. */
+export function isStandIn(letter: ConsumedMessage): boolean {
+  return standIns.has(letter);
 }
 
 /** Reads one of the headers that Kafka defines for dead letters. */

@@ -1,10 +1,12 @@
 /** Lists, counts, retries and discards the dead letters of a queue (KIP-1191, ADR 0099). */
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { crc32c } from '../../../protocol/records/crc32c.ts';
 import { ERROR_HEADER, isDeadLetterHeader, TIMESTAMP_HEADER } from '../../../protocol/samsa/dead-letters.ts';
 import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { shellCommand } from '../../common/text/wording.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
@@ -23,6 +25,7 @@ import {
   existingTopic,
   findLog,
   headerOf,
+  isStandIn,
   type Offsets,
   readAt,
   readResolved,
@@ -32,7 +35,8 @@ import {
   startsAfter,
   unresolved,
 } from './dead-letter-log.ts';
-import { contains, merged, type Range, rangesOf, sizeOf, without } from './offset-ranges.ts';
+import { deletedJobs } from './deliveries.ts';
+import { contains, merged, type Range, rangesOf, sizeOf, within, without } from './offset-ranges.ts';
 import { ensureRetryTopic, fromRetry, retryTopicOf, storeRetryStartOffset, toRetry } from './retry-topic.ts';
 import { consumedTopics, shareOffsets } from './share-offsets.ts';
 
@@ -40,6 +44,8 @@ const DEFAULT_PAGE_SIZE = 100;
 /** The maximum number of offsets and decoded bytes to read for one count, one page of results or one transaction. */
 const MAX_SCANNED_OFFSETS = 5000;
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
+/** A client with a process of its own delays nobody else, so it reads this many times as much to count exactly. */
+const OWN_PROCESS_SCALE = 16;
 /** Limits the time for one count or page, because each read may decompress a large batch for one small record. */
 const MAX_SCAN_MS = 5000;
 /**
@@ -53,6 +59,10 @@ const RESOLVED_TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': 1
  */
 const FENCED = ['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH', 'INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE'];
 const MAX_FENCED_ATTEMPTS = 20;
+/** How many offsets from a letter to look for another of the same job, when the topic is not read from its start. */
+const TWIN_DISTANCE = 1000;
+/** How many of the most recently read jobs `FirstLetters` remembers. */
+const MAX_REMEMBERED_JOBS = 20_000;
 
 export interface StoredDeadLetter {
   /** The dead letter's position in the dead-letter topic, in the form `partition:offset`. */
@@ -93,11 +103,13 @@ export type Selection = readonly string[] | 'all';
 /**
  * Returns one page of unresolved dead letters, ordered by partition and then oldest first. The amount of data read per
  * page is limited.
+ * @param earlierPages the letters before `after`, if the caller has read them
  */
 export function deadLetterPage(
   cluster: Cluster,
   queue: string,
   { limit = DEFAULT_PAGE_SIZE, after }: DeadLetterOptions,
+  earlierPages?: FirstLetters,
 ): Promise<DeadLetterPage> {
   const last = after === undefined ? { partition: -1, offset: 0 } : parseId(after);
   return cluster.retrying(async () => {
@@ -107,7 +119,15 @@ export function deadLetterPage(
     const wanted = log.bounds.map((range, partition) =>
       partition < last.partition ? [] : without([range], partition === last.partition ? [[0, last.offset + 1]] : []),
     );
-    const open = await unresolved(cluster, log, wanted);
+    const all = await unresolved(cluster, log);
+    const open = all.map((ranges, partition) => within(ranges, wanted[partition]!));
+
+    const firsts = earlierPages ?? new FirstLetters();
+    if (earlierPages === undefined && after !== undefined) {
+      const before: Range = [last.offset - TWIN_DISTANCE, last.offset + 1];
+      const nearby = all.map((ranges, partition) => (partition === last.partition ? within(ranges, [before]) : []));
+      await scan(cluster, log, nearby, (letter) => firsts.of(letter));
+    }
 
     const originals = new Originals(cluster, queue);
     const letters: StoredDeadLetter[] = [];
@@ -115,6 +135,7 @@ export function deadLetterPage(
     for await (const chunk of chunksOf(cluster, log, open)) {
       budget.spend(chunk);
       for (const letter of chunk.letters) {
+        if (firsts.isRepeat(letter)) continue;
         const isLate = budget.isLate && letters.length > 0 && !isComplete(letter);
         if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES || isLate) {
           return { letters, next: letters.at(-1)!.id };
@@ -141,8 +162,9 @@ export async function listDeadLetters(
   { limit = DEFAULT_PAGE_SIZE, after }: DeadLetterOptions,
 ): Promise<StoredDeadLetter[]> {
   const letters: StoredDeadLetter[] = [];
+  const firsts = after === undefined ? new FirstLetters() : undefined;
   for (let from: string | undefined | null = after; from !== null && letters.length < limit;) {
-    const page = await deadLetterPage(cluster, queue, { limit: limit - letters.length, after: from });
+    const page = await deadLetterPage(cluster, queue, { limit: limit - letters.length, after: from }, firsts);
     letters.push(...page.letters);
     from = page.next;
   }
@@ -150,22 +172,25 @@ export async function listDeadLetters(
 }
 
 /**
- * Counts the unresolved dead letters. It reads only a limited amount of the topic and assumes that every remaining
- * offset is one of this queue's dead letters. The count is therefore too high if another queue has over 1,000 dead
- * letters in the same topic. Does not retry after transient errors.
+ * Counts the unresolved dead letters, and those that retention has deleted lately. It reads only a limited amount of the
+ * topic, and takes every remaining offset for one of this queue's dead letters. Does not retry after transient errors.
  */
-export async function countDeadLetters(cluster: Cluster, queue: string): Promise<number> {
+export async function countDeadLetters(
+  cluster: Cluster,
+  queue: string,
+): Promise<{ count: number; deleted: number; isExact: boolean }> {
   const log = await findLog(cluster, queue);
-  if (log === undefined) return 0;
-  const open = await unresolved(cluster, log);
-  const budget = new Budget(open, cluster.ports.clock);
+  if (log === undefined) return { count: 0, deleted: 0, isExact: true };
+
+  const firsts = new FirstLetters();
   let count = 0;
-  for await (const chunk of chunksOf(cluster, log, open)) {
-    budget.spend(chunk);
-    count += chunk.letters.length;
-    if (budget.isSpent) break;
-  }
-  return count + budget.unread;
+  const unread = await scan(cluster, log, await unresolved(cluster, log), (letter) => {
+    if (!firsts.isRepeat(letter)) count++;
+  });
+
+  const shortened = log.bounds.flatMap(([start], partition) => (start > 0 ? { topic: log.topic, partition } : []));
+  const deleted = [...(await deletedJobs(cluster, queue, shortened)).values()].reduce((sum, each) => sum + each, 0);
+  return { count: count + unread, deleted, isExact: unread === 0 };
 }
 
 /**
@@ -228,6 +253,7 @@ class Resolution {
   readonly #action: 'retry' | 'discard';
   readonly #signal: AbortSignal | undefined;
   readonly #originals: Originals;
+  readonly #firsts = new FirstLetters();
   #producer: TransactionalProducer | undefined;
 
   constructor(cluster: Cluster, log: DeadLetterLog, action: 'retry' | 'discard', signal: AbortSignal | undefined) {
@@ -249,7 +275,10 @@ class Resolution {
     const stored = places?.filter(isStored);
     const wanted =
       stored && log.bounds.map((_, index) => rangesOf(stored.filter(({ partition }) => partition === index)));
-    let left: Offsets = await cluster.retrying(() => unresolved(cluster, log, wanted));
+    let left: Offsets = await cluster.retrying(async () => {
+      const open = await unresolved(cluster, log);
+      return wanted === undefined ? open : withTwins(cluster, log, open, wanted);
+    });
     while (left.some((ranges) => ranges.length > 0)) {
       this.#signal?.throwIfAborted();
       const chunk: Chunk = (await cluster.retrying(() => chunksOf(cluster, log, left).next())).value;
@@ -270,7 +299,9 @@ class Resolution {
    * Retries or discards the dead letters in a chunk, and returns the offsets that were processed. If the original
    * records are large, only the first part of the chunk is processed.
    */
-  async #resolve({ partition, covered, letters }: Chunk): Promise<readonly Range[]> {
+  async #resolve({ partition, covered, letters: all }: Chunk): Promise<readonly Range[]> {
+    // The further letters of a job are resolved without being retried or counted.
+    const letters = all.filter((letter) => !this.#firsts.isRepeat(letter));
     const maxBytes = this.#originals.bytes + MAX_SCANNED_BYTES;
     const retries = new Map<number, Message>();
     const kept: ConsumedMessage[] = [];
@@ -366,15 +397,80 @@ class Resolution {
   }
 }
 
+/**
+ * Recognizes further letters of the same job. A job that is delivered twice, for example because its worker died after
+ * scheduling a retry, can fail twice.
+ */
+class FirstLetters {
+  readonly #idByJob = new Map<string, string>();
+
+  /** The ID of the first letter of this job that has been passed here. */
+  of(letter: ConsumedMessage): string {
+    // Without the job's timestamp, it cannot be told from one at the same offset of a recreated topic.
+    if (!isComplete(letter) || originOf(letter).offset < 0) return idOf(letter);
+    const { topic, partition, offset, timestamp, value } = describe(letter, undefined).message;
+    const job = `${topic.slice(0, 249)} ${partition} ${offset} ${timestamp} ${value && crc32c(value)}`;
+    const first = getOrInsert(this.#idByJob, job, () => idOf(letter));
+    if (this.#idByJob.size > MAX_REMEMBERED_JOBS) this.#idByJob.delete(this.#idByJob.keys().next().value!);
+    return first;
+  }
+
+  isRepeat(letter: ConsumedMessage): boolean {
+    return this.of(letter) !== idOf(letter);
+  }
+}
+
+/** Returns the offsets in `wanted` that are `open`, and those of the other open letters of the same jobs. */
+async function withTwins(cluster: Cluster, log: DeadLetterLog, open: Offsets, wanted: Offsets): Promise<Offsets> {
+  const chosen = open.map((ranges, partition) => within(ranges, wanted[partition]!));
+  const nearby = open.map((ranges, partition) =>
+    within(ranges, merged(chosen[partition]!.map(([start, end]) => [start - TWIN_DISTANCE, end + TWIN_DISTANCE]))),
+  );
+
+  const firsts = new FirstLetters();
+  const found: { readonly partition: number; readonly offset: number; readonly job: string }[] = [];
+  await scan(cluster, log, nearby, (letter) =>
+    found.push({ partition: letter.partition, offset: letter.offset, job: firsts.of(letter) }),
+  );
+
+  const jobs = new Set(
+    found.filter(({ partition, offset }) => contains(chosen[partition]!, offset)).map(({ job }) => job),
+  );
+  const twins = found.filter(({ job }) => jobs.has(job));
+  return chosen.map((ranges, index) =>
+    merged([...ranges, ...rangesOf(twins.filter(({ partition }) => partition === index))]),
+  );
+}
+
+/** Passes on the letters at these offsets until one `Budget` is spent. Returns the number of offsets left unread. */
+async function scan(
+  cluster: Cluster,
+  log: DeadLetterLog,
+  wanted: Offsets,
+  onLetter: (letter: ConsumedMessage) => unknown,
+): Promise<number> {
+  const isInBroker = cluster.ports.timeBudget !== undefined;
+  const budget = new Budget(wanted, cluster.ports.clock, isInBroker ? 1 : OWN_PROCESS_SCALE);
+  for await (const chunk of chunksOf(cluster, log, wanted)) {
+    budget.spend(chunk);
+    for (const letter of chunk.letters) onLetter(letter);
+    if (budget.isSpent) break;
+  }
+  return budget.unread;
+}
+
 /** Limits how much of a dead-letter topic one request reads. */
 class Budget {
   unread: number;
   #offsets = 0;
   #bytes = 0;
+  readonly #scale: number;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
 
-  constructor(wanted: Offsets, clock: Clock) {
+  /** @param scale multiplies the limits on offsets and bytes */
+  constructor(wanted: Offsets, clock: Clock, scale = 1) {
+    this.#scale = scale;
     this.unread = sizeOf(wanted.flat());
     this.#clock = clock;
     this.#deadlineMs = clock.monotonic() + MAX_SCAN_MS;
@@ -385,7 +481,7 @@ class Budget {
   }
 
   get isSpent(): boolean {
-    return this.#offsets >= MAX_SCANNED_OFFSETS || this.#bytes >= MAX_SCANNED_BYTES || this.isLate;
+    return Math.max(this.#offsets / MAX_SCANNED_OFFSETS, this.#bytes / MAX_SCANNED_BYTES) >= this.#scale || this.isLate;
   }
 
   spend({ covered, bytes }: Chunk): void {
@@ -446,6 +542,7 @@ class Originals {
     letter: ConsumedMessage,
     prepare: () => Promise<unknown>,
   ): Promise<{ message: ConsumedMessage; hasHeaders: boolean } | string> {
+    if (isStandIn(letter)) return 'is too large to be retried over HTTP: use samsa queue retry or the Node API';
     if (!(await this.#isOfQueue(letter))) {
       return `is not from a topic of queue ${this.#queue}, so it can only be discarded`;
     }
@@ -477,6 +574,8 @@ class Originals {
 
   /** Whether the dead letter refers to a partition that the queue has subscribed to, which needs only Describe. */
   async #isOfQueue(letter: ConsumedMessage): Promise<boolean> {
+    // The queue has no offsets in a retry topic that was deleted.
+    if (isComplete(letter) && originOf(letter).topic === retryTopicOf(this.#queue)) return true;
     this.#partitions ??= new Set((await shareOffsets(this.#cluster, this.#queue)).map(partitionName));
     return this.#partitions.has(partitionName(originOf(letter)));
   }

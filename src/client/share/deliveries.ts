@@ -11,11 +11,14 @@ import { groupByLeader } from '../consume/offsets.ts';
 import { errorOf, requestError } from '../errors.ts';
 import type { RecordStates } from './share-offsets.ts';
 
-export type Deliveries = NonNullable<
-  Decoded<
-    typeof describeShareGroupOffsetsResponse
-  >['groups'][number]['topics'][number]['partitions'][number]['deliveries']
-> & { readonly startOffset: number; readonly states: readonly RecordStates[] };
+type PartitionResponse = Decoded<
+  typeof describeShareGroupOffsetsResponse
+>['groups'][number]['topics'][number]['partitions'][number];
+
+export type Deliveries = NonNullable<PartitionResponse['deliveries']> & {
+  readonly startOffset: number;
+  readonly states: readonly RecordStates[];
+};
 
 /** A leader refuses to describe many more partitions at once. */
 const PARTITIONS_PER_REQUEST = 900;
@@ -33,19 +36,46 @@ export async function deliveriesOf(
   { asksStates = false } = {},
 ): Promise<Map<string, Deliveries>> {
   const found = new Map<string, Deliveries>();
+  await askLeaders(cluster, groupId, partitions, asksStates, (place, response) => {
+    const { startOffset, deliveries, states } = response;
+    if (deliveries === null) cluster.forgetLeader(place.topic, place.partition);
+    else found.set(partitionName(place), { ...deliveries, startOffset, states });
+    const error = errorOf(response, `group ${groupId} in ${partitionName(place)}`);
+    if (asksStates && error !== null && isRetriable(error.error)) throw error;
+  });
+  return found;
+}
+
+/**
+ * How many unfinished jobs or dead letters of a queue retention has deleted lately, keyed by partition name. Only the
+ * leader that deleted them knows, so the result may be incomplete.
+ */
+export async function deletedJobs(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, number>> {
+  const found = new Map<string, number>();
+  if (partitions.length === 0) return found;
+  await askLeaders(cluster, groupId, partitions, false, (place, response) => {
+    found.set(partitionName(place), response.deletedJobs);
+  });
+  return found;
+}
+
+async function askLeaders(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+  asksStates: boolean,
+  onResponse: (place: TopicPartition, response: PartitionResponse) => void,
+): Promise<void> {
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
     const topics = byTopic(led).map(([topicName, indexes]) => ({ topicName, partitions: indexes }));
     const body = { groups: [{ groupId, topics }], asksLeader: true, asksStates };
     const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_GROUP_OFFSETS, body);
-
     for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
-      for (const response of responses) {
-        const { partitionIndex: partition, startOffset, deliveries, states } = response;
-        if (deliveries === null) cluster.forgetLeader(topic, partition);
-        else found.set(partitionName({ topic, partition }), { ...deliveries, startOffset, states });
-        const error = errorOf(response, `group ${groupId} in ${partitionName({ topic, partition })}`);
-        if (asksStates && error !== null && isRetriable(error.error)) throw error;
-      }
+      for (const response of responses) onResponse({ topic, partition: response.partitionIndex }, response);
     }
   };
 
@@ -60,7 +90,6 @@ export async function deliveriesOf(
       }
     }),
   );
-  return found;
 }
 
 /**

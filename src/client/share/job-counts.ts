@@ -8,12 +8,12 @@ import { findGroup } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { totalOf } from '../resources/log-dirs.ts';
 import { scheduledCount } from '../samsa/scheduling.ts';
+import { type Backlog, backlogIn } from './backlog.ts';
 import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
-import { type Deliveries, deliveriesOf } from './deliveries.ts';
+import { type Deliveries, deletedJobs, deliveriesOf } from './deliveries.ts';
 import type { Range } from './offset-ranges.ts';
 import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';
-import { retryBacklog } from './retry-backlog.ts';
 import { retryTopicOf } from './retry-topic.ts';
 import { isShareGroup, type ShareOffset, shareOffsets } from './share-offsets.ts';
 
@@ -30,7 +30,13 @@ export interface JobCounts {
   readonly delayed: number;
   /** Dead letters that are neither retried nor discarded. */
   readonly dead: number;
+  /** Present if an explicit retention has lately deleted this many unfinished messages and dead letters. */
+  readonly deleted?: number;
+  /** Present if a count may be too high, because it includes records that were not read. */
+  readonly approximate?: boolean;
 }
+
+export type CountCaveats = Pick<JobCounts, 'deleted' | 'approximate'>;
 
 /**
  * Each unfinished message is either waiting, in flight or delayed. A count is null if a broker does not report it; for
@@ -55,7 +61,7 @@ interface CountOptions {
   readonly onUnavailable?: (failure: unknown) => null;
 }
 
-interface CountedJobs {
+interface CountedJobs extends Pick<Backlog, 'deleted' | 'isExact'> {
   readonly totals: QueueCounts;
   /** The messages that are in a partition, which excludes the scheduled ones. */
   readonly partitions: readonly (TopicPartition & QueueCounts & Pick<ShareOffset, 'offset'>)[];
@@ -78,23 +84,33 @@ export async function countJobs(
   const deliveries = exists ? await deliveriesOf(cluster, queue, places) : new Map<string, Deliveries>();
   const bounds = await boundsOf(cluster, places).catch(onUnavailable);
 
-  const backlogOf = async (place: TopicPartition, range: Range | undefined): Promise<number | null> => {
+  const backlogOf = async (place: TopicPartition, range: Range | undefined): Promise<Backlog | null> => {
     const stored = offsets.get(partitionName(place));
-    if (range === undefined) return stored?.lag ?? null;
-    if (place.topic === retryTopic) {
-      return retryBacklog(cluster, place, range, stored, deliveries.get(partitionName(place))?.startOffset);
-    }
+    const lag = stored?.lag ?? null;
+    if (range === undefined) return lag === null ? null : { count: lag, isExact: false, deleted: 0 };
 
-    const offset = stored?.offset ?? null;
-    const lag = stored?.lag ?? Math.max(0, range[1] - Math.max(range[0], offset ?? 0));
-    if (lag === 0 || offset !== null) return lag;
-    return (await skipsBacklog(cluster, queue, exists, startAt).catch(onUnavailable)) ? 0 : lag;
+    const isRetries = place.topic === retryTopic;
+    const leader = deliveries.get(partitionName(place));
+    const backlog = await backlogIn(cluster, place, { bounds: range, stored, leader, isRetryTopic: isRetries });
+    if (isRetries || backlog.count === 0 || (stored?.offset ?? null) !== null) return backlog;
+    const isSkipped = await skipsBacklog(cluster, queue, exists, startAt).catch(onUnavailable);
+    return isSkipped ? { count: 0, isExact: true, deleted: 0 } : backlog;
   };
 
+  // Once a worker has fetched, the queue's offsets no longer show what retention has deleted.
+  const shortened = places.filter((_, at) => bounds !== null && bounds[at]![0] > 0);
+  const reported = await deletedJobs(cluster, queue, shortened);
+
   const partitions: CountedJobs['partitions'][number][] = [];
+  let deleted = 0;
+  let isExact = true;
   for (const [at, place] of places.entries()) {
     const offset = offsets.get(partitionName(place))?.offset ?? null;
-    const backlog = await backlogOf(place, bounds?.[at]);
+    const found = await backlogOf(place, bounds?.[at]);
+    deleted += Math.max(found?.deleted ?? 0, reported.get(partitionName(place)) ?? 0);
+    isExact &&= found?.isExact ?? true;
+
+    const backlog = found?.count ?? null;
     const isRetries = place.topic === retryTopic;
     if (isRetries && offset === null && backlog === 0) continue;
 
@@ -113,7 +129,13 @@ export async function countJobs(
     delayed: totalOf([...partitions.map(({ delayed }) => delayed ?? 0), scheduled, scheduledRetries]),
     retrying: totalOf([...partitions.map(({ retrying }) => retrying), scheduledRetries]),
   };
-  return { totals, partitions, deliveries };
+  return { totals, partitions, deliveries, deleted, isExact };
+}
+
+/** Combines what the counts of jobs and of dead letters have to add to their figures. */
+export function caveatsOf(...counts: readonly Pick<Backlog, 'deleted' | 'isExact'>[]): CountCaveats {
+  const deleted = counts.reduce((sum, each) => sum + each.deleted, 0);
+  return { ...(deleted > 0 && { deleted }), ...(counts.some(({ isExact }) => !isExact) && { approximate: true }) };
 }
 
 /** Splits the unfinished messages of a partition by the state that its leader reports. */
@@ -132,13 +154,16 @@ export function countAllJobs(
   startAt?: QueueSettings['startAt'],
 ): Promise<JobCounts & Pick<QueueCounts, 'retrying'>> {
   return cluster.retrying(async () => {
-    const { totals, partitions } = await countJobs(cluster, queue, topics, { startAt });
+    const jobs = await countJobs(cluster, queue, topics, { startAt });
+    const letters = await countDeadLetters(cluster, queue);
+    const { totals, partitions } = jobs;
     return {
       waiting: totals.waiting ?? 0,
       active: partitions.reduce((sum, { inFlight }) => sum + (inFlight ?? 0), 0),
       delayed: totals.delayed ?? 0,
-      dead: await countDeadLetters(cluster, queue),
+      dead: letters.count,
       retrying: totals.retrying,
+      ...caveatsOf(jobs, letters),
     };
   });
 }

@@ -1,58 +1,136 @@
-/** Keeps retention and compaction from deleting a job earlier because it moved to a retry or dead-letter topic. */
-import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+/** Keeps a topic's limits from losing a job because it moved to a retry or dead-letter topic. */
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { JOB_HEADROOM_BYTES, LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
+import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
-import { describeConfigs } from '../resources/configs.ts';
+import { alterConfigs, type DescribedConfig, describeConfigs } from '../resources/configs.ts';
 import { createTopic } from '../resources/topics.ts';
 
-const KAFKA_DEFAULTS = [
-  { name: 'retention.ms', value: '604800000', configSource: ConfigSource.DEFAULT_CONFIG, synonyms: [] },
-  { name: 'retention.bytes', value: '-1', configSource: ConfigSource.DEFAULT_CONFIG, synonyms: [] },
-];
+type Limit = Pick<DescribedConfig, 'name' | 'value' | 'configSource' | 'synonyms'>;
+
+const RETENTION_MS = 'retention.ms';
 const MESSAGE_BYTES = 'max.message.bytes';
-const LIMITS = [...KAFKA_DEFAULTS.map(({ name }) => name), MESSAGE_BYTES];
-/** An allowance for the headers that a dead letter adds to a job. */
-const HEADROOM_BYTES = 64 * 1024;
-/** The default of `http.consume.max.record.bytes`. HTTP and the console could not read past a larger dead letter. */
-const MAX_INHERITED_MESSAGE_BYTES = 4 * 1024 ** 2;
+const CLEANUP_POLICY = 'cleanup.policy';
+const BROKER_RETENTION_KEYS = ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'];
+const WEEK_MS = 604_800_000;
+const KAFKA_DEFAULTS: readonly Limit[] = Object.entries({
+  [RETENTION_MS]: String(WEEK_MS),
+  'retention.bytes': '-1',
+  [MESSAGE_BYTES]: '1048588',
+}).map(([name, value]) => ({ name, value, configSource: ConfigSource.DEFAULT_CONFIG, synonyms: [] }));
+const LIMITS = KAFKA_DEFAULTS.map(({ name }) => name);
+const MAX_INT32 = 2 ** 31 - 1;
+
+/** The configs that `fitExistingTopic` needs. */
+export const FIT_KEYS = [CLEANUP_POLICY, MESSAGE_BYTES];
 
 /**
- * Returns the configs for a new topic that receives jobs from `sources`: no compaction, and the sources' highest
- * retention and size limits where these exceed the broker's defaults. Ignores missing sources, and assumes Kafka's
- * defaults for those whose configs the user may not describe.
+ * Returns the configs for a new topic that receives jobs from `sources`: no compaction, room for their largest job, and
+ * their highest retention where that exceeds the broker's default. Ignores missing sources, and assumes Kafka's defaults
+ * for those whose configs the user may not describe.
  */
 export async function jobRetention(
   cluster: Cluster,
   name: string,
   sources: readonly string[],
 ): Promise<Record<string, string>> {
-  const configs: Record<string, string> = { 'cleanup.policy': 'delete' };
-  const limits = [];
-  for (const source of sources) limits.push(...(await limitsOf(cluster, source)));
-  if (!limits.some(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG)) return configs;
+  const limits = await limitsOfAll(cluster, sources);
+  const configs: Record<string, string> = {
+    [CLEANUP_POLICY]: 'delete',
+    [MESSAGE_BYTES]: String(await neededBytes(cluster, limits)),
+  };
+
+  const retentions = limits.filter((limit) => limit.name !== MESSAGE_BYTES);
+  if (!retentions.some(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG)) return configs;
+
   // The response omits the defaults unless the user has DescribeConfigs on the new topic, so the limits that the
   // sources inherit from the broker are compared too.
   const defaults = await createTopic(cluster, { name }, { validateOnly: true });
-  for (const { name: key, value, configSource, synonyms } of limits) {
+  const coveredMs = await coveredRetentionMs(cluster);
+  for (const { name: key, value } of retentions) {
+    if (value === null || (key === RETENTION_MS && limitOf(value) <= coveredMs)) continue;
     const current = configs[key] ?? defaults.configs?.find((config) => config.name === key)?.value;
-    if (key !== MESSAGE_BYTES) {
-      if (value !== null && limitOf(value) > limitOf(current ?? '0')) configs[key] = value;
-    } else if (configSource === ConfigSource.TOPIC_CONFIG) {
-      const bytes = Math.min(Number(value) + HEADROOM_BYTES, MAX_INHERITED_MESSAGE_BYTES);
-      // The synonyms show the broker's limit even if the new topic's defaults are hidden.
-      const floor = current ?? synonyms.find(({ source }) => source !== ConfigSource.TOPIC_CONFIG)?.value;
-      if (floor && bytes > Number(floor)) configs[key] = String(bytes);
-    }
+    if (limitOf(value) > limitOf(current ?? '0')) configs[key] = value;
   }
   return configs;
 }
 
-async function limitsOf(cluster: Cluster, name: string) {
+/**
+ * Checks a retry or dead-letter topic that somebody else may have created, and raises its size limit unless it has one
+ * of its own.
+ * @param configs the topic's values for `FIT_KEYS`
+ * @param role what the topic is, for an error message
+ */
+export async function fitExistingTopic(
+  cluster: Cluster,
+  { name, role }: { readonly name: string; readonly role: string },
+  configs: readonly DescribedConfig[],
+  sources: readonly string[],
+): Promise<void> {
+  const [policy, limit] = FIT_KEYS.map((key) => configs.find((config) => config.name === key));
+  if (policy?.value?.includes('compact')) {
+    const fix = 'set its cleanup.policy to delete';
+    throw new KafkaError('INVALID_CONFIG', `${role} ${name} is compacted, which would drop jobs: ${fix}`);
+  }
+  if (limit === undefined || limit.configSource === ConfigSource.TOPIC_CONFIG) return;
+
+  const bytes = await neededBytes(cluster, await limitsOfAll(cluster, sources));
+  if (bytes <= Number(limit.value)) return;
+  const change = { name: MESSAGE_BYTES, value: String(bytes), configOperation: AlterConfigOp.SET };
+  // Without the permission, a job that does not fit stays where it is, and the error names this limit.
+  await alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, [change]).catch(ifTopicDenied(undefined));
+}
+
+/** A `catch` handler that returns `value` if the user lacks a permission on the topic. */
+export function ifTopicDenied<T>(value: T): (failure: unknown) => T {
+  return (failure) => {
+    if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return value;
+    throw failure;
+  };
+}
+
+/** Services that host Apache Kafka cap the limit, so there it only follows that of the sources. */
+async function neededBytes(cluster: Cluster, limits: readonly Limit[]): Promise<number> {
+  const sizes = [...KAFKA_DEFAULTS, ...limits]
+    .filter(({ name }) => name === MESSAGE_BYTES)
+    .flatMap((limit) => [limit, ...limit.synonyms].map(({ value }) => Number(value)));
+  const largest = Math.max((await isSamsa(cluster)) ? LARGE_JOB_BYTES : 0, ...sizes);
+  return Math.min(largest + JOB_HEADROOM_BYTES, MAX_INT32);
+}
+
+async function isSamsa(cluster: Cluster): Promise<boolean> {
+  return (await cluster.any()).versionOf(DESCRIBE_DELAYED_MESSAGES[0]) !== undefined;
+}
+
+/**
+ * The longest retention that a new topic need not store. Samsa's default retention spares unfinished jobs, so it is longer
+ * than any finite one (ADR 0335), whereas a stored one would delete them.
+ */
+async function coveredRetentionMs(cluster: Cluster): Promise<number> {
+  if (!(await isSamsa(cluster))) return -1;
+  const { brokers } = await cluster.metadata([]);
+  const broker = { type: ConfigResourceType.BROKER, name: String(brokers[0]?.nodeId) };
+  try {
+    const configs = await describeConfigs(cluster, broker, { keys: BROKER_RETENTION_KEYS });
+    return configs.every(({ configSource }) => configSource === ConfigSource.DEFAULT_CONFIG) ? Number.MAX_VALUE : -1;
+  } catch (failure) {
+    if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return WEEK_MS;
+    throw failure;
+  }
+}
+
+async function limitsOfAll(cluster: Cluster, names: readonly string[]): Promise<Limit[]> {
+  const limits: Limit[] = [];
+  for (const name of names) limits.push(...(await limitsOf(cluster, name).catch(ifTopicDenied(KAFKA_DEFAULTS))));
+  return limits;
+}
+
+async function limitsOf(cluster: Cluster, name: string): Promise<readonly Limit[]> {
   await yieldInBroker(cluster);
   try {
     return await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS });
   } catch (failure) {
-    if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return KAFKA_DEFAULTS;
     const ignored = ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'];
     if (failure instanceof KafkaError && ignored.includes(failure.error)) return [];
     throw failure;

@@ -31,6 +31,11 @@ export function without(ranges: readonly Range[], removed: readonly Range[]): Ra
   return result;
 }
 
+/** The offsets of `ranges` that are also in `allowed`. */
+export function within(ranges: readonly Range[], allowed: readonly Range[]): Range[] {
+  return without(ranges, without(ranges, allowed));
+}
+
 export function contains(ranges: readonly Range[], offset: number): boolean {
   let low = 0;
   let high = ranges.length;

@@ -2,6 +2,7 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
+import { DEAD_LETTER_TOPIC, hasQueueConfigs, OF_NEW_QUEUES } from '../../../protocol/samsa/queues.ts';
 import { MAX_SCHEDULE_MS } from '../../../protocol/samsa/scheduling.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
@@ -9,7 +10,7 @@ import type { Isolation } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
 import { alterConfigs, describeConfigs } from '../resources/configs.ts';
 import { createTopic } from '../resources/topics.ts';
-import { jobRetention } from './job-retention.ts';
+import { FIT_KEYS, fitExistingTopic, jobRetention } from './job-retention.ts';
 import { consumedTopics, isShareGroup } from './share-offsets.ts';
 
 export const BACKOFF_MODE = 'share.release.backoff.mode';
@@ -48,8 +49,8 @@ export interface QueueSettings {
   readonly maxRetryDelayMs?: number | undefined;
   /**
    * The topic for messages that were rejected or ran out of attempts. It is created if necessary, and its name must
-   * start with `dlq.`. Default: `dlq.` and the queue's name. With `''`, such messages are discarded. Requires Samsa or
-   * Apache Kafka 4.4.
+   * start with `dlq.`. Default: `dlq.` and the queue's name. With `''`, such messages are discarded. Otherwise, a worker
+   * refuses to start if it cannot keep them, as on Apache Kafka before 4.4.
    */
   readonly deadLetterTopic?: string | undefined;
   /**
@@ -66,7 +67,7 @@ export const CONFIG_OF = {
   lockMs: 'share.record.lock.duration.ms',
   retryDelayMs: 'share.release.backoff.ms',
   maxRetryDelayMs: 'share.release.backoff.max.ms',
-  deadLetterTopic: 'errors.deadletterqueue.topic.name',
+  deadLetterTopic: DEAD_LETTER_TOPIC,
   isolation: 'share.isolation.level',
 } as const satisfies Record<keyof QueueSettings, string>;
 
@@ -120,14 +121,12 @@ export function retryPolicyOf(
   };
 }
 
-/**
- * Defaults for new queues. Kafka's defaults would skip messages sent before the first worker starts, and deliver
- * messages from aborted transactions.
- */
-const OF_NEW_QUEUES = [
-  [CONFIG_OF.startAt, 'earliest'],
-  [CONFIG_OF.isolation, 'read_committed'],
-] as const;
+/** The values that turn a queue's safeguards off, and that a group has anyway unless somebody has set others. */
+const KAFKA_DEFAULTS: ReadonlyMap<string, string> = new Map([
+  [CONFIG_OF.deadLetterTopic, ''],
+  [CONFIG_OF.startAt, 'latest'],
+  [BACKOFF_MODE, 'off'],
+]);
 
 /** Whether the error is Apache Kafka's for a backoff config. */
 export function lacksBackoff(failure: unknown): boolean {
@@ -143,13 +142,13 @@ export function describeQueueConfigs(cluster: Cluster, name: string): ReturnType
 /** Whether a group's configs appear to have been written for a queue, rather than for a plain share group. */
 export function isQueue(configs: readonly { readonly name: string; readonly configSource: number }[]): boolean {
   const own = configs.filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG);
-  return OF_NEW_QUEUES.every(([key]) => own.some(({ name }) => name === key));
+  return hasQueueConfigs(new Set(own.map(({ name }) => name)));
 }
 
 /**
  * Writes any settings that the group does not have yet. A new group also gets Samsa's defaults, unless those configs
  * are already set. Rejects with INVALID_CONFIG, or with GROUP_AUTHORIZATION_FAILED if the user may not write the given
- * settings. Calls `warn` if only the defaults cannot be written.
+ * settings. Calls `warn` if only the defaults of a new group cannot be written.
  * @param topics the queue's topics, whose retention a new dead-letter topic inherits. Default: the topic with
  * the queue's name, and the topics that the queue has consumed.
  */
@@ -174,7 +173,8 @@ export async function prepareQueue(
   const changes = new Map(wanted);
   /** Configs set by another client, possibly a worker starting concurrently. */
   const recent = new Map<string, string>();
-  let needsPermission = wanted.size > 0;
+  // A user who may not even read the configs can still accept Kafka's defaults.
+  let needsPermission = [...wanted].some(([name, value]) => KAFKA_DEFAULTS.get(name) !== value);
 
   try {
     const current = new Map((await describeQueueConfigs(cluster, groupId)).map((config) => [config.name, config]));
@@ -187,7 +187,10 @@ export async function prepareQueue(
     if (settings.deadLetterTopic === '' && !current.has(CONFIG_OF.deadLetterTopic)) {
       changes.delete(CONFIG_OF.deadLetterTopic);
     }
-    needsPermission = changes.size > 0;
+    needsPermission = [...changes].some(
+      ([name, value]) =>
+        KAFKA_DEFAULTS.get(name) !== value || current.get(name)?.configSource === ConfigSource.GROUP_CONFIG,
+    );
 
     for (const [name, value] of defaults) {
       if (current.get(name)?.configSource !== ConfigSource.GROUP_CONFIG) changes.set(name, value);
@@ -236,12 +239,25 @@ export async function prepareQueue(
     if (needsPermission) {
       throw new KafkaError(cause.error, `the queue's settings cannot be written: ${lack}`, { cause });
     }
-    const effect = `unless the group has ${CONFIG_OF.startAt}=earliest, the new queue skips messages that were sent before now`;
-    return warn(new KafkaError(cause.error, `${effect}: ${lack}`, { cause }));
+    if (isNew) warn(new KafkaError(cause.error, `the new queue's defaults cannot be written: ${lack}`, { cause }));
+    return;
   }
 
   const awaited = new Map([...recent, ...changes]);
   if (awaited.size > 0) await untilBrokersHave(cluster, groupId, awaited);
+}
+
+/**
+ * Gives a queue that has never had a worker the configs of a new queue, so that retention keeps its jobs until one
+ * starts (ADR 0335). Leaves an existing share group as it is.
+ */
+export async function declareQueue(
+  cluster: Cluster,
+  groupId: string,
+  { startAt, isolation }: QueueSettings,
+): Promise<void> {
+  if (isQueue(await describeQueueConfigs(cluster, groupId)) || (await isShareGroup(cluster, groupId))) return;
+  await prepareQueue(cluster, groupId, { startAt, isolation }, () => {});
 }
 
 /**
@@ -309,14 +325,9 @@ function configsOf(settings: QueueSettings): Map<string, string> {
 
 /**
  * Validates the dead-letter topic up front: if it is unsuitable, Samsa holds the failed messages, and Kafka drops them.
- * @param adopts whether to turn an existing ordinary topic into a dead-letter topic
+ * An existing ordinary topic becomes a dead-letter topic.
  */
-export async function prepareDeadLetters(
-  cluster: Cluster,
-  name: string,
-  sources: readonly string[],
-  { adopts = true } = {},
-): Promise<void> {
+export async function prepareDeadLetters(cluster: Cluster, name: string, sources: readonly string[]): Promise<void> {
   const problem = reservedNameProblem(name);
   if (problem !== undefined) throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}': ${problem}`);
   await checkPrefix(cluster, name);
@@ -326,35 +337,45 @@ export async function prepareDeadLetters(
     const rule = `use at most ${MAX_DEAD_LETTER_NAME} letters, digits, periods, underscores and hyphens`;
     throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}' is not a valid topic name: ${rule}`);
   }
-  const keys = [DEAD_LETTERS_ALLOWED, 'cleanup.policy'];
+  const keys = [DEAD_LETTERS_ALLOWED, ...FIT_KEYS];
   // Metadata does not reveal whether the topic exists to a user who may only create it and describe its configs.
   const existing =
     topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       ? undefined
       : await describeConfigs(cluster, resource, { keys }).catch((failure: unknown) => {
           if (failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;
-          throw failure;
+          return lacking('DescribeConfigs', name)(failure);
         });
   if (existing === undefined) {
     const retention = await jobRetention(cluster, name, sources);
     const created = await createTopic(cluster, { name, configs: { ...retention, [DEAD_LETTERS_ALLOWED]: true } });
+    if (created.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw new MissingPermission('Create', name);
     if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) return throwIfFailed(created, `topic ${name}`);
   }
-  const configs = existing ?? (await describeConfigs(cluster, resource, { keys }));
-  const [allowed, policy] = keys.map((key) => configs.find((config) => config.name === key)?.value);
-  if (policy?.includes('compact')) {
-    const fix = 'set its cleanup.policy to delete';
-    throw new KafkaError(
-      'INVALID_CONFIG',
-      `deadLetterTopic ${name} is compacted, which would drop dead letters: ${fix}`,
-    );
-  }
-  if (allowed === 'true') return;
-  if (!adopts) {
-    throw new KafkaError('INVALID_CONFIG', `the topic ${name} already exists: set deadLetterTopic to it or to another`);
-  }
+  const configs =
+    existing ?? (await describeConfigs(cluster, resource, { keys }).catch(lacking('DescribeConfigs', name)));
+  await fitExistingTopic(cluster, { name, role: 'deadLetterTopic' }, configs, sources);
+  if (configs.some((config) => config.name === DEAD_LETTERS_ALLOWED && config.value === 'true')) return;
   const change = { name: DEAD_LETTERS_ALLOWED, value: 'true', configOperation: AlterConfigOp.SET };
-  await alterConfigs(cluster, resource, [change]);
+  await alterConfigs(cluster, resource, [change]).catch(lacking('AlterConfigs', name));
+}
+
+/** The user lacks a permission on the dead-letter topic. */
+export class MissingPermission extends KafkaError {
+  readonly permission: string;
+
+  constructor(permission: string, topic: string, options?: ErrorOptions) {
+    super('TOPIC_AUTHORIZATION_FAILED', `this user lacks the permission ${permission} for topic ${topic}`, options);
+    this.permission = permission;
+  }
+}
+
+/** A `catch` handler that adds the name of the permission to an authorization error. */
+export function lacking(permission: string, topic: string): (cause: unknown) => never {
+  return (cause) => {
+    const isDenied = cause instanceof KafkaError && cause.error === 'TOPIC_AUTHORIZATION_FAILED';
+    throw isDenied ? new MissingPermission(permission, topic, { cause }) : cause;
+  };
 }
 
 /** The prefix that the brokers require of dead-letter topics, or an empty string if the user may not read it. */

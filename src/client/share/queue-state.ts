@@ -9,7 +9,7 @@ import { findGroup } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { unknown } from './deliveries.ts';
-import { countJobs, type QueueCounts, topicsInUse } from './job-counts.ts';
+import { type CountCaveats, caveatsOf, countJobs, type QueueCounts, topicsInUse } from './job-counts.ts';
 import { CONFIG_OF, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
 import { shareOffsets } from './share-offsets.ts';
 
@@ -23,7 +23,7 @@ export interface RetryingMessage extends TopicPartition {
   readonly dueMs: number | null;
 }
 
-export interface QueueState extends QueueCounts {
+export interface QueueState extends QueueCounts, CountCaveats {
   readonly queue: string;
   readonly state: string;
   /**
@@ -47,17 +47,21 @@ export interface QueueState extends QueueCounts {
   readonly deliveredOften: readonly RetryingMessage[];
 }
 
-/** Describes a queue. Rejects with GROUP_ID_NOT_FOUND unless the ID belongs to a share group. */
-export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
+/**
+ * Describes a queue. Rejects with GROUP_ID_NOT_FOUND unless the ID belongs to a share group.
+ * @param onlyTopic leaves out the queue's other topics, except for its retries
+ */
+export async function describeQueue(cluster: Cluster, groupId: string, onlyTopic?: string): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
 
   const offsets = await shareOffsets(cluster, groupId);
-  const topics = topicsInUse(groupId, members, offsets);
-  const [{ totals, partitions, deliveries }, settings] = await Promise.all([
+  const topics = onlyTopic === undefined ? topicsInUse(groupId, members, offsets) : [onlyTopic];
+  const [jobs, { letters, ...settings }] = await Promise.all([
     countJobs(cluster, groupId, topics, { offsets, onUnavailable: unknown }),
     settingsOf(cluster, groupId),
   ]);
+  const { totals, partitions, deliveries } = jobs;
 
   const held = new Map<string, number>();
   for (const { holders } of deliveries.values()) {
@@ -82,6 +86,8 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
     state,
     ...totals,
     ...settings,
+    deadLetters: letters?.count ?? null,
+    ...caveatsOf(jobs, ...(letters === null ? [] : [letters])),
     deadLetterProblem: [...deliveries.values()].find((each) => each.deadLetterProblem)?.deadLetterProblem ?? null,
     workers: members
       .toSorted((a, b) => a.clientId.localeCompare(b.clientId))
@@ -96,20 +102,23 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   };
 }
 
-type QueueSummary = QueueCounts & Pick<QueueState, 'deadLetterTopic' | 'deadLetters'>;
+type QueueSummary = QueueCounts & CountCaveats & Pick<QueueState, 'deadLetterTopic' | 'deadLetters'>;
 
 /** Counts the messages of several queues. Omits those that fail, or that have not been counted within the timeout. */
 export async function summarizeQueues(
   cluster: Cluster,
   groupIds: readonly string[],
   timeoutMs: number,
+  onlyTopic?: string,
 ): Promise<ReadonlyMap<string, QueueSummary>> {
   const summaries = new Map<string, QueueSummary>();
   // Closing separate connections ends the requests that are still being retried.
   const child = cluster.createChild();
   const counting = groupIds.map(async (groupId) => {
-    const { waiting, inFlight, delayed, retrying, deadLetterTopic, deadLetters } = await describeQueue(child, groupId);
-    summaries.set(groupId, { waiting, inFlight, delayed, retrying, deadLetterTopic, deadLetters });
+    const state = await describeQueue(child, groupId, onlyTopic);
+    const { waiting, inFlight, delayed, retrying, deadLetterTopic, deadLetters, deleted = 0, approximate } = state;
+    const caveats = caveatsOf({ deleted, isExact: approximate !== true });
+    summaries.set(groupId, { waiting, inFlight, delayed, retrying, deadLetterTopic, deadLetters, ...caveats });
   });
   await waitAtMost(cluster.ports.clock, timeoutMs, Promise.allSettled(counting));
 
@@ -126,6 +135,6 @@ async function settingsOf(cluster: Cluster, name: string) {
     attempts: configs && retryPolicyOf(configs).attempts,
     lockMs: lockMs ? Number(lockMs) : null,
     deadLetterTopic: topic || null,
-    deadLetters: topic ? await countDeadLetters(cluster, name).catch(unknown) : null,
+    letters: topic ? await countDeadLetters(cluster, name).catch(unknown) : null,
   };
 }

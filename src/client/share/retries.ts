@@ -1,11 +1,12 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Cluster } from '../cluster.ts';
 import { Sender } from '../produce/sender.ts';
 import { describeConfigs } from '../resources/configs.ts';
-import type { Delivery, Outcome } from './lock.ts';
+import type { Delivery, Lock, Outcome } from './lock.ts';
 import { BACKOFF_MODE, CONFIG_OF, RETRY_POLICY_KEYS, type RetryPolicy, retryPolicyOf } from './queue-settings.ts';
 import {
   ensureRetryTopic,
@@ -18,6 +19,8 @@ import {
 
 /** How often a busy worker refreshes the queue's settings. */
 const REFRESH_MS = 5_000;
+/** Messages that go to other workers are never redelivered to this one, so only the newest releases are remembered. */
+const MAX_UNCONFIRMED = 1000;
 
 export interface RetriesOptions {
   readonly groupId: string;
@@ -38,6 +41,8 @@ export class Retries {
   readonly #sender: Sender;
   readonly #preparing = new Mutex();
   #policy: RetryPolicy = retryPolicyOf([]);
+  /** The outcomes of the releases whose locks were lost before the broker had confirmed them, by `placeOf`. */
+  readonly #unconfirmed = new Map<string, Promise<Outcome>>();
   #nextRefreshMs = 0;
   #hasTopic = false;
 
@@ -105,6 +110,7 @@ export class Retries {
   admit(fetched: Delivery): Delivery[] {
     // If the refresh fails, the last known settings stay in effect until the next one.
     if (this.#cluster.ports.clock.monotonic() >= this.#nextRefreshMs) this.#refresh().catch(() => {});
+    if (this.#unconfirmed.size > 0 && this.#finishRelease(fetched.lock)) return [];
     const { message, deliveries } = fromRetry(fetched.message);
     const { lock } = fetched;
     const delivery = { message, lock, deliveryCount: deliveries + fetched.deliveryCount };
@@ -115,8 +121,37 @@ export class Retries {
       return [];
     }
     lock.beforeRelease = (delayMs) =>
-      isManaged() || delayMs !== undefined ? this.#release(delivery, delayMs) : undefined;
+      isManaged() || delayMs !== undefined ? this.#remember(lock, this.#release(delivery, delayMs)) : undefined;
     return [delivery];
+  }
+
+  #remember(lock: Lock, outcome: Promise<Outcome>): Promise<Outcome> {
+    lock.onEnd((lostBecause) => {
+      if (lostBecause === null) return;
+      this.#unconfirmed.set(placeOf(lock), outcome);
+      if (this.#unconfirmed.size > MAX_UNCONFIRMED) this.#unconfirmed.delete(this.#unconfirmed.keys().next().value!);
+    });
+    return outcome;
+  }
+
+  /**
+   * Accepts a redelivered message whose copy this worker has already written, as happens when a broker restarts between
+   * the two steps. Running it would give the job a second series of attempts. Returns whether it took the message.
+   */
+  #finishRelease(lock: Lock): boolean {
+    const earlier = this.#unconfirmed.get(placeOf(lock));
+    if (earlier === undefined) return false;
+    this.#unconfirmed.delete(placeOf(lock));
+    void this.#remember(lock, earlier)
+      .finally(lock.keepRenewing())
+      .then((outcome) => {
+        if (outcome === 'accept') return lock.settle(outcome);
+        lock.onEnd(() => this.#unconfirmed.delete(placeOf(lock)));
+        return lock.releaseUnused();
+      })
+      // If the acknowledgement fails, the message comes back here.
+      .catch(() => {});
+    return true;
   }
 
   async #release({ message, deliveryCount }: Delivery, wantedMs: number | undefined): Promise<Outcome> {
@@ -150,4 +185,8 @@ export class Retries {
     this.#hasTopic = true;
     onTopic();
   }
+}
+
+function placeOf({ partition, offset }: Lock): string {
+  return `${partitionKey(partition)} ${offset}`;
 }

@@ -1,5 +1,6 @@
 /** Manages a queue's retry topic, which holds the messages that are to be redelivered to that queue only (ADR 0098). */
 import { AclOperation } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
   isScheduleHeader,
@@ -10,34 +11,33 @@ import {
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
+import { describeConfigs } from '../resources/configs.ts';
 import { deleteTopics, ensureTopic } from '../resources/topics.ts';
 import { existingTopic } from './dead-letter-log.ts';
-import { jobRetention } from './job-retention.ts';
+import { FIT_KEYS, fitExistingTopic, ifTopicDenied, jobRetention } from './job-retention.ts';
 import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 
 export { retryTopicOf };
 
-/**
- * The retry topic's message size limit. It is high because the queue's topics may allow larger messages than the broker
- * default, and because a retried copy has extra headers.
- */
-const MAX_MESSAGE_BYTES = 16 * 1024 ** 2;
 const HEADER_KEYS = Object.values(RETRY_HEADERS);
 /** The longest topic name. A longer value must stay a header, because memory limits do not count a message's topic. */
 const MAX_HEADER_BYTES = 249;
 
 /**
- * Creates the retry topic if it does not exist. Resolves once the topic appears in the brokers' metadata.
+ * Creates the retry topic, or checks the one that exists. Resolves once the topic appears in the brokers' metadata.
  * @param sources the topics that the retried messages come from
  */
 export async function ensureRetryTopic(cluster: Cluster, queue: string, sources: readonly string[]): Promise<void> {
   const name = retryTopicOf(queue);
-  if ((await cluster.retrying(() => existingTopic(cluster, name))) !== undefined) return;
-  const retention = await cluster.retrying(() => jobRetention(cluster, name, sources));
-  await ensureTopic(cluster, {
-    name,
-    numPartitions: 1,
-    configs: { ...retention, 'max.message.bytes': MAX_MESSAGE_BYTES },
+  if ((await cluster.retrying(() => existingTopic(cluster, name))) === undefined) {
+    const configs = await cluster.retrying(() => jobRetention(cluster, name, sources));
+    return ensureTopic(cluster, { name, numPartitions: 1, configs });
+  }
+
+  await cluster.retrying(async () => {
+    const resource = { type: ConfigResourceType.TOPIC, name };
+    const configs = await describeConfigs(cluster, resource, { keys: FIT_KEYS }).catch(ifTopicDenied([]));
+    await fitExistingTopic(cluster, { name, role: 'the retry topic' }, configs, sources);
   });
 }
 

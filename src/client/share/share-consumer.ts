@@ -4,11 +4,11 @@ import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-par
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { Backoff } from './backoff.ts';
-import { applyFailureDefaults } from './failure-defaults.ts';
+import { prepareWorker } from './failure-defaults.ts';
 import { type PlannedFetch, planFetches, type Source } from './fetch-plan.ts';
 import { LeaderSearch } from './leader-search.ts';
 import type { Delivery } from './lock.ts';
-import { prepareQueue, type QueueSettings } from './queue-settings.ts';
+import type { QueueSettings } from './queue-settings.ts';
 import { type ReceiveOptions, Receivers } from './receivers.ts';
 import { Retries } from './retries.ts';
 import { retryTopicOf } from './retry-topic.ts';
@@ -152,14 +152,7 @@ export class ShareConsumer {
         // Look up the topics first. This creates any that are missing and detects missing permissions before the group
         // is created.
         await this.#search.find();
-        await prepareQueue(
-          this.#cluster,
-          groupId,
-          settings,
-          (failure) => options.onTrouble?.(failure),
-          this.#search.topics,
-        );
-        this.#warnings = await applyFailureDefaults(this.#cluster, groupId, settings, this.#search.topics);
+        this.#warnings = await prepareWorker(this.#cluster, groupId, settings, this.#search.topics);
         for (const warning of this.#warnings) options.onTrouble?.(warning);
         await this.#retries.prepare();
       },

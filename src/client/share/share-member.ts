@@ -27,6 +27,7 @@ const FORGOTTEN = ['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOU
  * members again once the sessions of its dead members expire.
  */
 const TRANSIENT_ERRORS = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
+const CONFIG_ERRORS = ['INVALID_CONFIG', 'INVALID_REQUEST', 'UNSUPPORTED_VERSION'];
 
 export interface ShareMemberOptions {
   readonly groupId: string;
@@ -163,7 +164,7 @@ export class ShareMember {
 
   /** A cluster without share groups can refuse a queue's configs, with an error that does not name that cause. */
   async #rethrow(failure: unknown): Promise<never> {
-    if (!(failure instanceof KafkaError && ['INVALID_CONFIG', 'INVALID_REQUEST'].includes(failure.error))) {
+    if (!(failure instanceof KafkaError && CONFIG_ERRORS.includes(failure.error))) {
       throw failure;
     }
     const { features } = await listFeatures(this.#cluster);

@@ -97,6 +97,7 @@ function detected({ group, history, committed = 10, start, log, ...rest }: Chang
     troubled: [],
     tailing: [],
     queues: [],
+    deletedJobs: [],
     failures: [],
     incidents: [],
     keys: [],

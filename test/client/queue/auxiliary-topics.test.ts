@@ -28,14 +28,18 @@ async function retentionOf(broker: EmbeddedBroker, topic: string): Promise<strin
   return configs['retention.ms'];
 }
 
+const WEEK = { 'log.retention.hours': 168 };
+
 test.each([
-  { retentionMs: -1, retryDelayMs: 0, expected: '-1' },
-  { retentionMs: 2_592_000_000, retryDelayMs: 1, expected: '2592000000' },
-  { retentionMs: 3_600_000, retryDelayMs: 1, expected: undefined },
+  { retentionMs: -1, retryDelayMs: 0, configs: {}, expected: '-1' },
+  { retentionMs: 2_592_000_000, retryDelayMs: 1, configs: WEEK, expected: '2592000000' },
+  { retentionMs: 3_600_000, retryDelayMs: 1, configs: WEEK, expected: undefined },
+  // The default retention keeps unfinished jobs for longer than that.
+  { retentionMs: 2_592_000_000, retryDelayMs: 1, configs: {}, expected: undefined },
 ])(
-  'retries and dead letters inherit retention.ms=$retentionMs only if it exceeds the broker default',
-  async ({ retentionMs, retryDelayMs, expected }) => {
-    const broker = await start();
+  "retries and dead letters inherit retention.ms=$retentionMs only if it exceeds the broker's, with $configs",
+  async ({ retentionMs, retryDelayMs, configs, expected }) => {
+    const broker = await start({ configs });
     await broker.createTopic('jobs', { configs: { 'retention.ms': retentionMs } });
     await (await failJobs(broker, retryDelayMs)).retryDeadLetters('all');
     for (const topic of ['dlq.jobs', 'samsa.retry.jobs']) {
@@ -119,6 +123,7 @@ test.each([{ hidden: ['samsa.retry.jobs'] }, { hidden: ['samsa.retry.jobs', 'job
       configs: {
         'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
         'allow.everyone.if.no.acl.found': true,
+        ...WEEK,
       },
     });
     const allow = (operation: string) =>
@@ -138,18 +143,17 @@ test.each([{ hidden: ['samsa.retry.jobs'] }, { hidden: ['samsa.retry.jobs', 'job
 );
 
 test.each([
-  { topicBytes: 1_000_000, expected: undefined },
-  { topicBytes: 3_000_000, expected: '3065536' },
-  // HTTP could not read a larger dead letter.
-  { topicBytes: 6_000_000, expected: '4194304' },
+  { topicBytes: 1_000_000, brokerBytes: 2_000_000, expected: '16842752' },
+  { topicBytes: 1_000_000, brokerBytes: 20_000_000, expected: '20065536' },
+  { topicBytes: 30_000_000, brokerBytes: 2_000_000, expected: '30065536' },
 ])(
-  "inheriting max.message.bytes=$topicBytes never lowers the broker's limit, even if the new topic's is hidden",
-  async ({ topicBytes, expected }) => {
+  "inheriting max.message.bytes=$topicBytes never lowers the broker's limit of $brokerBytes, even if the new topic's is hidden",
+  async ({ topicBytes, brokerBytes, expected }) => {
     const broker = await start({
       configs: {
         'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
         'allow.everyone.if.no.acl.found': true,
-        'message.max.bytes': 2_000_000,
+        'message.max.bytes': brokerBytes,
       },
     });
     const allow = (operation: string, topic = 'dlq.jobs') =>

@@ -98,7 +98,7 @@ test('a missing ssl or sasl option, or an unreachable broker, triggers an immedi
   expect(await warningOf({ brokers: '127.0.0.1:1' })).toContain('Nothing is listening on local port 1:');
 });
 
-test('Read permission on the group and topic is enough to use a queue, unless the queue has custom settings', async () => {
+test('Read permission on the group and topic is enough to use a queue without dead letters or custom settings', async () => {
   const asAlice = { ssl, sasl: login('alice') };
   await broker.createTopic('hers');
   await expect(failureOf('hers', asAlice)).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' });
@@ -107,11 +107,12 @@ test('Read permission on the group and topic is enough to use a queue, unless th
   await letAliceRead(ResourceType.TOPIC, 'hers');
   await expect(failureOf('hers', { ...asAlice, attempts: 3 })).rejects.toThrow('DescribeConfigs and AlterConfigs');
   let isDone = false;
-  const worker = open('hers', asAlice).process(() => (isDone = true));
+  await expect(failureOf('hers', asAlice)).rejects.toThrow(/AlterConfigs.*deadLetterTopic: ''/);
+  const worker = open('hers', { ...asAlice, deadLetterTopic: '' }).process(() => (isDone = true));
   // A second warning follows, about the retry topic.
   worker.on('warning', () => {});
   const [warning] = await once(worker, 'warning');
-  expect(warning.message).toContain('the new queue skips messages that were sent before now');
+  expect(warning.message).toContain("the new queue's defaults cannot be written");
   await expect.poll(async () => (await broker.produce('hers', { value: 'v' })) && isDone).toBe(true);
 });
 
@@ -123,7 +124,7 @@ async function withoutRetryTopic(name: string) {
 }
 
 test('a worker with long retry delays does not start without the Read permission on the retry topic', async () => {
-  const options = { ...(await withoutRetryTopic('long')), attempts: 100 };
+  const options = { ...(await withoutRetryTopic('long')), attempts: 100, deadLetterTopic: '' };
   const expected = { error: 'TOPIC_AUTHORIZATION_FAILED', message: expect.stringMatching(/Read.*samsa\.retry\.long/) };
   await expect(failureOf('long', options)).rejects.toMatchObject(expected);
   await letAliceRead(ResourceType.TOPIC, 'samsa.retry.long');
@@ -139,7 +140,7 @@ test('a worker reports the missing ACL if it lacks permission to read dead lette
   expect(warnings).toEqual([expect.stringMatching(/Read.*samsa\.retry\.dead/)]);
 });
 
-test('a worker that may not create the default dead-letter topic warns until it has the documented ACLs', async () => {
+test('a worker that may not create the default dead-letter topic refuses to start until it has the documented ACLs', async () => {
   const options = await withoutRetryTopic('plain');
   await letAliceRead(ResourceType.TOPIC, 'samsa.retry.plain');
   const warningsAtStart = async () => {
@@ -148,7 +149,7 @@ test('a worker that may not create the default dead-letter topic warns until it 
     await worker.on('warning', ({ message }) => warnings.push(message)).ready();
     return warnings;
   };
-  expect(await warningsAtStart()).toEqual([expect.stringMatching(/are discarded: not authorized .*dlq\.plain/)]);
+  await expect(failureOf('plain', options)).rejects.toThrow(/lacks the permission .* dlq\.plain.*deadLetterTopic: ''/);
   for (const operation of [AclOperation.CREATE, AclOperation.DESCRIBE_CONFIGS]) {
     await letAlice(operation, ResourceType.TOPIC, 'dlq.plain');
   }

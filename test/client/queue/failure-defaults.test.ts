@@ -104,14 +104,16 @@ test("a plain share group keeps Kafka's defaults, and its workers say so on ever
   expect(await describeJobs(broker)).toMatchObject({ deadLetterTopic: null });
 });
 
-test("an application's own topic does not become a dead-letter topic unless the queue names it", async () => {
+test('a queue uses a dead-letter topic that somebody else has created', async () => {
   const broker = await start();
   await broker.createTopic('dlq.jobs');
-  expect(await warningsOf(broker)).toEqual([expect.stringMatching(/discarded: the topic dlq\.jobs already exists/)]);
-  expect(await warningsOf(broker, { deadLetterTopic: 'dlq.jobs' })).toEqual([]);
+  const jobs = broker.queue('jobs');
+  await jobs.add('job');
+  jobs.process(() => Promise.reject(new Reject())).on('failed', () => {});
+  await expect.poll(() => jobs.deadLetters()).toHaveLength(1);
 });
 
-test('on brokers without backoff and dead letters, a worker warns until they are turned off', async () => {
+test('on brokers without backoff and dead letters, a worker refuses or warns until they are turned off', async () => {
   const { alterConfigs } = configs;
   const spies = [
     vi.spyOn(features, 'listFeatures').mockResolvedValue({ features: [], epoch: 0 }),
@@ -125,9 +127,9 @@ test('on brokers without backoff and dead letters, a worker warns until they are
     for (const spy of spies) spy.mockRestore();
   });
   const broker = await start();
-  expect(await warningsOf(broker)).toEqual([
+  await expect(warningsOf(broker)).rejects.toThrow(/dead letters need .*deadLetterTopic: ''/);
+  expect(await warningsOf(broker, { deadLetterTopic: '' })).toEqual([
     expect.stringMatching(/retry delays need Samsa.*retryDelayMs/),
-    expect.stringMatching(/dead letters need .*deadLetterTopic/),
   ]);
   expect(await warningsOf(broker, { retryDelayMs: 0, deadLetterTopic: '' })).toEqual([]);
 });

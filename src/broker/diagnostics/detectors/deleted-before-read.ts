@@ -1,7 +1,14 @@
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { suggest } from '../../../common/text/advice.ts';
 import { count, shellCommand } from '../../../common/text/wording.ts';
-import { type FetchHistory, type GroupPartition, type GroupView, type PartitionView, RECENT_MS } from '../evidence.ts';
+import {
+  type DeletedJobs,
+  type FetchHistory,
+  type GroupPartition,
+  type GroupView,
+  type PartitionView,
+  RECENT_MS,
+} from '../evidence.ts';
 import { nameOf, type Sender } from '../libraries.ts';
 import { type Detection, type Detector, found, withMemberReads } from './detector.ts';
 
@@ -10,10 +17,18 @@ const LOSS_MS = 10 * RECENT_MS;
 const BECAUSE = 'because they were deleted before it read them';
 
 /** Records were deleted before a consumer had read them. A stopped group may be obsolete, so that is a note. */
-export const deletedBeforeRead: Detector = ({ groups, troubled, nowMs }) => [
+export const deletedBeforeRead: Detector = ({ groups, troubled, deletedJobs, nowMs }) => [
   ...groups.flatMap((group) => withMemberReads(group).flatMap(([each, reads]) => ofGroup(group, each, reads, nowMs))),
   ...troubled.flatMap((log) => ofReaders(log, nowMs)),
+  ...deletedJobs.map(ofQueue),
 ];
+
+function ofQueue({ kind, count: total, ...place }: DeletedJobs): Detection {
+  const text = `Retention has deleted ${count(total, kind)} of queue ${place.groupId} from ${partitionName(place)}.`;
+  const advice = 'Raise or remove retention.ms and retention.bytes. The default retention keeps jobs and dead letters.';
+  const commands = [suggest("See the topic's configs", shellCommand`samsa config get topic ${place.topic} --all`)];
+  return found(undefined, { code: 'deleted-before-read', status: 'warning', ...place, text, advice, commands });
+}
 
 function ofGroup(
   group: GroupView,

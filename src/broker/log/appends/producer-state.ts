@@ -97,6 +97,12 @@ export class ProducerState {
     return this.#producers.values();
   }
 
+  /** Whether a producer that has not expired has ended a transaction here. */
+  get hasMarkers(): boolean {
+    for (const { coordinatorEpoch } of this.entries()) if (coordinatorEpoch >= 0) return true;
+    return false;
+  }
+
   get ongoingCount(): number {
     return this.#ongoing.size;
   }

@@ -65,6 +65,8 @@ export function isOutOfSpace(error: unknown): boolean {
  */
 export class DiskSpace {
   readonly directory: string;
+  /** The size of the disk, as of the last check. Infinite if it is unknown. */
+  totalBytes = Number.POSITIVE_INFINITY;
   /**
    * Called when the disk becomes nearly full, periodically while it stays that way, and when space is available again.
    * Retried on failure.
@@ -181,6 +183,7 @@ export class DiskSpace {
       if (this.#isFull && (await this.#canWrite())) this.#becomeWritable();
       return;
     }
+    this.totalBytes = totalBytes;
     const reserveBytes = Math.min(this.#options.reserveBytes, Math.floor(totalBytes * MAX_PART));
     const wantedBytes = reserveBytes + this.#refusedBytes;
     this.#refusedBytes = 0;

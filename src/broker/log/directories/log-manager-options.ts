@@ -10,6 +10,7 @@ import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { CleanerConfig } from '../compaction/log-cleaner.ts';
 import type { ExpiryClock } from '../expiry-clock.ts';
 import type { LogConfig } from '../log-config.ts';
+import type { RetentionGuard } from '../segments/retention.ts';
 import type { DiskSpace } from './disk-space.ts';
 
 export interface LogManagerOptions extends Partial<Intervals> {
@@ -23,6 +24,7 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly clock: Clock;
   /** The clock used to decide whether data has expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<ExpiryClock, 'now' | 'jump'>;
+  readonly retentionGuard?: RetentionGuard;
   readonly logger: Logger;
   readonly random?: Random;
   /**

@@ -3,6 +3,7 @@
  * the high watermark.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Segment } from './segment.ts';
 
 export interface RetentionBounds {
@@ -18,10 +19,34 @@ export interface RetentionBounds {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
   readonly highWatermark: number;
+  /** The limits delete only segments that end at or before this offset. Default: all. */
+  readonly allowedEnd?: number;
+}
+
+/** The offsets below which retention is about to delete a log's records. */
+export interface DueRecords {
+  readonly dueEnd: number;
+  /** The part of it that a limit demands which a user has set. */
+  readonly explicitEnd: number;
+}
+
+/** Lets the readers of a log keep records from the default retention. */
+export interface RetentionGuard {
+  /** False if `allowedEnd` would allow everything. */
+  covers(topic: string): boolean;
+  /** The offset below which records may be deleted, from `explicitEnd` to `dueEnd`. Never rejects. */
+  allowedEnd(topicPartition: TopicPartition, due: DueRecords): Promise<number>;
 }
 
 export async function segmentsToDelete(segments: readonly Segment[], bounds: RetentionBounds): Promise<Segment[]> {
-  const { retentionMs, retentionBytes, logStartOffset, logEndOffset, highWatermark } = bounds;
+  const {
+    retentionMs,
+    retentionBytes,
+    logStartOffset,
+    logEndOffset,
+    highWatermark,
+    allowedEnd = logEndOffset,
+  } = bounds;
   let excessBytes = 0;
   if (retentionBytes >= 0) {
     excessBytes = segments.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0) - retentionBytes;
@@ -32,6 +57,7 @@ export async function segmentsToDelete(segments: readonly Segment[], bounds: Ret
     if (highWatermark < (next?.baseOffset ?? logEndOffset)) break;
     if (next === undefined && segment.sizeInBytes === 0) break;
     const isBelowStart = next !== undefined && next.baseOffset <= logStartOffset;
+    if (!isBelowStart && (next?.baseOffset ?? logEndOffset) > allowedEnd) break;
     const isTooMuch = excessBytes >= segment.sizeInBytes && excessBytes > 0;
     const isTooOld = retentionMs >= 0 && (await isExpired(segment, bounds));
     if (!isBelowStart && !isTooMuch && !isTooOld) break;

@@ -130,7 +130,14 @@ export class TieredPartition {
     await partition.log.settled();
     await this.remote.gaps.search(partition.log.logStartOffset);
     signal.throwIfAborted();
-    const start = retainedFrom(this.remote, this.#ports.expiryClock.now());
+    const dueEnd = retainedFrom(this.remote, this.#ports.expiryClock.now());
+    let start = dueEnd;
+    if (dueEnd > partition.log.logStartOffset) {
+      // At the beginning of time, only the size limit applies.
+      const explicitEnd = partition.log.config.isDefaultRetention ? retainedFrom(this.remote, -Infinity) : dueEnd;
+      start = await partition.log.tiered.allowedEnd({ dueEnd, explicitEnd });
+      signal.throwIfAborted();
+    }
     if (start > partition.log.logStartOffset) partition.moveLogStart(start, 'remote retention');
     const { counts } = this.remote;
     const segments = this.#deletable();

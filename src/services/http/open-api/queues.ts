@@ -71,7 +71,7 @@ export const received = closedObject(['messages'], {
   warnings: {
     type: 'array',
     items: { type: 'string' },
-    description: 'Present if the queue may not back off or keep failed messages, for example because of ACLs',
+    description: 'Present if the queue lacks a backoff, or is a plain share group that discards failed messages',
   },
 });
 
@@ -160,16 +160,32 @@ const counts = {
   },
 } as const;
 
-export const queueSummary = objectOf({
+const summary = {
   ...counts,
   deadLetterTopic: { type: ['string', 'null'] },
   deadLetters: { ...knownCount, description: 'The number of dead letters that have not been retried or discarded' },
-});
+} as const;
 
-export const queueDetails = objectOf({
+const caveats = {
+  deleted: {
+    type: 'integer',
+    description: 'Present if an explicit retention has lately deleted this many unfinished messages and dead letters',
+  },
+  approximate: { type: 'boolean', description: 'Present and true if a count may be too high' },
+} as const;
+
+/** An object schema with these required properties, and the optional `caveats`. */
+function withCaveats<const Properties extends object>(properties: Properties) {
+  const required = Object.keys(properties) as (keyof Properties)[];
+  return { type: 'object', properties: { ...properties, ...caveats }, required } as const;
+}
+
+export const queueSummary = withCaveats(summary);
+
+export const queueDetails = withCaveats({
   queue: { type: 'string' },
   state: { type: 'string', examples: ['Stable', 'Empty'] },
-  ...queueSummary.properties,
+  ...summary,
   attempts: {
     ...knownCount,
     description: 'The maximum number of delivery attempts. Null if the user may not read the configs of the group',

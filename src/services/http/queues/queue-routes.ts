@@ -74,7 +74,7 @@ function configureQueueRoute(app: FastifyInstance, context: HttpContext): void {
       await prepareQueue(cluster, queue, request.body, (refusal) => {
         throw refusal;
       });
-      // A default that cannot be applied does not fail the request. Workers report it when they start.
+      // A missing backoff does not fail the request. Workers report it when they start.
       await applyFailureDefaults(cluster, queue, request.body, [queue]);
       reply.status(204);
     },

@@ -54,7 +54,7 @@ function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
       const queueIds = groups
         .filter(({ type, members }) => type === 'share' && members !== null)
         .map(({ groupId }) => groupId);
-      const queues = await summarizeQueues(cluster, topic === undefined ? queueIds : [], QUEUE_COUNTS_TIMEOUT_MS);
+      const queues = await summarizeQueues(cluster, queueIds, QUEUE_COUNTS_TIMEOUT_MS, topic);
 
       const listed = groups.map(({ groupId: group, type, state, members, lag }) => ({
         group,
