@@ -96,6 +96,11 @@ export const simulations = {
     seeds: 10000,
     short: '--seeds 500',
   },
+  jobs: {
+    does: 'queue() and the HTTP routes through weeks, restarts, missing ACLs and replaced topics',
+    seeds: 1000,
+    short: '--seeds 20',
+  },
   topics: { does: 'topics are created while nodes crash', seeds: 1000, short: '--seeds 20' },
   producers: { does: 'idempotent producers, and partitions with one replica', seeds: 1000, short: '--seeds 20' },
   quorum: { does: 'three controllers with their own files and connections', seeds: 1000, short: '--seeds 20' },

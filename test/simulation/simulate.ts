@@ -20,8 +20,9 @@ import { plantedMirrorBugs, runMirror } from './mirror/run-mirror.ts';
 import { catchBug, type PlantedBugs } from './planted-bug.ts';
 import { runQuorum } from './quorum.ts';
 import { plantedSchedulerBugs, runScheduler } from './scheduler/run-scheduler.ts';
-import { plantedShareBugs } from './share/planted-bugs.ts';
+import { plantedJobBugs, plantedShareBugs } from './share/planted-bugs.ts';
 import { plantedFairnessBugs, runFairness } from './share/run-fairness.ts';
+import { runJobs } from './share/run-jobs.ts';
 import { runShareGroup } from './share/run-share-group.ts';
 import {
   type FaultCounts,
@@ -65,6 +66,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   fencing: runFencing,
   queues: runShareGroup,
   fairness: runFairness,
+  jobs: runJobs,
   scheduler: runScheduler,
   mirror: runMirror,
   copies: runQueueCopies,
@@ -84,6 +86,7 @@ if (kind === 'planted') {
   await catchBugs({
     ...plantedBugs,
     ...plantedShareBugs,
+    ...plantedJobBugs,
     ...plantedFairnessBugs,
     ...plantedFencingBugs,
     ...plantedSchedulerBugs,

@@ -1,7 +1,11 @@
 /** Bugs that can be deliberately injected into share partitions. The simulation must detect each of them. */
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
+import { QueueRetention } from '../../../src/broker/peers/queues/queue-retention.ts';
 import { SharePartition } from '../../../src/broker/share/share-partition.ts';
+import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
+import { ACCEPT } from '../../support/share-member.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
+import { runJobs } from './run-jobs.ts';
 import { runShareGroup } from './run-share-group.ts';
 
 export const plantedShareBugs = {
@@ -35,6 +39,52 @@ export const plantedShareBugs = {
         (release) =>
           function (this: SharePartition, _memberId, hasFailed) {
             for (const { memberId } of this.window.runs) if (memberId !== '') release.call(this, memberId, hasFailed);
+          },
+      ),
+  },
+} satisfies PlantedBugs;
+
+export const plantedJobBugs = {
+  'retention does not ask the queues': {
+    run: runJobs,
+    violation: /a job is lost/,
+    plant: () => replace(QueueRetention.prototype, 'covers', () => () => false),
+  },
+
+  'retention keeps finished jobs': {
+    run: runJobs,
+    violation: /keeps finished jobs/,
+    plant: () => replace(QueueRetention.prototype, 'allowedEnd', () => async () => 0),
+  },
+
+  'a new leader writes the dead letters of its predecessor again': {
+    run: runJobs,
+    violation: /has a second letter|and a dead letter/,
+    plant: () =>
+      replace(
+        SharePartitions.prototype,
+        'open',
+        (open) =>
+          function (this: SharePartitions, ...args) {
+            replace(this.ports, 'writeDeadLetters', (write) => (dead) => write({ ...dead, isResumed: false }));
+            return open.apply(this, args);
+          },
+      ),
+  },
+
+  // The ledger lets a job whose lock was lost end twice. That must not excuse one that ends nowhere.
+  'the end of a session completes its jobs': {
+    run: runJobs,
+    violation: /a job is lost/,
+    plant: () =>
+      replace(
+        SharePartition.prototype,
+        'release',
+        () =>
+          function (this: SharePartition, memberId) {
+            const held = this.window.runs.filter((run) => run.memberId === memberId && run.nextState === undefined);
+            const accepted = held.map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset, type: ACCEPT }));
+            if (accepted.length > 0) this.acknowledge(memberId, accepted).catch(() => {});
           },
       ),
   },

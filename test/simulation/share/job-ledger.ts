@@ -1,0 +1,110 @@
+/**
+ * Checks the rule of queues: every job that was added is completed, waiting or a dead letter, exactly one of these,
+ * until a user discards it.
+ */
+import type { JobCounts } from '../../../src/client/share/job-counts.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
+
+/** What the handler does with a job, until an operator retries it. */
+export type Fate = 'succeeds' | 'succeeds later' | 'is rejected' | 'keeps failing';
+
+export interface Job {
+  readonly name: string;
+  readonly bytes: number;
+  fate: Fate;
+  /** `completed` needs the broker's confirmation. An `open` job is waiting or a dead letter. */
+  state: 'open' | 'completed' | 'discarded';
+  /** Whether its handler has succeeded, so that it may be completed although no confirmation has arrived. */
+  hasSucceeded: boolean;
+  /** Whether it has been in the retry topic. */
+  wasRetried: boolean;
+  /** Whether a user has deleted a topic that may have held it. */
+  mayBeDeleted: boolean;
+  /**
+   * Whether a worker has scheduled its retry and then lost the lock. It then has two series of attempts, which can end
+   * differently, but must not be listed twice.
+   */
+  mayBeForked: boolean;
+}
+
+export interface Letter {
+  readonly id: string;
+  readonly value: string;
+}
+
+export class JobLedger {
+  readonly #jobs = new Map<string, Job>();
+  /** False after an event whose effect on the counts is unknown until the queue has been drained. */
+  isCertain = true;
+
+  get all(): Job[] {
+    return [...this.#jobs.values()];
+  }
+
+  /** Returns the value to add. */
+  add(fate: Fate, bytes = 0): string {
+    const name = `job${this.#jobs.size}`;
+    const value = name.padEnd(bytes);
+    const flags = { hasSucceeded: false, wasRetried: false, mayBeDeleted: false, mayBeForked: false };
+    this.#jobs.set(name, { name, bytes: value.length, fate, state: 'open', ...flags });
+    return value;
+  }
+
+  /** @param holder what has the value, for the message */
+  jobOf(value: string, holder: string): Job {
+    const job = this.#jobs.get(value.slice(0, 20).trimEnd());
+    if (job?.bytes !== value.length) {
+      throw new Violation(`${holder} has ${value.length} bytes, and is no job that was added`);
+    }
+    return job;
+  }
+
+  delivered(value: string): Job {
+    const job = this.jobOf(value, 'a delivery');
+    if (job.state !== 'open' && !job.mayBeForked) throw new Violation(`${job.name} runs although it is ${job.state}`);
+    return job;
+  }
+
+  /** Call while no worker is running. */
+  check(letters: readonly Letter[], counts: JobCounts): void {
+    const dead = this.#dead(letters);
+    if (counts.dead !== dead.size) throw new Violation(`${dead.size} dead letters are counted as ${counts.dead}`);
+    if (counts.deleted !== undefined) throw new Violation(`retention is said to have deleted ${counts.deleted} jobs`);
+
+    const least = this.#unfinished(dead).length;
+    const counted = counts.waiting + counts.active + counts.delayed;
+    const isExact = this.isCertain && counts.approximate !== true;
+    if (counted < least) throw new Violation(`a job is lost: ${least} are unfinished, but the queue has ${counted}`);
+    if (isExact && counted > least) throw new Violation(`${least} unfinished jobs are counted as ${counted}`);
+  }
+
+  /** Call once the queue has nothing left to deliver. */
+  checkDrained(letters: readonly Letter[]): void {
+    const dead = this.#dead(letters);
+    const [lost] = this.#unfinished(dead);
+    if (lost !== undefined) throw new Violation(`a job is lost: ${lost.name} is neither completed nor a dead letter`);
+
+    for (const job of this.all) {
+      if (job.state === 'open' && !dead.has(job)) job.state = job.hasSucceeded ? 'completed' : 'discarded';
+      Object.assign(job, { hasSucceeded: false, mayBeDeleted: false });
+    }
+    this.isCertain = true;
+  }
+
+  #dead(letters: readonly Letter[]): Set<Job> {
+    const dead = new Set<Job>();
+    for (const { id, value } of letters) {
+      const job = this.jobOf(value, `dead letter ${id}`);
+      if (dead.has(job)) throw new Violation(`${job.name} is listed twice`);
+      if (job.state !== 'open' && !job.mayBeForked) {
+        throw new Violation(`${job.name} is ${job.state} and a dead letter`);
+      }
+      dead.add(job);
+    }
+    return dead;
+  }
+
+  #unfinished(dead: ReadonlySet<Job>): Job[] {
+    return this.all.filter((job) => job.state === 'open' && !dead.has(job) && !job.hasSucceeded && !job.mayBeDeleted);
+  }
+}
