@@ -176,6 +176,17 @@ describe.concurrent.each(['samsa', 'kafka'] as const)('%s', async (kind) => {
       .ready();
   });
 
+  test('a dead-letter topic that somebody else has created keeps a message at the size limit', async () => {
+    const name = fresh('queue');
+    await admin.createTopic(`dlq.${name}`, 1);
+    const jobs = open({}, name);
+    const value = 'x'.repeat(1_048_400);
+    await jobs.send({ value });
+    watch(jobs.process(() => Promise.reject(new Reject('never'))));
+    await until('the dead letter', async () => (await jobs.deadLetters()).length === 1);
+    assert.equal((await jobs.deadLetters())[0]!.text().length, value.length);
+  });
+
   test('rejected messages and those out of attempts are dead-lettered', async () => {
     const name = fresh('queue');
     // After a delay, Kafka's header would count only the deliveries of the record in the retry topic.
