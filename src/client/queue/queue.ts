@@ -173,9 +173,8 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Redelivers dead letters to this queue only. Resolves with the number that were retried, not counting any that
-   * another client had already retried or discarded. It is safe to call again after any error. Rejects with
-   * RESOURCE_NOT_FOUND, after retrying the rest, if a letter was refused or was retried without the original's headers.
+   * Redelivers dead letters to this queue only, and resolves with how many it retried. Safe to repeat. Rejects with
+   * RESOURCE_NOT_FOUND, after retrying the rest, if a letter was refused or lacked the original's headers.
    * @param ids one ID, an array of IDs, or `'all'`
    */
   retryDeadLetters(ids: string | readonly string[]): Promise<number> {

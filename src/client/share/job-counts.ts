@@ -30,9 +30,9 @@ export interface JobCounts {
   readonly delayed: number;
   /** Dead letters that are neither retried nor discarded. */
   readonly dead: number;
-  /** Present if an explicit retention has lately deleted this many unfinished messages and dead letters. */
+  /** Unfinished messages that an explicit retention has deleted. */
   readonly deleted?: number;
-  /** Present if a count may be too high, because it includes records that were not read. */
+  /** Whether a count may be too high. */
   readonly approximate?: boolean;
 }
 

@@ -29,8 +29,7 @@ const CHECK_INTERVAL_MS = 20;
  */
 export interface QueueSettings {
   /**
-   * Where the queue starts in a partition that it has never read (`share.auto.offset.reset`). A queue created by a
-   * worker starts at `earliest`, so messages sent earlier are not skipped.
+   * Where the queue starts in a partition that it has never read (`share.auto.offset.reset`). Default: `earliest`.
    */
   readonly startAt?: 'earliest' | 'latest' | undefined;
   /** The number of delivery attempts before a message is dead-lettered or archived (`share.delivery.count.limit`). Default: 5. Values outside 2 to 10 require Samsa. */
@@ -48,14 +47,12 @@ export interface QueueSettings {
   /** The maximum retry delay (`share.release.backoff.max.ms`). Default: 60,000. */
   readonly maxRetryDelayMs?: number | undefined;
   /**
-   * The topic for messages that were rejected or ran out of attempts. It is created if necessary, and its name must
-   * start with `dlq.`. Default: `dlq.` and the queue's name. With `''`, such messages are discarded. Otherwise, a worker
-   * refuses to start if it cannot keep them, as on Apache Kafka before 4.4.
+   * The topic for messages that were rejected or ran out of attempts. Its name must start with `dlq.`. Default: `dlq.`
+   * and the queue's name. With `''`, they are discarded, which Apache Kafka before 4.4 requires.
    */
   readonly deadLetterTopic?: string | undefined;
   /**
-   * The isolation level (`share.isolation.level`). A queue created by a worker uses `read_committed`, which skips
-   * aborted transactions.
+   * The isolation level (`share.isolation.level`). Default: `read_committed`, which skips aborted transactions.
    */
   readonly isolation?: Isolation | undefined;
 }
