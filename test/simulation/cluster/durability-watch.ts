@@ -40,7 +40,9 @@ export class DurabilityWatch {
   }
 
   /**
-   * Call this when a write is acknowledged, even with acks=1. Throws a `Violation` if a leader has not flushed it.
+   * Call this when a write that was sent only once is acknowledged with acks=1. Throws a `Violation` if the leader that
+   * wrote it has not flushed it. For acks=all, `checkCommitted` applies: the next leader may acknowledge a retry while
+   * the flush of a deposed one still hangs.
    * @param value identifies the record, because a new leader may be writing another one at the same offset
    */
   checkAcknowledged({ topic, partition }: TopicPartition, offset: number, value: string): void {
@@ -48,6 +50,7 @@ export class DurabilityWatch {
       const replica = broker.replicas.find(topic, partition);
       if (replica === undefined || !replica.isLeader || !isDurable(replica.log)) continue;
       for (const batch of unflushedBatches(machine.disk, replica.log, offset, offset + 1)) {
+        if (batch.partitionLeaderEpoch !== replica.leaderEpoch) continue;
         if (![...records(batch)].some((record) => String(record.value) === value)) continue;
         throw new Violation(`early acknowledgement: broker ${id} has not flushed ${replica.name}:${offset}`);
       }

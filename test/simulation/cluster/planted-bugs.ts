@@ -3,6 +3,7 @@
  * detect it.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { BatchView } from '../../../protocol/records/batch.ts';
 import { AppendPipeline } from '../../../src/broker/coordinator/runtime/append-pipeline.ts';
 import { ShardRunner } from '../../../src/broker/coordinator/runtime/shard-runner.ts';
 import { ConfigView } from '../../../src/broker/effective-config/config-view.ts';
@@ -89,6 +90,29 @@ function countWrittenAsDurable(): () => void {
   };
 }
 
+/** Completes a client's append when it is published. The high watermark still waits for its flush. */
+function acknowledgeWhenPublished(): () => void {
+  return replace(
+    Appender.prototype,
+    'appendAll',
+    (appendAll) =>
+      function (this: Appender, appends) {
+        const [first] = appends;
+        if (appends.length !== 1 || first?.source.origin !== 'client') return appendAll.call(this, appends);
+        // The appender stamps a batch with its leader epoch when it assigns the offsets.
+        const batch = new BatchView(first.records);
+        const { partitionLeaderEpoch: before } = batch;
+        const flushing = appendAll.call(this, appends);
+        if (flushing === undefined || batch.partitionLeaderEpoch === before) return flushing;
+
+        const { baseOffset, lastOffset } = batch;
+        first.listener.appended({ baseOffset, lastOffset, logAppendTimeMs: -1, logStartOffset: 0, isDuplicate: false });
+        Object.assign(first, { listener: { appended() {}, refused() {} } });
+        return flushing;
+      },
+  );
+}
+
 /** Skips the flush of a segment by a large append, which does not go to the journal. */
 function skipFlushOfLargeAppend(): () => void {
   return replace(
@@ -138,6 +162,12 @@ export const plantedFlushBugs = {
     run: runCluster,
     violation: /early (commit: .* and it|acknowledgement: broker \d) has not flushed/,
     plant: () => skipWaitForJournal('leader'),
+  },
+
+  'a leader acknowledges records with acks=1 as soon as followers can fetch them': {
+    run: runCluster,
+    violation: /early acknowledgement: broker \d has not flushed/,
+    plant: acknowledgeWhenPublished,
   },
 
   'a follower acknowledges records before it has flushed them': {

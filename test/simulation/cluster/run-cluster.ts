@@ -258,7 +258,7 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     partitions: orders,
     onAcknowledged(partition, offset, value, acks) {
       if (acks === -1) world.losses.checkAcknowledged(partitionName(partition), offset);
-      world.durability.checkAcknowledged(partition, offset, value);
+      else world.durability.checkAcknowledged(partition, offset, value);
     },
   });
   const admin = new Administrator(world, {
