@@ -67,7 +67,7 @@ groups:
         expr: samsa_clock_jump_seconds{job="samsa"} > 0
         labels: { severity: critical }
         annotations:
-          summary: The clock of {{ $labels.instance }} jumped ahead. Correct it before records expire early.
+          summary: The clock of {{ $labels.instance }} jumped. Correct it before records expire early.
           runbook_url: docs/guides/operating/operations.md#clock-jumps
       - alert: SamsaNodeDown
         expr: >-

@@ -1,10 +1,12 @@
-/** Tests which data may be deleted after the wall clock jumps ahead, and when (ADR 0085). */
+/** Tests which data may be deleted after the wall clock jumps, and when (ADR 0085). */
 import { expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import { LIST_GROUPS } from '../../protocol/schema/16-list-groups.ts';
+import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
+import { Producer } from '../../src/client/produce/producer.ts';
 import { alterConfigs } from '../../src/client/resources/configs.ts';
 import * as api from '../support/apis.ts';
-import { ObservedCluster } from './observed-cluster.ts';
+import { ObservedCluster, ORDERS } from './observed-cluster.ts';
 import { MINUTE_MS, TieredCluster } from './tier/tiered-cluster.ts';
 
 const DAY_MS = 24 * 60 * MINUTE_MS;
@@ -138,4 +140,30 @@ it('a reboot with a wrong clock is detected once a new broker has run for a minu
   world.start(machine);
   await world.run(MINUTE_MS);
   expect(logStart()).toBe(0);
+});
+
+it.each([
+  ['jumps back', false],
+  ['is behind after a reboot', true],
+])('what the broker stamps while its clock %s does not expire after the correction', async (_, isRebooted) => {
+  const world = await ObservedCluster.start([1], SETTINGS);
+  const machine = world.machines[0]!;
+  await world.run(1.5 * MINUTE_MS);
+  machine.clockSkewMs = -8 * DAY_MS;
+  if (isRebooted) {
+    world.crash(machine, true);
+    await world.run(MINUTE_MS);
+  }
+
+  // The HTTP API produces through this client.
+  const { cluster } = world.node(1).broker.localClient();
+  await world.finish(new Producer(cluster).send('orders', [{ value: 'a', partition: 0 }]));
+  await world.finish(commitOffsets(cluster, 'billing', [{ ...ORDERS, offset: 1 }]));
+  expect(world.node(1).broker.problems()).toEqual([expect.stringContaining('clock is 192.0 hours behind')]);
+
+  machine.clockSkewMs = 0;
+  await world.run(6 * MINUTE_MS);
+  const offsets = await world.finish(committedOffsets(cluster, 'billing', [ORDERS]));
+  expect([world.log(1).logStartOffset, offsets.get('orders-0')?.offset]).toEqual([0, 1]);
+  expect(world.node(1).broker.problems()).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import { adviceLine, suggest } from '../../common/text/advice.ts';
 import { count, type ShellCommand, shellCommand } from '../../common/text/wording.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import { clockJumpAdvice, type ExpiryClock, hoursOf } from '../log/expiry-clock.ts';
+import { clockJumpAdvice, describeJump, type ExpiryClock } from '../log/expiry-clock.ts';
 import { DAMAGED_JOURNAL_FILE } from '../log/journal/format.ts';
 import type { Log } from '../log/log.ts';
 
@@ -46,7 +46,7 @@ export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): 
   const findings = [...lossFindings(nodeId, sources), ...cutBatchFindings(nodeId, sources)];
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
-    const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
+    const text = `the clock of broker ${nodeId} is ${describeJump(jump)}`;
     findings.push({ status: 'warning', text, ...clockJumpAdvice(jump) });
   }
   return findings;
@@ -67,9 +67,7 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
   }
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
-    problems.push(
-      `the system clock is ${hoursOf(jump)} ahead of the expected time. ${adviceLine(clockJumpAdvice(jump))}`,
-    );
+    problems.push(`the system clock is ${describeJump(jump)}. ${adviceLine(clockJumpAdvice(jump))}`);
   }
   return problems;
 }

@@ -64,8 +64,8 @@ export function logMetrics({
     ),
     gauge(
       'samsa_clock_jump_seconds',
-      'Size of a recent forward jump of the system clock. Reported for samsa.clock.jump.grace.ms after the jump, and 0 at other times',
-      (expiryClock.jump?.aheadMs ?? 0) / 1000,
+      'Size of a recent jump of the system clock, in either direction. Reported for samsa.clock.jump.grace.ms after the jump, and 0 at other times',
+      Math.abs(expiryClock.jump?.aheadMs ?? 0) / 1000,
     ),
     gauge(
       'samsa_log_open_files',

@@ -252,9 +252,9 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   running.add('executor', () => executor.close());
   running.add('sandbox', () => sandbox.close());
 
-  const clock = new TimerHeap(baseClock);
-  const livenessClock = baseLivenessClock === undefined ? clock : new TimerHeap(baseLivenessClock);
-  const startedMs = clock.monotonic();
+  const timers = new TimerHeap(baseClock);
+  const livenessClock = baseLivenessClock === undefined ? timers : new TimerHeap(baseLivenessClock);
+  const startedMs = timers.monotonic();
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
   const view = new ConfigView(config, loggers, logger, options.release?.configs);
 
@@ -266,13 +266,25 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
     logger: loggers.named('samsa.log'),
   });
   running.add('disk stall checks', () => diskStalls.close());
-  const fs = new WatchedFileSystem(baseFs, diskStalls);
+  const diskSpaces = new Map<string, DiskSpace>();
+  const freeSpace = async (directory: string, path: string) =>
+    (await diskSpaces.get(directory)?.freeSpaceFor(path)) === true;
+  const fs = new WatchedFileSystem(baseFs, diskStalls, freeSpace);
+
+  const expiryClock = new ExpiryClock({
+    clock: timers,
+    fs,
+    suspendedMs: () => baseClock.suspendedMs?.() ?? 0,
+    logger: loggers.named('samsa.log'),
+    directory: config.metadataLogDir,
+    graceMs: () => view.current().samsaClockJumpGraceMs,
+  });
+  const clock = expiryClock.nodeClock;
 
   const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
   running.add('certificate checks', () => certificates.close());
 
   const limits = createLimits();
-  const diskSpaces = new Map<string, DiskSpace>();
   const reports = createStatusReports(config, certificates, limits, diskSpaces);
   reports.provide('stalls', () => stallFindings(config.nodeId, diskStalls));
 
@@ -292,15 +304,6 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
 
   const stopping = new AbortController();
   running.add('refresh of OAuth keys', () => stopping.abort());
-
-  const expiryClock = new ExpiryClock({
-    clock,
-    fs,
-    suspendedMs: () => baseClock.suspendedMs?.() ?? 0,
-    logger: loggers.named('samsa.log'),
-    directory: config.metadataLogDir,
-    graceMs: () => view.current().samsaClockJumpGraceMs,
-  });
 
   const ports: BrokerPorts = {
     config,

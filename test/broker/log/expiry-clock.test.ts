@@ -31,7 +31,7 @@ async function opened() {
 it.each([
   ['an 8-day system suspend', { sleptMs: 8 * DAY_MS }, 8 * DAY_MS],
   ['a 5-minute forward clock jump', { skewMs: 5 * MINUTE_MS }, 5 * MINUTE_MS],
-  ['a backward clock jump', { skewMs: -DAY_MS }, -DAY_MS],
+  ['a 5-minute backward clock jump', { skewMs: -5 * MINUTE_MS }, -5 * MINUTE_MS],
 ])('the clock used for expiring data reflects %s immediately', async (_, change, expectedMs) => {
   const { clock, expiryClock } = await opened();
   Object.assign(clock, change);
@@ -49,6 +49,30 @@ it('the expiry clock keeps running during the grace period after a clock jump, a
   expect(expiryClock.now()).toBe(NOW + 118 * MINUTE_MS);
   await clock.advance(MINUTE_MS);
   expect(expiryClock.now()).toBe(NOW + 119 * MINUTE_MS + 8 * DAY_MS);
+});
+
+it('after a jump back, the earlier time decides what expires, and the node keeps the later one for the grace period', async () => {
+  const { clock, expiryClock } = await opened();
+  expiryClock.start();
+  clock.skewMs = -DAY_MS;
+  expect([expiryClock.now(), expiryClock.nodeClock.now()]).toEqual([NOW - DAY_MS, NOW]);
+  await clock.advance(59 * MINUTE_MS);
+  expect(expiryClock.jump).toEqual({ aheadMs: -DAY_MS, remainingMs: MINUTE_MS });
+  await clock.advance(MINUTE_MS);
+  expect([expiryClock.nodeClock.now(), expiryClock.jump]).toEqual([clock.now(), undefined]);
+  await expiryClock.stop();
+});
+
+it('short suspensions do not add up to a jump back', async () => {
+  const { clock, expiryClock } = await opened();
+  expiryClock.start();
+  for (const _ of [1, 2, 3]) {
+    clock.sleptMs += 6 * MINUTE_MS;
+    expiryClock.now();
+  }
+  await clock.advance(MINUTE_MS);
+  expect(expiryClock.jump).toBeUndefined();
+  await expiryClock.stop();
 });
 
 it('after 8 days of downtime, the warning says that overdue jobs are held back, and how to release them', async () => {

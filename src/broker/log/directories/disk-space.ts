@@ -92,6 +92,7 @@ export class DiskSpace {
   /** The size of the last rejected append. */
   #refusedBytes = 0;
   #checking: Promise<void> | undefined;
+  #freeing: Promise<boolean> | undefined;
 
   /**
    * Starts tracking a directory's disk space, and releases part of the reserve if the disk is full. Call this before
@@ -160,8 +161,31 @@ export class DiskSpace {
     if (this.#leftBytes < this.#checkBelowBytes) void this.check();
   }
 
+  /**
+   * Call this when a write to `path` has found the disk full, because another program has filled it since the last check.
+   * Rejects further appends, and releases part of the reserve. Returns whether the write is worth repeating.
+   */
+  async freeSpaceFor(path: string): Promise<boolean> {
+    if (path === this.#reservePath || path.endsWith(PROBE_FILE)) return false;
+    this.#freeing ??= this.#free().finally(() => {
+      this.#freeing = undefined;
+    });
+    return this.#freeing;
+  }
+
+  async #free(): Promise<boolean> {
+    const heldBytes = this.#heldBytes;
+    await this.#checking;
+    if (this.#heldBytes < heldBytes) return true;
+    if (this.#heldBytes === 0) return false;
+    this.#becomeFull('a write has found no space');
+    await this.#release();
+    return true;
+  }
+
   /** Checks the free disk space against the size of the reserve. Concurrent calls share a single check. */
   check(): Promise<void> {
+    if (this.#freeing !== undefined) return this.#checking ?? Promise.resolve();
     this.#checking ??= this.#check()
       .catch((err: unknown) => {
         this.#options.logger.warn(

@@ -6,19 +6,29 @@ import type {
   OpenOptions,
 } from '../../../common/platform/files/file-system.ts';
 import { FileSystemLayer } from '../../../common/platform/files/file-system-layer.ts';
+import { isOutOfSpace } from './disk-space.ts';
 import type { DiskActivity, DiskStalls } from './disk-stalls.ts';
+
+/** Tries to free space in a log directory for a write to `path`, and returns whether it has. */
+type FreeSpace = (directory: string, path: string) => Promise<boolean>;
+type WithSpace = <T>(write: () => Promise<T>) => Promise<T>;
 
 /**
  * Reports a node's writes and flushes to `DiskStalls`. Removals are not reported, because removing a large directory is
  * a single operation that may take long on a healthy disk.
+ *
+ * A write that finds the disk full is repeated for as long as space can be freed for it. A flush is never repeated,
+ * because Linux discards what it has failed to flush.
  */
 export class WatchedFileSystem extends FileSystemLayer {
   readonly #stalls: DiskStalls;
+  readonly #freeSpace: FreeSpace;
   readonly #lastSpaces = new Map<string, DiskSpace>();
 
-  constructor(below: FileSystem, stalls: DiskStalls) {
+  constructor(below: FileSystem, stalls: DiskStalls, freeSpace: FreeSpace = async () => false) {
     super(below);
     this.#stalls = stalls;
+    this.#freeSpace = freeSpace;
   }
 
   protected access<T>(path: string, operation: (path: string) => Promise<T>): Promise<T> {
@@ -30,22 +40,33 @@ export class WatchedFileSystem extends FileSystemLayer {
   }
 
   override async open(path: string, options?: OpenOptions): Promise<File> {
-    const file = await this.#write(path, this.below.open(path, options));
+    const file = await this.#write(
+      path,
+      this.#withSpace(path, () => this.below.open(path, options)),
+    );
     const activity = this.#stalls.activityAt(path);
-    return activity === undefined ? file : new WatchedFile(file, activity, options?.durable === true);
+    return activity === undefined
+      ? file
+      : new WatchedFile(file, activity, options?.durable === true, (write) => this.#withSpace(path, write));
   }
 
   override writeFile(path: string, data: Buffer | string, options?: { readonly sync?: boolean }): Promise<void> {
-    const writing = this.below.writeFile(path, data, options);
+    const writing = this.#withSpace(path, () => this.below.writeFile(path, data, options));
     return options?.sync === true ? this.#flush(path, writing) : this.#write(path, writing);
   }
 
   override replaceFile(path: string, data: Buffer | string): Promise<void> {
-    return this.#flush(path, this.below.replaceFile(path, data));
+    return this.#flush(
+      path,
+      this.#withSpace(path, () => this.below.replaceFile(path, data)),
+    );
   }
 
   override makeDirectory(path: string): Promise<void> {
-    return this.#write(path, this.below.makeDirectory(path));
+    return this.#write(
+      path,
+      this.#withSpace(path, () => this.below.makeDirectory(path)),
+    );
   }
 
   rename(from: string, to: string, timeoutMs?: number): Promise<void> {
@@ -78,6 +99,14 @@ export class WatchedFileSystem extends FileSystemLayer {
     return space;
   }
 
+  #withSpace<T>(path: string, write: () => Promise<T>): Promise<T> {
+    return write().catch(async (error: unknown) => {
+      const directory = isOutOfSpace(error) ? this.#stalls.activityAt(path)?.directory : undefined;
+      if (directory === undefined || !(await this.#freeSpace(directory, path))) throw error;
+      return this.#withSpace(path, write);
+    });
+  }
+
   #write<T>(path: string, writing: Promise<T>): Promise<T> {
     return this.#stalls.activityAt(path)?.write(writing) ?? writing;
   }
@@ -91,11 +120,13 @@ class WatchedFile implements File {
   readonly #file: File;
   readonly #activity: DiskActivity;
   readonly #isDurable: boolean;
+  readonly #withSpace: WithSpace;
 
-  constructor(file: File, activity: DiskActivity, isDurable: boolean) {
+  constructor(file: File, activity: DiskActivity, isDurable: boolean, withSpace: WithSpace) {
     this.#file = file;
     this.#activity = activity;
     this.#isDurable = isDurable;
+    this.#withSpace = withSpace;
   }
 
   get path(): string {
@@ -123,12 +154,18 @@ class WatchedFile implements File {
   }
 
   write(buffers: readonly Buffer[], position: number): Promise<void> {
-    const writing = this.#file.write(buffers, position);
+    const writing = this.#withSpace(() => this.#file.write(buffers, position));
     return this.#isDurable ? this.#activity.flush(writing) : this.#activity.write(writing, sizeOf(buffers));
   }
 
   writeSync(buffers: readonly Buffer[], position: number): ReturnType<File['writeSync']> {
-    if (this.#activity.isSlow || this.#file.writeSync(buffers, position) === 'suspended') return 'suspended';
+    try {
+      if (this.#activity.isSlow || this.#file.writeSync(buffers, position) === 'suspended') return 'suspended';
+    } catch (error) {
+      // The caller repeats it with `write`, which can wait for space.
+      if (isOutOfSpace(error)) return 'suspended';
+      throw error;
+    }
     this.#activity.wrote(sizeOf(buffers));
   }
 

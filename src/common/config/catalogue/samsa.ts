@@ -241,7 +241,7 @@ export const samsaKeys = {
     valid: '[0,...]',
     update: 'cluster-wide',
     description:
-      'How long the broker ignores a large forward jump of the system clock when it decides what has expired.',
+      'How long the broker ignores a large jump of the system clock: a jump ahead when it decides what has expired, and a jump back when it sets timestamps.',
   },
   'samsa.connection.max.in.flight.bytes': {
     type: 'INT',
