@@ -29,7 +29,7 @@ export interface ReadLimits {
   readonly mayStayInFile?: boolean;
   /** Whether batches from a file are verified, so that the read ends before a corrupt one, or fails at it. */
   readonly verifies?: boolean;
-  /** Whether a `logEnd` read fails at a hole, as all others do. */
+  /** Whether a `logEnd` read fails at a hole, as all others do, and whether any read fails at a corrupt leader epoch. */
   readonly stopsAtHoles?: boolean;
   /** The client that is charged for a remote read, or for the search for aborted transactions. */
   readonly client?: string;

@@ -95,12 +95,16 @@ class LogLoader {
   readonly #options: LogOptions;
   #logStartOffset: number;
   readonly #recoveryPoint: number;
+  /** The offset below which no crash can explain a missing record, although the recovery point may be lower. */
+  readonly #durableOffset: number;
   readonly #storage: LogStorage;
   readonly #logger: Logger;
   readonly #segments = new OrderedMap<number, Segment>(ascending);
   readonly #snapshots = new IntegerSet();
   readonly #producers: ProducerState;
   #epochs = new LeaderEpochs();
+  /** The epochs as they were read from the checkpoint file. */
+  #storedEpochs = new LeaderEpochs();
   /** The base offsets of the segments whose index files can be trusted. */
   readonly #indexed = new IntegerSet();
   readonly #manifest: Manifest | undefined;
@@ -128,6 +132,8 @@ class LogLoader {
     this.#options = options;
     this.#logStartOffset = options.logStartOffset ?? 0;
     this.#recoveryPoint = options.recoveryPoint ?? 0;
+    const hasKeptAll = options.config.flushMessages === 1 || options.keptWrites === true;
+    this.#durableOffset = Math.max(options.replayedOffset ?? 0, hasKeptAll ? (options.highWatermark ?? 0) : 0);
     this.#storage = {
       fs: options.fs,
       indexes: options.indexCache ?? new IndexCache(),
@@ -445,11 +451,19 @@ class LogLoader {
 
   /** Records a hole at the end of the log if it is known to have been longer. */
   async #checkEnd(logEndOffset: number): Promise<void> {
-    // Apache Kafka lowers the recovery point only after a truncation, so a crash can leave it too high.
-    const isShort = logEndOffset < this.#recoveryPoint && this.#options.manifest !== 'outdated';
-    if (!isShort && !this.#lacksLastSegment) return;
+    const { manifest, highWatermark = 0 } = this.#options;
+    // Apache Kafka lowers its checkpoints only after a truncation, so a crash can leave them too high.
+    const knownEnd = manifest === 'outdated' ? 0 : Math.max(this.#recoveryPoint, this.#durableOffset);
+    if (logEndOffset >= knownEnd && !this.#lacksLastSegment) {
+      if (logEndOffset >= highWatermark) return;
+      this.#hasLostRecords = true;
+      const offsets = `offsets ${logEndOffset} to ${highWatermark - 1}`;
+      this.#logger.warn({ logEndOffset, highWatermark }, `this replica has lost ${offsets}, which were not flushed`);
+      return;
+    }
+
     this.#decide('short tail', logEndOffset, `the end of ${this.#storage.directory}`);
-    await this.#recordHole(logEndOffset, 'the last segment was deleted or truncated');
+    await this.#recordHole(logEndOffset, 'the last segment was deleted or truncated, or the journal was lost');
     await this.#manifest?.unlist((baseOffset) => !this.#segments.has(baseOffset));
   }
 
@@ -502,6 +516,7 @@ class LogLoader {
     }
     try {
       this.#epochs = new LeaderEpochs(parseEpochs(bytes.toString(), path));
+      this.#storedEpochs = new LeaderEpochs(this.#epochs.entries);
     } catch (error) {
       this.#areEpochsWhole = false;
       this.#logger.warn({ err: error }, 'the leader epoch checkpoint is corrupt; rebuilding it from the log');
@@ -579,8 +594,8 @@ class LogLoader {
    * @param lastOffset the last offset that the fault affects, if it is known
    */
   #decide(fault: LogFault, offset: number, where: string, lastOffset = offset): Exclude<Remedy, 'refuse'> {
-    const { committedOffset = -1, refusesDamage = false, durableOffset = 0 } = this.#options;
-    const isFlushed = this.#isFlushed(lastOffset) || (fault === 'invalid batch' && offset < durableOffset);
+    const { committedOffset = -1, refusesDamage = false } = this.#options;
+    const isFlushed = this.#isFlushed(lastOffset) || lastOffset < this.#durableOffset;
     const isCommitted = offset <= committedOffset;
     const remedy = remedyFor(fault, { isFlushed, isCommitted, refusesHoles: refusesDamage });
     if (remedy === 'refuse') throw this.#refusal(fault, offset, where);
@@ -688,6 +703,8 @@ class LogLoader {
       clock,
       indexIntervalBytes: config.indexIntervalBytes,
       logStartOffset: this.#logStartOffset,
+      highWatermark: this.#options.highWatermark ?? 0,
+      storedEpochOf: (offset) => this.#storedEpochs.epochFor(offset),
       limit,
       gapsBelow: isEndKnown ? this.#recoveryPoint : Number.POSITIVE_INFINITY,
       flushedOffset: this.#recoveryPoint,
@@ -715,12 +732,13 @@ class LogLoader {
     const fault = found.length > 0 ? 'invalid batch' : isTorn ? 'torn tail' : 'invalid tail';
     const where = `byte ${at.position} of ${segment.path('.log')}`;
 
-    // The metadata log is flushed with every change, but its flushed offset is stored only every few seconds.
-    if (this.#options.refusesDamage === true && found.length > 0 && !(await mayBeUnwritten(segment, found[0]!))) {
-      throw this.#refusal(fault, at.offset, where);
-    }
+    // The metadata log and durable logs are flushed with every change, but their offsets are stored only every few seconds.
+    const { refusesDamage = false, config } = this.#options;
+    const isDurable = refusesDamage || config.flushMessages === 1;
+    const isCorrupt = isDurable && found.length > 0 && !(await mayBeUnwritten(segment, found[0]!));
+    if (isCorrupt && refusesDamage) throw this.#refusal(fault, at.offset, where);
 
-    if (this.#decide(fault, at.offset, where) === 'hole') {
+    if (isCorrupt || this.#decide(fault, at.offset, where) === 'hole') {
       const parts = isDoubtful ? found.slice(0, 1) : found;
       for (const part of parts.length > 0 ? parts : [{ ...at, end }]) {
         const path = await salvage(segment, this.#storage, part);

@@ -124,6 +124,7 @@ export class LogOpener {
   async make({ topicPartition, topicId, home, directory = pathOf(topicPartition, home) }: LogLocation): Promise<void> {
     const { fs } = this.#options;
     await home.forget([topicPartition]);
+    await home.abandonSavedRuns(topicId, topicPartition.partition);
     await fs.makeDirectory(directory);
     await fs.writeFile(`${directory}/${PARTITION_METADATA}`, formatPartitionMetadata(topicId));
   }
@@ -159,14 +160,12 @@ export class LogOpener {
       keptWrites: home.keptWrites,
       manifest: home.wasUsedByKafka ? 'outdated' : 'current',
       replayedOffset,
-      durableOffset: Math.max(
-        replayedOffset ?? 0,
-        config.flushMessages === 1 ? (home.highWatermark(topicPartition) ?? 0) : 0,
-      ),
-      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {
-        if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
-          await home.setCleanerOffset(topicPartition, lastSegmentOffset);
+      highWatermark: isNew ? 0 : (home.highWatermark(topicPartition) ?? 0),
+      onTruncation: async ({ cleanerOffset, recoveryPoint, highWatermark, logStartOffset }) => {
+        if ((home.cleanerOffset(topicPartition) ?? 0) > cleanerOffset) {
+          await home.setCleanerOffset(topicPartition, cleanerOffset);
         }
+        await home.lowerHighWatermark(topicPartition, highWatermark);
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
         await home.lowerLogStart(topicPartition, logStartOffset);
       },

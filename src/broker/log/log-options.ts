@@ -16,6 +16,13 @@ import type { OpenFiles } from './segments/open-files.ts';
 import type { RetentionGuard } from './segments/retention.ts';
 import type { TailBudget } from './tail-cache.ts';
 
+export interface CheckpointedOffsets {
+  readonly cleanerOffset: number;
+  readonly recoveryPoint: number;
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+}
+
 export interface LogOptions {
   readonly directory: string;
   readonly topicPartition: TopicPartition;
@@ -61,15 +68,15 @@ export interface LogOptions {
    * discarded. The metadata log has none, because its snapshots define what it must contain.
    */
   readonly manifest?: 'current' | 'outdated';
-  /** The offset below which a log with `flush.messages=1` has acknowledged records. A truncation does not lower it. */
-  readonly durableOffset?: number;
+  /** The checkpointed high watermark. The log has had all records below it, although maybe only in the page cache. */
+  readonly highWatermark?: number;
   /** The offset up to which the replay of the journal has just flushed the log, so that opening it need not. */
   readonly replayedOffset?: number | undefined;
   /**
-   * Called before a truncation. Must resolve only after the checkpointed cleaner offset, recovery point and log start
-   * offset have each been lowered to at most the corresponding argument.
+   * Called before a truncation. Must resolve only after each checkpointed offset has been lowered to at most the given
+   * one.
    */
-  readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number, logStartOffset: number) => Promise<void>;
+  readonly onTruncation?: (limits: CheckpointedOffsets) => Promise<void>;
   /** Called when the oldest segments turn out to have been deleted while the log is open. */
   readonly onMissingHead?: () => void;
   /** The total size of the missing oldest segments of all logs in the log directory. */

@@ -13,6 +13,7 @@ import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
 import { type Hole, lostIn } from './recovery/holes.ts';
 import type { RemotePart, SearchedSegment } from './remote-part.ts';
+import { contradictsCheckpoint, type EpochOf, firstUnexpectedEpoch, hasCorruptEpoch } from './segments/batch-epochs.ts';
 import { baseOffsetAt, type LocatedBatch } from './segments/batch-walk.ts';
 import { intactPrefix, RegionVerifier } from './segments/intact-batches.ts';
 import { locateBatches } from './segments/locate-batches.ts';
@@ -44,6 +45,7 @@ export class LogReader {
   readonly #timeBudget: TimeBudget;
   readonly #regions: RegionVerifier;
   readonly #onCorruption: (offset: number) => void;
+  readonly #epochOf: EpochOf = (offset) => this.#log.epochs.epochFor(offset);
 
   /** @param executor searches large batches; without it, the search runs on the event loop */
   constructor(
@@ -58,7 +60,7 @@ export class LogReader {
     this.#requireRemote = requireRemote;
     this.#executor = executor;
     this.#timeBudget = timeBudget;
-    this.#regions = new RegionVerifier(clock, log.tail.buffers);
+    this.#regions = new RegionVerifier(clock, log.tail.buffers, this.#epochOf);
     this.#onCorruption = onCorruption;
   }
 
@@ -133,7 +135,8 @@ export class LogReader {
 
   async #readSegments(from: number, bound: number, limits: ReadLimits): Promise<FetchData> {
     const { maxBytes, minOneMessage, isolation } = limits;
-    const { buffers } = this.#log.tail;
+    const { tail, truncations } = this.#log;
+    const { buffers } = tail;
     let segment = (this.#log.segments.floor(from) ?? this.#log.segments.first())?.[1];
     while (segment !== undefined) {
       this.#checkReadable();
@@ -143,11 +146,16 @@ export class LogReader {
         if (located !== undefined) return located;
       }
       const read = await this.#orFail(segment.read(from, end, maxBytes, minOneMessage, buffers));
-      if (read === undefined || (read.records.length === 0 ? minOneMessage : baseOffsetAt(read.records, 0) !== from)) {
-        await this.#verifySearch(segment, from);
-      }
+      const isInexact =
+        read === undefined || (read.records.length === 0 ? minOneMessage : baseOffsetAt(read.records, 0) !== from);
+      if (isInexact || read.isOverlapped === true) await this.#verifySearch(segment, from);
       if (read !== undefined) {
-        const { records, nextOffset } = limits.verifies === true ? this.#untilCorruption(read, from) : read;
+        const intact = limits.verifies === true ? this.#untilCorruption(read, from) : read;
+        const odd = limits.stopsAtHoles === true ? firstUnexpectedEpoch(intact.records, this.#epochOf) : undefined;
+        const isCorrupt = odd !== undefined && (await this.#orFail(hasCorruptEpoch(segment, odd, this.#epochOf)));
+        // After a truncation, the checkpoint describes other batches.
+        const isCut = isCorrupt && this.#log.truncations === truncations;
+        const { records, nextOffset } = isCut ? this.#untilCorruptEpoch(intact, odd) : intact;
         const batches = { records: records.length === 0 ? [] : [records], sizeInBytes: records.length, nextOffset };
         if (isolation === 'lastStable') return this.#withAborted(batches, from, limits);
         return { records: batches.records, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
@@ -174,6 +182,17 @@ export class LogReader {
     return { records: buffers.fit(read.records.subarray(0, sizeInBytes)), nextOffset };
   }
 
+  /** Like `untilCorruption`, for a batch of the read whose leader epoch is corrupt. */
+  #untilCorruptEpoch(read: SegmentRead, { start, baseOffset, partitionLeaderEpoch }: BatchView): SegmentRead {
+    const { name, tail } = this.#log;
+    if (start === 0) {
+      tail.buffers.release(read.records);
+      throw new CorruptBatchError(name, baseOffset, `invalid leader epoch ${partitionLeaderEpoch}`);
+    }
+    this.#onCorruption(baseOffset);
+    return { records: tail.buffers.fit(read.records.subarray(0, start)), nextOffset: baseOffset };
+  }
+
   async #verifySearch(segment: Segment, offset: number): Promise<void> {
     const log = this.#log;
     const { truncations } = log;
@@ -193,7 +212,8 @@ export class LogReader {
     const found = await this.#orFail(
       locateBatches(segment, from, committed, MIN_REGION_BYTES, limits.maxBytes, limits.minOneMessage),
     );
-    if (found === undefined) return undefined;
+    // A follower's fetch is not verified, but it stops at an epoch that it cannot accept, and fetches again from there.
+    if (found === undefined || contradictsCheckpoint(found.first, this.#epochOf)) return undefined;
     const { position, sizeInBytes, baseOffset, nextOffset } = found;
     if (baseOffset !== from) await this.#verifySearch(segment, from);
     // The read into memory that follows finds out which batch is corrupt.

@@ -33,6 +33,8 @@ export class LogShortener {
   readonly #options: LogOptions;
   /** The `Truncation.start` value of the truncation in progress, or infinity if there is none. */
   #nextStart = Number.POSITIVE_INFINITY;
+  /** Where the records end that the last truncation has kept, and the high watermark up to which no others follow. */
+  #kept: { readonly recordsEnd: number; readonly until: number } | undefined;
 
   constructor(log: LogState, options: LogOptions) {
     this.#log = log;
@@ -143,9 +145,9 @@ export class LogShortener {
 
   /**
    * Runs a truncation. First waits for background work on sealed segments, since one of them may become active. Then
-   * lowers the checkpointed recovery point, so that a crash during the truncation triggers recovery. Also lowers the
-   * checkpointed log start offset, which could otherwise exceed the log end offset after a restart and make the
-   * follower skip records.
+   * lowers the checkpointed recovery point, so that a crash during the truncation triggers recovery, and the high
+   * watermark, so that recovery reports no loss. Also lowers the checkpointed log start offset, which could otherwise
+   * exceed the log end offset after a restart and make the follower skip records.
    */
   async #truncate(target: Truncation, cut: () => Promise<void>): Promise<void> {
     const log = this.#log;
@@ -165,12 +167,19 @@ export class LogShortener {
         log.flusher.beforeTruncation(recoveryPoint, target.recordsEnd ?? offset, offset);
 
         this.#nextStart = start;
-        await this.#options.onTruncation?.(lastSegmentOffset, log.flusher.recoveryPoint, start);
+        this.#kept = { recordsEnd, until: Number.POSITIVE_INFINITY };
+        await this.#options.onTruncation?.({
+          cleanerOffset: lastSegmentOffset,
+          recoveryPoint: log.flusher.recoveryPoint,
+          highWatermark: recordsEnd,
+          logStartOffset: start,
+        });
         await log.manifest.beforeTruncation(target.lastSegmentOffset ?? 0, start);
 
         try {
           await cut();
           await this.#endAt(offset);
+          this.#kept = { recordsEnd, until: offset };
         } catch (cause) {
           if (!(cause instanceof KafkaError)) throw cause;
           // A `KafkaError` would leave the log online with a half-built producer state. Startup validates this segment.
@@ -188,6 +197,13 @@ export class LogShortener {
       // gone.
       log.markTruncation();
     }
+  }
+
+  /** See `Log.highWatermarkCheckpoint`. */
+  get highWatermarkCheckpoint(): number {
+    const { highWatermark } = this.#log;
+    const kept = this.#kept;
+    return kept !== undefined && highWatermark <= kept.until ? Math.min(highWatermark, kept.recordsEnd) : highWatermark;
   }
 
   async #endAt(offset: number): Promise<void> {

@@ -182,6 +182,14 @@ export class Log {
   }
 
   /**
+   * The high watermark to checkpoint. Startup reports a loss if the log ends below it, so it excludes the records that
+   * are being truncated, and the offsets without records that a truncation has left at the end.
+   */
+  get highWatermarkCheckpoint(): number {
+    return this.#shortener.highWatermarkCheckpoint;
+  }
+
+  /**
    * The log start offset to checkpoint. Undefined if the log is not tiered and starts at the base offset of its first
    * segment, unless a crash could bring back an earlier one.
    */
@@ -557,11 +565,15 @@ export class Log {
     const { active, truncations, logEndOffset } = this.#state;
     const isCurrent = (): boolean =>
       !this.isClosed && this.#state.active === active && this.truncations === truncations;
-    const isValid = await isIntact(active, async (bytes) => {
-      await scanned(bytes);
-      // The file may have been closed or removed during the pause.
-      if (!isCurrent()) throw this.#state.refusal();
-    });
+    const isValid = await isIntact(
+      active,
+      (offset) => this.epochForOffset(offset),
+      async (bytes) => {
+        await scanned(bytes);
+        // The file may have been closed or removed during the pause.
+        if (!isCurrent()) throw this.#state.refusal();
+      },
+    );
     if (!isValid && isCurrent()) this.reportCorruption(active.baseOffset, logEndOffset);
   }
 

@@ -177,10 +177,14 @@ export class SegmentRepair {
       if (!isCurrent()) throw new Error('the segment is no longer in the log');
     };
     checkCurrent();
-    const parts = await scanSealed(sealed, async (bytes) => {
-      await pace?.(bytes);
-      checkCurrent();
-    });
+    const parts = await scanSealed(
+      sealed,
+      (offset) => log.epochForOffset(offset),
+      async (bytes) => {
+        await pace?.(bytes);
+        checkCurrent();
+      },
+    );
     const [first] = parts;
     if (first !== undefined && isGap(first) && (await this.#isValidGap(check, first, signal))) return [];
     return parts.filter(({ nextOffset }) => nextOffset > log.logStartOffset);

@@ -2,13 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import { batches } from '../../../protocol/records/batch.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
-import { append, batch, DIRECTORY, NOW, openLog, readAll, searcher, values } from './fixture.ts';
+import { append, batch, DIRECTORY, NOW, openLog, readAll, searcher, values, valuesIn } from './fixture.ts';
 
 const RECORDS = 12;
 const PER_SEGMENT = 4;
 const BATCH_BYTES = batch(['v0']).length;
-/** The bytes of the base offset, length, magic, last offset delta, max timestamp and producer ID. */
-const HEADER_BYTES = [0, 5, 7, 8, 10, 11, 16, 23, 24, 26, 40, 42, 43];
+/** The bytes of the base offset, length, leader epoch, magic, last offset delta, max timestamp and producer ID. */
+const HEADER_BYTES = [0, 5, 7, 8, 10, 11, 12, 15, 16, 23, 24, 26, 40, 42, 43];
 
 /** Calls `check` for each flipped bit in the batch at `offset`. Returns the faults that it reports. */
 async function withEachFlip(offset: number, check: (log: Log) => Promise<string | undefined>): Promise<string[]> {
@@ -38,10 +38,17 @@ async function withEachFlip(offset: number, check: (log: Log) => Promise<string 
 /** Reads like a client that verifies nothing, and describes the first offset that it skips or stalls at. */
 async function consume(log: Log, from: number, to: number, maxBytes: number): Promise<string | undefined> {
   for (let offset = from; offset < to;) {
-    const { records } = await log.read(offset, { maxBytes, minOneMessage: true, isolation: 'logEnd', verifies: true });
+    const { records } = await log.read(offset, {
+      maxBytes,
+      minOneMessage: true,
+      isolation: 'logEnd',
+      verifies: true,
+      stopsAtHoles: true,
+    });
     if (records.length === 0) return `stalls at ${offset}`;
     for (const each of batches(Buffer.concat(records))) {
       if (!each.isValid()) return `gets a corrupt batch at ${offset}`;
+      if (each.partitionLeaderEpoch !== 0) return `gets a wrong leader epoch at ${offset}`;
       if (each.baseOffset !== offset || !each.bytes().includes(`v${offset.toString(16)}`)) return `skips ${offset}`;
       offset = each.nextOffset;
     }
@@ -88,6 +95,68 @@ it.each([0, 1, 2, 3])(
     await expect(readAll(await reopen({ wasCleanlyClosed: true }))).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
   },
 );
+
+describe('a flipped bit outside the checksum', () => {
+  const SEGMENT = `${DIRECTORY}/${'0'.repeat(20)}.log`;
+  const FOLLOWER = { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd', stopsAtHoles: true } as const;
+
+  /** Writes one batch for each of the leader epochs, and flips a bit in the batch at `offset`. */
+  async function flipped(epochs: readonly number[], offset: number, at: number, mask = 1) {
+    const bench = await openLog({ flushMessages: 1 });
+    for (const [index, epoch] of epochs.entries()) await append(bench.log, batch([`v${index}`]), 'client', epoch);
+    await bench.log.close();
+    const bytes = await bench.fs.readFile(SEGMENT);
+    bytes[offset * BATCH_BYTES + at]! ^= mask;
+    await bench.fs.writeFile(SEGMENT, bytes);
+    return bench;
+  }
+
+  it('does not move the last batch after a crash', async () => {
+    const { reopen } = await flipped([0, 0, 0], 2, 5);
+    expect(await reopen({ highWatermark: 3 })).toMatchObject({ logEndOffset: 2, holeFrom: 2 });
+  });
+
+  it('is not suspected in a last batch that follows a real gap', async () => {
+    const { log, reopen } = await openLog();
+    await log.appendAsFollower(Buffer.concat([batch(['a']), batch(['b'], { baseOffset: 3 })]));
+    for (const highWatermark of [0, 1, 4]) {
+      expect(await reopen({ highWatermark, keptWrites: true })).toMatchObject({ logEndOffset: 4, holeFrom: undefined });
+    }
+  });
+
+  it('does not give a reader a batch that has moved to the offset that it wants', async () => {
+    const log = await (await flipped([0, 0, 0, 0, 0, 0], 1, 7, 2)).reopen({ wasCleanlyClosed: true });
+    await expect(log.read(3, FOLLOWER)).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
+  });
+
+  it.each([
+    ['raises an epoch', 13, 1],
+    ['lowers an epoch', 15, 2],
+  ])('that %s stops a follower, and is a hole after a crash', async (_, at, mask) => {
+    const { reopen } = await flipped([2, 2, 2, 2], 1, at, mask);
+    const reported: number[] = [];
+    const log = await reopen({ wasCleanlyClosed: true, onCorruption: (from) => void reported.push(from) });
+    expect([(await log.read(0, FOLLOWER)).nextOffset, reported]).toEqual([1, [1]]);
+    await expect(log.read(1, FOLLOWER)).rejects.toThrow('invalid leader epoch');
+
+    const recovered = await reopen();
+    expect([recovered.holeFrom, await valuesIn(recovered)]).toEqual([1, ['v0', 'v2', 'v3']]);
+  });
+
+  it('is not blamed on the batches if it is in the epoch checkpoint', async () => {
+    const { fs, reopen } = await flipped([2, 2, 4, 4], 0, 0, 0);
+    await fs.writeFile(`${DIRECTORY}/leader-epoch-checkpoint`, '0\n2\n3 0\n4 2\n');
+    const log = await reopen({ wasCleanlyClosed: true });
+    for (const offset of [0, 1, 2]) expect((await log.read(offset, FOLLOWER)).nextOffset).toBe(4);
+  });
+
+  it('is not suspected in epochs that a crash has kept out of the checkpoint', async () => {
+    const { fs, reopen } = await flipped([1, 2, 3, 4], 0, 0, 0);
+    await fs.writeFile(`${DIRECTORY}/leader-epoch-checkpoint`, '0\n1\n1 0\n');
+    const log = await reopen({ recoveryPoint: 4 });
+    expect([log.holeFrom, (await log.read(0, FOLLOWER)).nextOffset]).toEqual([undefined, 4]);
+  });
+});
 
 it('a truncation into a gap does not remove the batch before it if its last offset has risen', async () => {
   const { log, fs, reopen } = await openLog();

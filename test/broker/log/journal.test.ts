@@ -20,7 +20,7 @@ import { seededRandom } from '../../../src/common/platform/random.ts';
 import { adviceLine } from '../../../src/common/text/advice.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, NOW, TOPIC_ID, values, valuesIn } from './fixture.ts';
+import { append, batch, drain, NOW, TOPIC_ID, values, valuesIn } from './fixture.ts';
 import { HeldFileSystem } from './held-writes.ts';
 
 const TP = { topic: 'orders', partition: 0 };
@@ -540,14 +540,50 @@ describe('journal replay', () => {
     const { fs } = machine;
     await write(await machine.start(), 'a', 'b', 'c');
     await machine.reboot(() => fs.rename('/data/orders-0', '/moved'));
+    // `reboot` has re-created the log.
     const kept = '/data/00000000000000000000.log.salvage';
     expect([...batches(await fs.readFile(kept))].map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 2]);
-    expect(machine.lines.join()).toContain(`samsa dump-log --print-data-log ${kept}`);
     expect(machine.findings).toEqual([expect.stringContaining(`samsa dump-log --print-data-log ${kept}`)]);
     expect(machine.problems).toEqual([expect.stringContaining('.log.salvage')]);
     await fs.remove(kept);
     await machine.clock.advance(10_000);
     expect([machine.findings, machine.problems]).toEqual([[], []]);
+  });
+
+  it('restores them once the directory is back', async () => {
+    const machine = new Machine();
+    const { fs, clock } = machine;
+    const topicName = () => TP.topic;
+    await flushFirst(await machine.start(), 'a', 'b', 'c');
+    fs.crash();
+    await fs.rename('/data/orders-0', '/moved');
+    const configFor = () => defaultLogConfig;
+    const without = await LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor, topicName });
+    expect(without.orphanedFiles()).toEqual([expect.stringMatching(/\.log\.salvage$/)]);
+    await without.close();
+
+    await fs.rename('/moved', '/data/orders-0');
+    expect(await valuesIn(await machine.start({ topicName }))).toEqual(['a', 'b', 'c']);
+    expect([machine.findings, await machine.reboot()]).toEqual([[], ['a', 'b', 'c']]);
+  });
+
+  it('does not put them into a log that has replaced the missing one', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b');
+    await machine.reboot(() => machine.fs.rename('/data/orders-0', '/moved'));
+    expect(await valuesIn(await machine.start({ topicName: () => TP.topic }))).toEqual([]);
+  });
+
+  it.each([5, 13])('repairs a flipped bit in byte %i of a batch, which is outside its checksum', async (at) => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, 'a');
+    const position = log.sizeInBytes;
+    await write(log, 'b');
+    await log.flush();
+    const intact = Buffer.from(await machine.fs.readFile(SEGMENT));
+    await machine.reboot(() => machine.overwrite(SEGMENT, position + at, Buffer.of(1)));
+    expect([await machine.fs.readFile(SEGMENT), machine.findings]).toEqual([intact, []]);
   });
 
   const changes: [string, (log: Log, machine: Machine) => Promise<unknown>, string[]][] = [
@@ -609,6 +645,125 @@ describe('after a kill and a run of Apache Kafka that was killed too, the journa
       // Without a power failure, Kafka had all records, so whatever is missing was removed on purpose.
       expect(machine.problems.length).toBe(losesPower ? 1 : 0);
     }
+  });
+});
+
+describe('after a kill, a run of Apache Kafka and a reboot, the journal', () => {
+  async function afterKafka(change: (machine: Machine) => Promise<unknown>): Promise<string[]> {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b', 'c');
+    machine.fs.crash();
+    await change(machine);
+    await machine.fs.replaceFile('/data/replication-offset-checkpoint', '0\n1\nother 0 1\n');
+    await machine.start();
+    return machine.problems;
+  }
+
+  /** Kafka has found `endOffset` records, and its compaction has removed them all. */
+  const compactFrom =
+    (endOffset: number) =>
+    async ({ fs }: Machine) => {
+      await fs.writeFile(SEGMENT, batch(['a', 'b', 'c'], { baseOffset: endOffset, partitionLeaderEpoch: 1 }));
+      await fs.writeFile('/data/orders-0/leader-epoch-checkpoint', `0\n2\n0 0\n1 ${endOffset}\n`);
+    };
+
+  it('shows no loss if Kafka has deleted the topic', async () => {
+    expect(await afterKafka(({ fs }) => fs.remove('/data/orders-0'))).toEqual([]);
+  });
+
+  it('shows no loss if Kafka has compacted its records', async () => {
+    expect(await afterKafka(compactFrom(3))).toEqual([]);
+  });
+
+  it('shows a loss if Kafka never had the last one', async () => {
+    expect(await afterKafka(compactFrom(2))).toHaveLength(1);
+  });
+});
+
+describe('the checkpointed high watermark', () => {
+  async function checkpointed(config: Partial<LogConfig> = {}) {
+    const machine = new Machine(config);
+    const log = await machine.start();
+    await flushFirst(log, 'a', 'b', 'last');
+    log.updateHighWatermark(3);
+    await machine.logs.checkpointHighWatermarks();
+    return { machine, log };
+  }
+
+  it.each<[string, (machine: Machine) => Promise<unknown>, number]>([
+    ['is missing', ({ fs }) => fs.remove(JOURNAL), 1],
+    ['has a corrupt last block', async (each) => each.overwrite(JOURNAL, await each.find('last'), Buffer.from('L')), 2],
+  ])('shows a loss after a power failure if the journal %s', async (_, damage, endOffset) => {
+    const { machine } = await checkpointed();
+    await machine.reboot(() => damage(machine));
+    const log = machine.logs.get(TP)!;
+    expect([log.holeFrom, machine.logs.haveLostRecords]).toEqual([endOffset, true]);
+
+    await log.acceptLoss();
+    await machine.reboot();
+    expect([machine.logs.get(TP)!.holeFrom, machine.logs.haveLostRecords]).toEqual([undefined, false]);
+  });
+
+  it('shows that the log of a killed broker was cut, even if it does not flush', async () => {
+    const { machine } = await checkpointed({ flushMessages: defaultLogConfig.flushMessages });
+    await machine.fs.writeFile(SEGMENT, (await machine.fs.readFile(SEGMENT)).subarray(0, batch(['a']).length));
+    expect((await machine.start()).holeFrom).toBe(1);
+  });
+
+  it('causes only a warning if a power failure has lost unflushed records, and none after the next kill', async () => {
+    const { machine } = await checkpointed({ flushMessages: defaultLogConfig.flushMessages });
+    expect(await machine.reboot()).toEqual(['a']);
+    expect([machine.logs.get(TP)!.holeFrom, machine.logs.haveLostRecords]).toEqual([undefined, true]);
+    expect((await machine.start()).holeFrom).toBeUndefined();
+    expect(machine.lines.filter((line) => line.includes('has lost offsets 1 to 2'))).toHaveLength(1);
+  });
+
+  it.each<[string, (log: Log) => Promise<unknown>]>([
+    ['a truncation', (log) => log.truncateTo(1)],
+    ['a restart at a later offset', (log) => log.truncateFullyAndStartAt(50)],
+  ])('shows no loss after a power failure at any point of %s', async (_, truncate) => {
+    const { machine, log } = await checkpointed();
+    const crashed: Machine[] = [];
+    const capture = (): void => {
+      crashed.push(new Machine());
+      crashed.at(-1)!.fs.forkFrom(machine.fs);
+    };
+    machine.fs.onOperation = capture;
+    let isDone = false;
+    const done = truncate(log).finally(() => {
+      isDone = true;
+    });
+    while (!isDone) await Promise.all([machine.logs.checkpointHighWatermarks(), drain(1)]);
+    await done;
+    capture();
+
+    for (const each of crashed) {
+      await each.reboot();
+      expect(each.logs.get(TP)!.holeFrom).toBeUndefined();
+    }
+  });
+
+  it('shows no loss after a truncation into a gap', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await log.appendAsFollower(Buffer.concat([batch(['a']), batch(['b'], { baseOffset: 10 })]));
+    await log.truncateTo(5);
+    log.updateHighWatermark(5);
+    await machine.logs.checkpointHighWatermarks();
+    await machine.reboot();
+    expect(machine.logs.haveLostRecords).toBe(false);
+  });
+
+  it('survives a startup at which its log is missing', async () => {
+    const { machine } = await checkpointed();
+    const { fs, clock } = machine;
+    fs.crash();
+    await fs.remove(JOURNAL);
+    await fs.rename('/data/orders-0', '/moved');
+    const options = { dirs: ['/data'], fs, clock, logger: silentLogger, configFor: () => defaultLogConfig };
+    await (await LogManager.open({ ...options, assignedDirectory: () => 'here' })).close();
+    await fs.rename('/moved', '/data/orders-0');
+    expect((await machine.start()).holeFrom).toBe(1);
   });
 });
 

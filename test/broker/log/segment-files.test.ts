@@ -70,7 +70,7 @@ describe('the checkpointed recovery point', () => {
     await log.close();
     const again = await reopen({
       wasCleanlyClosed: true,
-      onTruncation: async (_, recoveryPoint) => void announced.push(recoveryPoint),
+      onTruncation: async ({ recoveryPoint }) => void announced.push(recoveryPoint),
     });
     await again.truncateTo(2);
     expect(announced).toEqual([1]);
@@ -86,7 +86,7 @@ describe('the checkpointed recovery point', () => {
     'is not moved beyond the truncation offset by a flush that runs concurrently with the truncation (flush %s)',
     async (flush) => {
       const announced: number[] = [];
-      const onTruncation = async (_: number, recoveryPoint: number) => void announced.push(recoveryPoint);
+      const onTruncation = async ({ recoveryPoint }: { recoveryPoint: number }) => void announced.push(recoveryPoint);
       const { log, fs, reopen } = await bench({}, { onTruncation });
       const release = fs.hold(/\.timeindex$/);
       for (const value of values('', 4)) await append(log, batch([value]));

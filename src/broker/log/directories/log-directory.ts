@@ -1,8 +1,11 @@
+import { basename } from 'node:path';
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import { WriteBatch } from '../../../common/platform/files/write-batch.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { DAMAGED_JOURNAL_FILE, JOURNAL_FILE } from '../journal/format.ts';
+import { savedRunOf } from '../journal/saved-runs.ts';
+import { unusedSalvagePath } from '../recovery/salvage.ts';
 import { formatOffsets, isKafkasCheckpoint, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
 import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH } from './clean-shutdown.ts';
 import { endSession, epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
@@ -71,6 +74,11 @@ export class LogDirectory {
   readonly #writes = new Map<CheckpointName, Promise<void>>();
   /** The changes to each checkpoint file that are waiting to be written. */
   readonly #edits = new Map<CheckpointName, Edit>();
+  /**
+   * The names of the logs that belong here, but that startup has not loaded. They keep their checkpointed offsets, which
+   * show whether they are complete when they return.
+   */
+  readonly absentLogs = new Set<string>();
   /** The future logs (copies being made for a move between log directories) that `open` found in this directory. */
   readonly futures: FutureDirectory[] = [];
   /** The logs that an earlier startup renamed to `-stray` and took out of service. Populated by `open`. */
@@ -124,11 +132,15 @@ export class LogDirectory {
     }
   }
 
-  /** Makes the next startup trust Samsa's own files again. Call this once the logs have discarded their manifests. */
-  async takeOver(): Promise<void> {
-    if (!this.#wasUsedByKafka) return;
-    await this.inventory.save();
-    await this.#edit(HIGH_WATERMARKS, []);
+  /**
+   * Lowers the high watermarks that are beyond the end of their logs, so that the next startup does not find the same
+   * loss again. After Apache Kafka, this write also makes the next startup trust Samsa's own files, so call it once the
+   * logs have discarded their manifests.
+   */
+  async takeOver(logEnds: readonly OffsetEntry[]): Promise<void> {
+    const lowered = logEnds.filter((end) => end.offset < (this.highWatermark(end) ?? 0));
+    if (this.#wasUsedByKafka) await this.inventory.save();
+    if (this.#wasUsedByKafka || lowered.length > 0) await this.#edit(HIGH_WATERMARKS, byName(lowered));
     this.#wasUsedByKafka = false;
   }
 
@@ -226,6 +238,7 @@ export class LogDirectory {
   /** Like `forget`, but leaves the inventory alone. */
   async forgetOffsets(partitions: readonly TopicPartition[]): Promise<void> {
     const names = partitions.map(partitionName);
+    for (const name of names) this.absentLogs.delete(name);
     const edits = CHECKPOINTS.map((checkpoint) => {
       const written = this.#checkpoints.get(checkpoint);
       const queued = this.#edits.get(checkpoint)?.entries;
@@ -240,6 +253,18 @@ export class LogDirectory {
           );
     });
     await Promise.all(edits);
+  }
+
+  /** Call this before a log is re-created. The journal entries of its predecessor become ordinary salvage files. */
+  async abandonSavedRuns(topicId: string, partition: number): Promise<void> {
+    for (const path of [...this.orphanedFiles]) {
+      const run = savedRunOf(basename(path));
+      if (run?.topicId !== topicId || run.partition !== partition || !(await this.#fs.exists(path))) continue;
+      const renamed = await unusedSalvagePath(this.#fs, this.path, run.offset);
+      await this.#fs.rename(path, renamed);
+      this.orphanedFiles.delete(path);
+      this.orphanedFiles.add(renamed);
+    }
   }
 
   /**
@@ -274,7 +299,7 @@ export class LogDirectory {
     const leftovers: string[] = [];
     for (const { name, isDirectory, linkTo = 'file' } of entries) {
       if (!isDirectory && linkTo === 'file') {
-        const isLeftover = name.startsWith(DAMAGED_JOURNAL_FILE) || isSalvage(name);
+        const isLeftover = name.startsWith(DAMAGED_JOURNAL_FILE) || isSalvage(name) || savedRunOf(name) !== undefined;
         if (isLeftover) this.orphanedFiles.add(`${this.path}/${name}`);
         // Remove temporary files left by a crash.
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
@@ -342,6 +367,12 @@ export class LogDirectory {
     if (this.recoveryPoint(tp) > offset) await this.writeRecoveryPoints(entries);
   }
 
+  /** Lowers the checkpointed high watermark before a truncation. Otherwise, a crash would make that look like a loss. */
+  async lowerHighWatermark(tp: TopicPartition, offset: number): Promise<void> {
+    const isLowered = (this.highWatermark(tp) ?? 0) <= offset;
+    await (isLowered ? this.#writes.get(HIGH_WATERMARKS) : this.#setOffset(HIGH_WATERMARKS, tp, offset));
+  }
+
   /**
    * Lowers the checkpointed log start offset before a truncation. Otherwise the old value would hide new records after
    * a crash.
@@ -383,7 +414,8 @@ export class LogDirectory {
    */
   #write(checkpoint: CheckpointName, entries: () => readonly OffsetEntry[]): Promise<void> {
     const write = async (): Promise<void> => {
-      const current = byName(entries());
+      const ofAbsent = [...this.absentLogs].flatMap((name) => this.#checkpoints.get(checkpoint)?.get(name) ?? []);
+      const current = byName([...ofAbsent, ...entries()]);
       this.#checkpoints.set(checkpoint, current);
       const text = formatOffsets([...current.values()]);
       if (this.#lastWritten.get(checkpoint) === text) return;

@@ -59,7 +59,7 @@ export class LogDiscovery {
   }
 
   async run(): Promise<void> {
-    const { directories, fs, logs } = this.#options;
+    const { directories, fs, logs, futures } = this.#options;
     await directories.forEachOnline((home) => this.#loadHome(home));
     await directories.forEachOnline(async (home) => {
       for (const each of home.strays) await this.#loadStray(home, each);
@@ -72,7 +72,8 @@ export class LogDiscovery {
     await directories.forEachOnline(async (home) => {
       await this.#completeInventory(home);
       this.#pruneInventory(home);
-      await home.takeOver();
+      const loaded = [...logs.values(), ...futures.all()].filter((held) => held.home === home);
+      await home.takeOver(loaded.map(({ log }) => ({ ...log.topicPartition, offset: log.logEndOffset })));
       await recordSession(fs, home.path);
     });
   }
@@ -90,7 +91,7 @@ export class LogDiscovery {
     await home.inventory.save();
   }
 
-  /** Stops listing the logs that are absent for a good reason: they were deleted, reassigned or moved. */
+  /** Stops listing the logs that are absent for a good reason: they were deleted, reassigned or moved. Notes the others. */
   #pruneInventory(home: LogDirectory): void {
     const { logs, assignedDirectory } = this.#options;
     for (const [name, topicId] of home.inventory.entries) {
@@ -99,12 +100,13 @@ export class LogDiscovery {
       const parsed = parseDirectoryName(name);
       const isAssigned = parsed?.kind === 'log' && assignedDirectory?.(topicId, parsed.topicPartition) !== undefined;
       if (held !== undefined || !isAssigned) home.inventory.delete(name);
+      else home.absentLogs.add(name);
     }
   }
 
   async #loadHome(home: LogDirectory): Promise<void> {
-    const { tasks, fs, logger, parallelism, topicId } = this.#options;
-    await replayJournal({ directory: home.path, fs, logger, replayedTo: home.replayedTo });
+    const { tasks, fs, logger, parallelism, topicId, topicName, wasDeleted } = this.#options;
+    await replayJournal({ directory: home.path, fs, logger, replayedTo: home.replayedTo, topicName, wasDeleted });
     const { logs, leftovers } = await home.open();
     home.loadInventory((topic) => topicId?.(topic));
     for (const directory of leftovers) {

@@ -161,14 +161,9 @@ export class LogManager {
     return this.#unreadable.get(partitionName(tp))?.error.message;
   }
 
-  /**
-   * Whether records that this broker acknowledged before the restart may have been destroyed or truncated. Read it
-   * immediately after `open`, before the checkpoints are rewritten.
-   */
+  /** Whether records that this broker acknowledged before the restart may have been destroyed or truncated. */
   get haveLostRecords(): boolean {
-    const isIncomplete = ({ log, home }: HeldLog): boolean =>
-      log.hasLostRecords || log.logEndOffset < (home.highWatermark(log.topicPartition) ?? 0);
-    return this.#unreadable.size > 0 || [...this.#logs.values()].some(isIncomplete);
+    return this.#unreadable.size > 0 || [...this.all()].some((log) => log.hasLostRecords);
   }
 
   /**
@@ -301,6 +296,7 @@ export class LogManager {
       // The journal's positions are wrong once recovery has rewritten a segment.
       await log.close(undefined, true);
       try {
+        await home.setRecoveryPoint(tp, log.recoveryPointCheckpoint);
         for (const segment of segments) await this.#fs.remove(segment.path('.index'));
         const loaded = await this.#opener.open({ topicPartition: tp, topicId: log.topicId, home }, false);
         loaded.updateHighWatermark(log.highWatermark);
@@ -427,7 +423,7 @@ export class LogManager {
         const metadata = offset === undefined ? [] : [{ ...METADATA_PARTITION, offset }];
         return [
           ...metadata,
-          ...this.#logsIn(home).map((log) => ({ ...log.topicPartition, offset: log.highWatermark })),
+          ...this.#logsIn(home).map((log) => ({ ...log.topicPartition, offset: log.highWatermarkCheckpoint })),
         ];
       });
     });

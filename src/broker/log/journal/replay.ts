@@ -3,26 +3,32 @@
  * corrupt. This runs before the logs are loaded, so that log recovery finds every acknowledged batch.
  * Apache Kafka ignores the journal, so replay writes nothing if Kafka has used the directory since the crash. An operator
  * may have changed it too, so replay writes only to the last segment of a log, and never overwrites a different valid
- * batch.
+ * batch. The entries of a log whose directory is missing are kept until it returns (see `SavedRun`).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
+import { MAGIC } from '../../../../protocol/records/layout.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { type File, type FileSystem, keepingModifiedTime } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { shellCommand } from '../../../common/text/wording.ts';
+import { CheckpointError, type EpochEntry, parseEpochs } from '../directories/checkpoint-file.ts';
 import { CLEAN_SHUTDOWN } from '../directories/clean-shutdown.ts';
 import { isSameSession } from '../directories/disk-session.ts';
 import {
   formatPartitionMetadata,
+  LEADER_EPOCH_CHECKPOINT,
   offsetOfFile,
   PARTITION_METADATA,
+  parseDirectoryName,
   segmentFileName,
 } from '../directories/file-names.ts';
 import { isLastUserKafka, topicIdIn } from '../directories/found-logs.ts';
 import { markLoss, unusedPath, unusedSalvagePath } from '../recovery/salvage.ts';
 import { batchSizeAt, hasHeaderAt, MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
+import { intactPrefix } from '../segments/intact-batches.ts';
 import {
   type Block,
   DAMAGED_JOURNAL_FILE,
@@ -34,6 +40,7 @@ import {
   PAGE_BYTES,
   type SegmentKey,
 } from './format.ts';
+import { savedRunName, savedRunOf } from './saved-runs.ts';
 
 export interface ReplayOptions {
   readonly directory: string;
@@ -41,6 +48,8 @@ export interface ReplayOptions {
   readonly logger: Logger;
   /** Receives the offset after the last replayed batch of each partition directory. */
   readonly replayedTo?: Map<string, number>;
+  readonly topicName?: ((topicId: string) => string | undefined) | undefined;
+  readonly wasDeleted?: ((topicId: string) => Promise<boolean>) | undefined;
 }
 
 interface Replay extends ReplayOptions {
@@ -63,6 +72,8 @@ const PARALLELISM = 32;
 export async function replayJournal(options: ReplayOptions): Promise<void> {
   const { directory, fs, logger } = options;
   const path = `${directory}/${JOURNAL_FILE}`;
+  if (!(await fs.exists(directory))) return;
+  await replaySavedRuns(options);
   if (!(await fs.exists(path))) return;
   const { entries, isCorrupt } = readEntries(await fs.readFile(path), path);
   const segments = runsOf(entries);
@@ -82,6 +93,31 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
   } else await fs.remove(path);
   await fs.syncDirectory(directory);
   logger.info({ directory, segments: segments.size }, 'replayed the journal');
+}
+
+/** Replays the entries that an earlier startup has saved, if their logs have returned. */
+async function replaySavedRuns(options: ReplayOptions): Promise<void> {
+  const { directory, fs, logger, topicName } = options;
+  const names = fs.startup.list(directory).map(({ name }) => name);
+  // The names start with the offset, so earlier batches are replayed first.
+  for (const name of names.sort()) {
+    const run = savedRunOf(name);
+    const topic = run && topicName?.(run.topicId);
+    if (run === undefined || topic === undefined) continue;
+    const log = partitionName({ topic, partition: run.partition });
+    if (!(await fs.exists(`${directory}/${log}`))) continue;
+
+    const { topicId, baseOffset, position } = run;
+    const bytes = await fs.readFile(`${directory}/${name}`);
+    if (intactPrefix(bytes).sizeInBytes < Math.max(bytes.length, 1)) continue;
+    const replay = { ...options, isStale: isLastUserKafka(fs, directory), keptWrites: false };
+    const runs = [{ position, end: position + bytes.length, parts: [bytes] }];
+    await replaySegment({ topicId, directory: log, baseOffset }, runs, replay);
+    // The log may be truncated after this, so the file must not come back.
+    await fs.remove(`${directory}/${name}`);
+    await fs.syncDirectory(directory);
+    logger.info({ log }, 'replayed the journal entries of a log that was missing');
+  }
 }
 
 /** Returns the intact journal entries that have not been freed by a checkpoint. */
@@ -134,9 +170,14 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   const hasDirectory = await fs.exists(directory);
   // The crash has lost nothing, so whatever is missing now was removed on purpose, as by Kafka's retention.
   if (keptWrites && (isStale || !hasDirectory)) return;
+  if (!hasDirectory) {
+    // Kafka creates the directory of each replica that it should have, so it has deleted or moved this one.
+    if (!isStale && (await options.wasDeleted?.(key.topicId)) !== true) await saveRuns(key, runs, options);
+    return;
+  }
 
   const isFirst = key.baseOffset === 0 && runs[0]!.position === 0;
-  if (isFirst && hasDirectory && !isStale) await restoreFiles(key, directory, fs);
+  if (isFirst && !isStale) await restoreFiles(key, directory, fs);
   if (!(await fs.exists(path))) {
     const all = runs.flatMap(({ parts }) => parts);
     await saveUnapplied(key, all, options);
@@ -182,23 +223,59 @@ async function restoreFiles({ topicId }: SegmentKey, directory: string, fs: File
   await fs.syncDirectory(directory);
 }
 
-/**
- * Saves batches that could not be replayed to a salvage file in the partition directory, or in the log directory if the
- * partition directory no longer exists.
- */
-async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], options: ReplayOptions): Promise<void> {
-  const { fs, logger } = options;
-  const original = `${options.directory}/${key.directory}`;
-  const directory = (await fs.exists(original)) ? original : options.directory;
-  const kept = await unusedSalvagePath(fs, directory, new BatchView(unapplied[0]!).baseOffset);
-  await fs.writeFile(kept, Buffer.concat(unapplied), { sync: true });
-  if (directory === original) await markLoss(fs, directory);
+/** Keeps the entries of a log whose directory is missing. */
+async function saveRuns(key: SegmentKey, runs: readonly Run[], { directory, fs, logger }: Replay): Promise<void> {
+  const parsed = parseDirectoryName(key.directory);
+  // A future log is only a copy.
+  if (parsed?.kind !== 'log') return;
+  const { partition } = parsed.topicPartition;
+  for (const { position, parts } of runs) {
+    const offset = new BatchView(parts[0]!).baseOffset;
+    const kept = `${directory}/${savedRunName({ ...key, offset, partition, position })}`;
+    await fs.writeFile(kept, Buffer.concat(parts), { sync: true });
+    logger.warn(
+      { log: key.directory, kept },
+      `${key.directory} is missing, so its latest records were saved; the next startup restores them if the directory ` +
+        `is back; otherwise, read them with: ${shellCommand`samsa dump-log --print-data-log ${kept}`}`,
+    );
+  }
+  await fs.syncDirectory(directory);
+}
+
+/** Saves batches that could not be replayed to a salvage file in the partition directory. */
+async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], options: Replay): Promise<void> {
+  const { fs, logger, isStale } = options;
+  const directory = `${options.directory}/${key.directory}`;
+  const isSameTopic = (topicIdIn(fs, directory).topicId ?? key.topicId) === key.topicId;
+  if (!isSameTopic && (await options.wasDeleted?.(key.topicId)) === true) return;
+
+  // Kafka's retention or compaction may have removed the batches. If it had them, its own epochs start after them.
+  const epochs = isStale && isSameTopic ? epochsIn(fs, directory) : [];
+  const lost = [...batches(Buffer.concat(unapplied))].filter(
+    (batch) => batch.nextOffset > (epochs.find(({ epoch }) => epoch > batch.partitionLeaderEpoch)?.startOffset ?? 0),
+  );
+  if (lost.length === 0) return;
+
+  const kept = await unusedSalvagePath(fs, directory, lost[0]!.baseOffset);
+  await fs.writeFile(kept, Buffer.concat(lost.map((batch) => batch.bytes())), { sync: true });
+  await markLoss(fs, directory);
   await fs.syncDirectory(directory);
   logger.warn(
-    { segment: `${original}/${segmentFileName(key.baseOffset, '.log')}`, kept },
+    { segment: `${directory}/${segmentFileName(key.baseOffset, '.log')}`, kept },
     `records in the journal were not restored, because earlier ones are corrupt, or because ${key.directory} was ` +
       `changed or moved after the crash, for example by Apache Kafka; read them with: ${shellCommand`samsa dump-log --print-data-log ${kept}`}`,
   );
+}
+
+/** Returns no epochs if their checkpoint is missing or corrupt. */
+function epochsIn(fs: FileSystem, directory: string): EpochEntry[] {
+  const path = `${directory}/${LEADER_EPOCH_CHECKPOINT}`;
+  try {
+    return parseEpochs(fs.startup.readFile(path)?.toString() ?? '', path);
+  } catch (error) {
+    if (!(error instanceof CheckpointError)) throw error;
+    return [];
+  }
 }
 
 /**
@@ -228,9 +305,9 @@ async function compare(
     }
     const other = await read(position + start, otherBytes);
     // Check for a partial write by comparing bytes. The checksum does not cover the base offset or the leader epoch, so
-    // a batch still looks valid if those fields were zeroed.
-    const isTorn = other.every((byte, at) => byte === 0 || byte === bytes[start + at]);
-    return { sameBytes: start, isConflict: !isTorn && new BatchView(other).isValid() };
+    // a batch still looks valid if those fields were zeroed, or are corrupt.
+    const isSame = other.every((byte, at) => byte === 0 || at < MAGIC || byte === bytes[start + at]);
+    return { sameBytes: start, isConflict: !isSame && new BatchView(other).isValid() };
   }
   return { sameBytes: bytes.length, isConflict: false };
 }

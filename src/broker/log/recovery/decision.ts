@@ -11,7 +11,7 @@ export type LogFault =
   | 'torn tail'
   /** The log ends in a complete but invalid batch. */
   | 'invalid tail'
-  /** The log ends before its recovery point, or before a segment that the manifest lists. */
+  /** The log ends before an offset that it is known to have stored, or before a segment that the manifest lists. */
   | 'short tail';
 
 export type Remedy =

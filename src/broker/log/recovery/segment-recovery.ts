@@ -1,10 +1,12 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
+import { NO_PARTITION_LEADER_EPOCH } from '../../../../protocol/records/record.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { batchFault } from '../appends/batch-fault.ts';
 import type { ProducerState } from '../appends/producer-state.ts';
 import type { LeaderEpochs } from '../leader-epochs.ts';
+import { contradictsCheckpoint, type EpochOf } from '../segments/batch-epochs.ts';
 import type { LocatedBatch } from '../segments/batch-walk.ts';
 import { OffsetIndex } from '../segments/offset-index.ts';
 import type { Segment } from '../segments/segment.ts';
@@ -19,7 +21,11 @@ export interface SegmentRecoveryOptions {
   readonly indexIntervalBytes: number;
   readonly producers: ProducerState;
   readonly epochs: LeaderEpochs;
+  /** The epochs in the checkpoint file. They are complete for the sealed segments below `flushedOffset`. */
+  readonly storedEpochOf: EpochOf;
   readonly logStartOffset: number;
+  /** The checkpointed high watermark. */
+  readonly highWatermark: number;
   /** The base offset of the next segment, or undefined if this is the last segment. */
   readonly limit: number | undefined;
   /** Below this offset, a gap before the log's last batch is attributed to compaction or truncation. */
@@ -112,8 +118,9 @@ export class SegmentRecovery {
       for await (const located of this.#segment.scan(this.#end.position)) {
         try {
           for (const [index, each] of located.entries()) {
-            const isAhead = each.batch.baseOffset > this.#end.offset;
-            this.#take(each, isAhead ? (located[index + 1]?.batch ?? (await this.#batchAfter(each))) : undefined);
+            const { baseOffset, partitionLeaderEpoch } = each.batch;
+            const continues = baseOffset <= this.#end.offset && partitionLeaderEpoch === this.#end.leaderEpoch;
+            this.#take(each, !continues ? (located[index + 1]?.batch ?? (await this.#batchAfter(each))) : undefined);
           }
         } finally {
           await this.#rewriteUnflushed(located);
@@ -147,12 +154,15 @@ export class SegmentRecovery {
 
   /**
    * Validates a batch and adds it to the state being rebuilt.
-   * @param next the following batch, passed only if there is an offset gap before this one
+   * @param next the following batch, passed only if this one follows an offset gap, or has another leader epoch
    */
   #take({ batch, position }: LocatedBatch, next: BatchView | undefined): void {
     const { producers, epochs, indexIntervalBytes } = this.#options;
     const { baseOffset, lastOffset, maxTimestamp, partitionLeaderEpoch: leaderEpoch } = batch;
-    const fault = batchFault(batch, this.#end.offset, this.#segment.baseOffset) ?? this.#offsetFault(batch, next);
+    const fault =
+      batchFault(batch, this.#end.offset, this.#segment.baseOffset) ??
+      this.#offsetFault(batch, next) ??
+      this.#epochFault(batch, next);
     if (fault !== undefined) throw new KafkaError('CORRUPT_MESSAGE', `the batch at byte ${position} has ${fault}`);
     const aborted = producers.apply(batch);
     // A hole may have contained transaction markers. Below the log start offset it is never reported, so forget the
@@ -177,16 +187,40 @@ export class SegmentRecovery {
    */
   #offsetFault({ baseOffset, lastOffset }: BatchView, next: BatchView | undefined): string | undefined {
     const { offset } = this.#end;
-    const { limit = Number.POSITIVE_INFINITY } = this.#options;
+    const { limit = Number.POSITIVE_INFINITY, gapsBelow, highWatermark, logStartOffset } = this.#options;
     if (lastOffset >= limit) return `last offset ${lastOffset}, but the next segment starts at ${limit}`;
+    if (baseOffset === offset) return undefined;
     const isLast = next === undefined && this.#options.limit === undefined;
-    if (isLast && baseOffset > offset && lastOffset >= this.#options.gapsBelow) {
+    // Without the gap, the batch would end exactly at the high watermark.
+    const hasMoved = offset + lastOffset - baseOffset + 1 === highWatermark && highWatermark > logStartOffset;
+    if (isLast && (lastOffset >= gapsBelow || hasMoved)) {
       return `base offset ${baseOffset}, but the next offset is ${offset}`;
     }
     const isContradicted = next !== undefined && next.baseOffset >= offset && next.baseOffset <= lastOffset;
     return isContradicted && next.isValid()
       ? `last offset ${lastOffset}, but the next batch starts at ${next.baseOffset}`
       : undefined;
+  }
+
+  /**
+   * The checksum does not cover the leader epoch either. It is corrupt if no neighbour shares it, and either the
+   * checkpoint has another, or it breaks the ascending order of the epochs around it.
+   */
+  #epochFault(batch: BatchView, next: BatchView | undefined): string | undefined {
+    const { epochs, storedEpochOf, limit, flushedOffset } = this.#options;
+    const { partitionLeaderEpoch: epoch, baseOffset, nextOffset } = batch;
+    if (epoch === this.#end.leaderEpoch || epoch === NO_PARTITION_LEADER_EPOCH) return undefined;
+    // A lost write can leave zeros in the next header.
+    const after =
+      next !== undefined && next.baseOffset >= nextOffset && next.isValid() ? next.partitionLeaderEpoch : undefined;
+    if (epoch === after) return undefined;
+
+    // The checkpoint can have an epoch without records at the start of the segment.
+    const before = this.#end.position > 0 ? this.#end.leaderEpoch : (epochs.epochFor(baseOffset - 1) ?? 0);
+    const isOutOfOrder = epoch < before || (after !== undefined && before <= after && after < epoch);
+    const isStored = limit !== undefined && nextOffset <= flushedOffset;
+    const isCorrupt = isOutOfOrder || (isStored && contradictsCheckpoint(batch, storedEpochOf));
+    return isCorrupt ? `an invalid leader epoch, ${epoch}` : undefined;
   }
 
   /**

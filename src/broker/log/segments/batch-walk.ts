@@ -23,6 +23,8 @@ export interface BatchSlice {
   readonly resume: number;
   /** The size of the first batch at or above the requested offset, even if it did not fit; 0 if there is none. */
   readonly firstBatchBytes: number;
+  /** Whether the batch that follows the slice starts before `nextOffset`. */
+  readonly isOverlapped: boolean;
 }
 
 /** Returns the size of the batch at position `at`. The buffer must contain the first 12 bytes of the batch. */
@@ -93,7 +95,8 @@ export function cutBatches(
     end += size;
     nextOffset = lastOffset + 1;
   }
-  return { start: Math.min(start, buffer.length), end, nextOffset, resume: start, firstBatchBytes };
+  const isOverlapped = hasHeaderAt(buffer, end) && baseOffsetAt(buffer, end) < nextOffset;
+  return { start: Math.min(start, buffer.length), end, nextOffset, resume: start, firstBatchBytes, isOverlapped };
 }
 
 /** Whether the base offset of the batch at `at`, which has no checksum, makes it overlap one of its neighbours. */

@@ -3,6 +3,7 @@ import { BatchView, frameFault } from '../../../../protocol/records/batch.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
+import { type EpochOf, firstUnexpectedEpoch } from './batch-epochs.ts';
 import { baseOffsetAt, batchSizeAt, hasHeaderAt, lastOffsetAt } from './batch-walk.ts';
 import type { LocatedBatches } from './locate-batches.ts';
 import type { Segment } from './segment.ts';
@@ -45,9 +46,11 @@ interface VerifiedRange {
 export class RegionVerifier {
   readonly #clock: Clock;
   readonly #buffers: BufferPool;
+  readonly #epochOf: EpochOf;
   readonly #verified = new WeakMap<Segment, VerifiedRange[]>();
 
-  constructor(clock: Clock, buffers: BufferPool) {
+  constructor(clock: Clock, buffers: BufferPool, epochOf: EpochOf) {
+    this.#epochOf = epochOf;
     this.#clock = clock;
     this.#buffers = buffers;
   }
@@ -80,6 +83,7 @@ export class RegionVerifier {
           wantedBytes = hasHeaderAt(piece, 0) ? batchSizeAt(piece, 0) : 0;
           if (wantedBytes <= piece.length || wantedBytes > end - position) return false;
         }
+        if (firstUnexpectedEpoch(piece.subarray(0, intact.sizeInBytes), this.#epochOf) !== undefined) return false;
         position += intact.sizeInBytes;
         nextOffset = intact.nextOffset;
       } finally {

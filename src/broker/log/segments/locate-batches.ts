@@ -1,4 +1,5 @@
 /** Locates batches in a segment file, so that they can be sent without being read into memory. */
+import { BatchView } from '../../../../protocol/records/batch.ts';
 import { baseOffsetAt, batchSizeAt, checkedSizeAt, hasHeaderAt, lastOffsetAt } from './batch-walk.ts';
 import type { Segment } from './segment.ts';
 
@@ -11,6 +12,8 @@ export interface LocatedBatches {
   readonly position: number;
   readonly sizeInBytes: number;
   readonly baseOffset: number;
+  /** From the header of the first batch. */
+  readonly first: Pick<BatchView, 'partitionLeaderEpoch' | 'lastOffset'>;
   /** The offset that follows the last of these batches. */
   readonly nextOffset: number;
 }
@@ -30,10 +33,13 @@ export async function locateBatches(
   const before = await segment.startFor(from);
   let baseOffset = from;
   let firstBatchBytes = 0;
+  const first = { partitionLeaderEpoch: -1, lastOffset: from };
   const position = await walkHeaders(segment, before, (buffer, at) => {
     baseOffset = baseOffsetAt(buffer, at);
     firstBatchBytes = batchSizeAt(buffer, at);
-    return lastOffsetAt(buffer, at) < from;
+    first.partitionLeaderEpoch = new BatchView(buffer, at).partitionLeaderEpoch;
+    first.lastOffset = lastOffsetAt(buffer, at);
+    return first.lastOffset < from;
   });
 
   const limit = Math.min(position + Math.max(maxBytes, minOneMessage ? firstBatchBytes : 0), segment.sizeInBytes);
@@ -51,7 +57,7 @@ export async function locateBatches(
   });
 
   const sizeInBytes = end - position;
-  return sizeInBytes < minBytes || overlaps ? undefined : { position, sizeInBytes, baseOffset, nextOffset };
+  return sizeInBytes < minBytes || overlaps ? undefined : { position, sizeInBytes, baseOffset, first, nextOffset };
 }
 
 /**

@@ -43,6 +43,8 @@ export interface SegmentOptions {
 export interface SegmentRead {
   readonly records: Buffer;
   readonly nextOffset: number;
+  /** See `BatchSlice.isOverlapped`. */
+  readonly isOverlapped?: boolean;
 }
 
 /** What an active segment has derived from its batches. The indexes have the format of their files. */
@@ -261,7 +263,8 @@ export class Segment {
 
       const cut = cutBatches(buffer, from, bound, maxBytes, minOneMessage);
       if (cut.end > cut.start) {
-        return { records: buffers.fit(buffer.subarray(cut.start, cut.end)), nextOffset: cut.nextOffset };
+        const { nextOffset, isOverlapped } = cut;
+        return { records: buffers.fit(buffer.subarray(cut.start, cut.end)), nextOffset, isOverlapped };
       }
       buffers.release(buffer);
 

@@ -43,7 +43,8 @@ it.each([
   const { log } = await start(fs, COMPACTED);
   expect(log).toMatchObject({ damagedFrom: undefined, hasLostRecords: false });
   expect(await readAll(log, 0, 'logEnd', 1)).toEqual(LIVE);
-  for (const sealed of log.tiered.sealedFrom(0)) expect(await scanSealed(sealed, async () => {})).toEqual([]);
+  const epochOf = (offset: number) => log.epochForOffset(offset);
+  for (const sealed of log.tiered.sealedFrom(0)) expect(await scanSealed(sealed, epochOf, async () => {})).toEqual([]);
   expect((await fs.stat(pathOf(2, '.log.salvage'))).size).toBe(2 * SIZE);
 });
 
