@@ -13,7 +13,7 @@ it('an unclean election is logged with the new log end offset and the length of 
   const election =
     /^warn unclean leader election: broker 3 leads orders-0 in epoch \d after 2\d{4} ms without a leader/;
   expect(world.logged(election)).toHaveLength(1);
-  expect(world.logged(/^warn leading orders-0 after an unclean election.* from offset 1 /)).toHaveLength(1);
+  expect(world.logged(/^info leading orders-0 after an unclean election.* from offset 1 /)).toHaveLength(1);
   expect(await world.metric('kafka_controller_controllerstats_uncleanleaderelections_total')).toBe(1);
 });
 

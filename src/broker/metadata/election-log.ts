@@ -8,6 +8,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { logList } from '../../common/platform/logging/log-list.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { count } from '../../common/text/wording.ts';
+import type { UncleanRecovery } from './control/unclean-recovery.ts';
 import { isUncleanlyElected, type MetadataDelta, type PartitionRegistration } from './image/image.ts';
 
 interface Changed {
@@ -20,13 +21,15 @@ interface Changed {
 export class ElectionLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #recovery: UncleanRecovery;
   readonly #activeSinceMs: number;
   /** The time at which each partition lost its leader, if that happened while this controller was active. */
   readonly #leaderlessSinceMs = new Map<string, number>();
 
-  constructor(clock: Clock, logger: Logger) {
+  constructor(clock: Clock, logger: Logger, recovery: UncleanRecovery) {
     this.#clock = clock;
     this.#logger = logger;
+    this.#recovery = recovery;
     this.#activeSinceMs = clock.monotonic();
   }
 
@@ -53,6 +56,7 @@ export class ElectionLog {
   #logLeaders(changes: readonly Changed[]): void {
     const moved: string[] = [];
     const lost: string[] = [];
+    const compared: string[] = [];
     for (const change of changes) {
       const { name, before, after } = change;
       if (after.leader === NO_LEADER) {
@@ -61,14 +65,15 @@ export class ElectionLog {
         continue;
       }
       const outage = before.leader === NO_LEADER ? ` after ${this.#endOutage(name)} without a leader` : '';
-      if (isUncleanlyElected(after)) this.#warnOfUnclean(change, outage);
-      else {
-        const previous = before.leader === NO_LEADER ? 'none' : before.leader;
-        moved.push(`${name}: ${previous} -> ${after.leader}, epoch ${after.leaderEpoch}${outage}`);
-      }
+      const previous = before.leader === NO_LEADER ? 'none' : before.leader;
+      const entry = `${name}: ${previous} -> ${after.leader}, epoch ${after.leaderEpoch}${outage}`;
+      if (!isUncleanlyElected(after)) moved.push(entry);
+      else if (this.#recovery.takeHarmless(name)) compared.push(entry);
+      else this.#warnOfUnclean(change, outage);
     }
     this.#summarize('found no leader for', lost);
     this.#summarize('elected new leaders for', moved);
+    this.#summarize('compared all replicas after unclean shutdowns, and elected the most complete one for', compared);
   }
 
   #warnOfUnclean({ name, before, after }: Changed, outage: string): void {

@@ -124,7 +124,7 @@ export class QuorumController implements Controller {
   async activate(bootstrap: readonly Buffer[]): Promise<void> {
     this.#isActive = true;
     this.#lastCopies.clear();
-    this.#electionLog = new ElectionLog(this.#options.clock, this.#options.logger);
+    this.#electionLog = new ElectionLog(this.#options.clock, this.#options.logger, this.#recovery);
     this.#state = this.#loader.committedImage();
     if (this.#loader.isInTransaction) {
       this.#append([new RecordWriter(this.#state).write('AbortTransactionRecord', { reason: 'Controller failover' })]);

@@ -161,7 +161,8 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   running.add('transaction checks', () => transactionWatch.stop());
 
   const logConfig = (topic: string) => view.logConfig(topic);
-  const lostOffsets = new LostOffsets({ ...peers, ...coordinating, image, clock, logger, logConfig });
+  const hasKeptRecords = (brokerId: number) => brokerId === config.nodeId && member.life.hasKeptRecords;
+  const lostOffsets = new LostOffsets({ ...peers, ...coordinating, image, clock, logger, logConfig, hasKeptRecords });
   ports.reports.provide('dataSafety', () => [
     ...storage.logFindings(),
     ...lostOffsets.findings(),
@@ -307,8 +308,9 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
   await metadata.addListener(async (image, delta) => {
     parts.brokerClient.disconnectFromEnded(delta.brokers);
     parts.topics.deleted.topicsChanged(delta.topics.values(), image);
-    await brokerMetadata.apply(image, delta);
-    parts.lostOffsets.metadataChanged(delta);
+    const applied = brokerMetadata.apply(image, delta);
+    parts.lostOffsets.metadataChanged(delta, applied);
+    await applied;
     followMetadata(parts.tier, delta, ports);
     parts.notifyChange();
   });

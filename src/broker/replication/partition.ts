@@ -240,8 +240,9 @@ export class Partition {
     this.log.beginEpoch(leaderEpoch, 'leader', (startOffset) => {
       // The replica may have lost leadership while this operation was queued.
       if (this.#leader !== leader) return;
+      // Only the controller and the followers can tell whether this loses records, and then they warn.
       if (isUnclean) {
-        this.#ports.logger.warn(
+        this.#ports.logger.info(
           { partition: this.name, leaderEpoch, logEndOffset: startOffset },
           `leading ${this.name} after an unclean election; other replicas will truncate any records from offset ${startOffset}`,
         );

@@ -42,7 +42,13 @@ import { HeartbeatPace } from './modern/heartbeat-pace.ts';
 import { commitOffsets, commitTransactionalOffsets } from './offsets/commit-offsets.ts';
 import { deleteOffsets, deleteOffsetsOfTopics } from './offsets/delete-offsets.ts';
 import { fetchOffsets } from './offsets/fetch-offsets.ts';
-import { type KnownEnd, type RewoundOffset, rewindOffsets } from './offsets/rewind-offsets.ts';
+import {
+  type AwaitsRewind,
+  type KnownEnd,
+  type RewoundOffset,
+  rewindInProgress,
+  rewindOffsets,
+} from './offsets/rewind-offsets.ts';
 import type {
   CommitRequest,
   DescribedGroup,
@@ -100,6 +106,7 @@ const UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
  * to their group's shard. Methods reject with a `KafkaError` if the whole request fails.
  */
 export class GroupCoordinator implements Coordinator {
+  awaitsRewind: AwaitsRewind = () => false;
   readonly counts = new GroupCounts();
   readonly share: ShareGroups;
   readonly usage: GroupState['usage'];
@@ -345,15 +352,16 @@ export class GroupCoordinator implements Coordinator {
     requireStable = false,
     reader: GroupReader = NO_MEMBER,
   ): Promise<FetchedOffset[]> {
+    const fetch = (state: GroupState, at: number): FetchedOffset[] => {
+      const found = fetchOffsets(state, groupId, partitions, reader, at);
+      const doubtful = found.find((each) => each.offset > 0 && this.awaitsRewind(each));
+      if (doubtful !== undefined) throw rewindInProgress(doubtful);
+      return found;
+    };
     if (requireStable) {
-      return this.#write(groupId, 'fetch-offsets', (state) => ({
-        records: [],
-        response: fetchOffsets(state, groupId, partitions, reader, LATEST),
-      }));
+      return this.#write(groupId, 'fetch-offsets', (state) => ({ records: [], response: fetch(state, LATEST) }));
     }
-    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
-      fetchOffsets(state, groupId, partitions, reader, committed),
-    );
+    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) => fetch(state, committed));
   }
 
   /** The number of members with a pending JoinGroup or SyncGroup request. */

@@ -14,6 +14,12 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import type { Coordinator } from '../coordinators.ts';
+import {
+  type AwaitsRewind,
+  type KnownEnd,
+  type RewoundOffset,
+  rewindInProgress,
+} from '../group/offsets/rewind-offsets.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
@@ -31,6 +37,7 @@ import {
   writeState,
 } from './decisions.ts';
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
+import { rewindStates } from './rewind-states.ts';
 import { type ShareRecord, shareRecordSerde } from './share-records.ts';
 import { ShareShard, type StoredState } from './share-shard.ts';
 
@@ -64,6 +71,7 @@ export interface ShardSummary {
  * they can reject with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
  */
 export class ShareCoordinator implements Coordinator, Persister {
+  awaitsRewind: AwaitsRewind = () => false;
   readonly #options: ShareCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
   readonly #upkeep: BackgroundTasks;
@@ -120,7 +128,21 @@ export class ShareCoordinator implements Coordinator, Persister {
   }
 
   read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState> {
+    const place = { topic: this.#options.image().topicsById.get(key.topicId)?.name ?? '', partition: key.partition };
+    if (this.awaitsRewind(place)) return Promise.reject(rewindInProgress(place));
     return this.#decide('read-state', key, (situation) => readState(situation, leaderEpoch));
+  }
+
+  /** Rewinds the states in one partition of __share_group_state. Does nothing unless this broker leads it. */
+  async rewindStates(partition: number, ends: ReadonlyMap<string, KnownEnd>): Promise<RewoundOffset[]> {
+    try {
+      return await this.#runtime.write('rewind', partition, (shard) =>
+        rewindStates(shard, this.#options.image(), ends),
+      );
+    } catch (failure) {
+      if (toCoordinatorError(failure) !== 'UNKNOWN_SERVER_ERROR') return [];
+      throw failure;
+    }
   }
 
   async write(key: SharePartitionKey, write: StateWrite): Promise<void> {

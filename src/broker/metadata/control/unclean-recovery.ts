@@ -33,6 +33,8 @@ interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset' | 'epochs' | 
  */
 export class UncleanRecovery {
   readonly #reports = new Map<number, Report>();
+  /** The names of the partitions for which `takeHarmless` is true. */
+  readonly #harmless = new Set<string>();
   readonly #logger: Logger;
 
   constructor(logger: Logger) {
@@ -59,14 +61,24 @@ export class UncleanRecovery {
       const change = partitionChange({ ...partitionSituation(state, config, topic, partition), uncleanLeader });
       if (change === undefined) continue;
       records.push(writer.write('PartitionChangeRecord', change));
-      if (uncleanLeader === partition.lastKnownElr[0]) continue;
       const name = partitionName({ topic: topic.name, partition: partition.partition });
+      const isIntact = candidates.some((each) => each.brokerId === uncleanLeader && !each.isDamaged);
+      if (isIntact && candidates.length === partition.replicas.length) this.#harmless.add(name);
+      if (this.#harmless.has(name) || uncleanLeader === partition.lastKnownElr[0]) continue;
       this.#logger.warn(
         { partition: name, leader: uncleanLeader, logs: candidates },
         'no replica is known to be complete; electing the one with the most complete log',
       );
     }
     return records;
+  }
+
+  /**
+   * Whether the partition's latest unclean election has compared all replicas, and chosen an intact log. Such an election
+   * loses nothing itself, and a replica that has lost records reports that. Call this once per election.
+   */
+  takeHarmless(name: string): boolean {
+    return this.#harmless.delete(name);
   }
 
   /**

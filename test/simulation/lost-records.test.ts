@@ -1,0 +1,126 @@
+/** No group skips the records that take the offsets of lost ones, and nothing is reported without a loss. */
+import { expect, it } from 'vitest';
+import { ACCEPT_LOSS } from '../../protocol/samsa/schema/accept-loss.ts';
+import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
+import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
+import * as api from '../support/apis.ts';
+import { LOG_DIR, SOON_MS } from './broker-cluster.ts';
+import { ObservedCluster, ORDERS } from './observed-cluster.ts';
+import { offline } from './storage/damage.ts';
+
+const SETTINGS = {
+  'samsa.durable': 'true',
+  'offsets.topic.num.partitions': '1',
+  'offsets.topic.replication.factor': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+  'share.coordinator.state.topic.replication.factor': '1',
+  'share.coordinator.state.topic.min.isr': '1',
+};
+
+/** Returns the values that the share group receives. It leaves those in `held` unfinished, and accepts the others. */
+function work(world: ObservedCluster, held: readonly string[] = []): Promise<string[]> {
+  const consumer = new ShareConsumer(world.client, { groupId: 'jobs', topics: ['orders'], settings: {} });
+  const run = async (): Promise<string[]> => {
+    const seen: string[] = [];
+    for (;;) {
+      const received = await consumer.receive({ max: 100, waitMs: 3000 });
+      if (received.length === 0) break;
+      for (const { message, lock } of received) {
+        seen.push(String(message.value));
+        if (!held.includes(seen.at(-1)!)) await lock.settle('accept');
+      }
+    }
+    await consumer.close();
+    return seen;
+  };
+  return world.time.finish(run(), 10 * SOON_MS);
+}
+
+async function committed({ client, time }: ObservedCluster): Promise<number | undefined> {
+  const offsets = client.retrying(() => committedOffsets(client, 'billing', [ORDERS]));
+  return (await time.finish(offsets, 10 * SOON_MS)).get('orders-0')?.offset;
+}
+
+/** Starts one node whose group and share group have read the records `a` to `c`. */
+async function caughtUp(held: readonly string[] = []): Promise<ObservedCluster> {
+  const world = await ObservedCluster.start([1], SETTINGS);
+  await work(world);
+  await world.produce('a', 'b', 'c');
+  expect(await work(world, held)).toEqual(['a', 'b', 'c']);
+  await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+  await world.run(6000);
+  return world;
+}
+
+it.each([
+  { held: [], hasElr: true },
+  { held: ['a'], hasElr: true },
+  { held: [], hasElr: false },
+])('groups read all new records after an accepted loss, with %j', async ({ held, hasElr }) => {
+  const world = await caughtUp(held);
+  if (!hasElr) {
+    const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2 }];
+    const link = await world.finish(world.client.any());
+    expect(await world.finish(link.send(api.updateFeatures, { featureUpdates }))).toMatchObject({ errorCode: 0 });
+  }
+  const machine = world.machines[0]!;
+  machine.kill();
+  await offline(machine.disk, `${LOG_DIR}/meta.properties`, (disk) => disk.remove(`${LOG_DIR}/orders-0`));
+  world.start(machine);
+  await world.run(SOON_MS);
+  await world.finish((await world.finish(world.client.any())).send(ACCEPT_LOSS, ORDERS));
+  await world.run(1000);
+
+  await world.produce('d', 'e', 'f', 'g');
+  expect([await committed(world), await work(world)]).toEqual([0, ['d', 'e', 'f', 'g']]);
+  expect(await world.findings()).toContainEqual(expect.stringMatching(/lost at least 3 records .* group jobs had/));
+});
+
+it('a power failure of a durable node rewinds no group', async () => {
+  const world = await caughtUp(['b']);
+  world.crash(world.machines[0]!, true);
+  await world.run(2 * SOON_MS);
+  expect(await committed(world)).toBe(3);
+  await world.produce('d');
+  expect(await work(world)).toEqual(['b', 'd']);
+  expect(world.logged(/lost/)).toEqual([]);
+});
+
+it('groups read all new records after a forced election', async () => {
+  const unclean = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
+  const world = await ObservedCluster.start([2, 3], { ...SETTINGS, ...unclean });
+  const [, two, three] = world.machines;
+  // Only broker 1 is up when the coordinators' topics are created.
+  for (const machine of [two!, three!]) machine.kill();
+  await world.run(2 * SOON_MS);
+  await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 0 }]));
+  await work(world);
+  for (const machine of [two!, three!]) world.start(machine);
+  await world.run(SOON_MS);
+  await world.untilIsr(2);
+  await work(world);
+
+  await world.produce('common');
+  three!.kill();
+  await world.untilIsr(1);
+  await world.produce('a', 'b');
+  expect(await work(world)).toEqual(['common', 'a', 'b']);
+  await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+  two!.kill();
+  world.start(three!);
+  await world.until('broker 3 leads', () => world.registration.leader === 3, 4 * SOON_MS);
+  await world.run(1000);
+
+  await world.produce('c', 'd', 'e');
+  expect([await committed(world), await work(world)]).toEqual([1, ['c', 'd', 'e']]);
+});
+
+it('three durable nodes that lose power together report no loss', async () => {
+  const world = await ObservedCluster.start([1, 2, 3], SETTINGS);
+  await world.produce('a', 'b');
+  for (const machine of world.machines) world.crash(machine, true);
+  await world.run(3 * SOON_MS);
+  await world.untilIsr(3);
+  expect(world.logged(/^info compared all replicas after unclean shutdowns/)).toHaveLength(1);
+  expect(world.logged(/^(warn|error) .*(unclean|lost|lack|acknowledged)/)).toEqual([]);
+});
