@@ -21,6 +21,8 @@ export interface Excuses {
    * error instead of skipping them.
    */
   readonly damaged?: string;
+  /** A journal was removed after a power failure, so any log may lack its end. Each such loss must be reported. */
+  readonly lostJournal?: boolean;
   /** The damage looked like a lost write, and startup has moved the later records to a salvage file. */
   readonly isSalvaged?: boolean;
 }
@@ -43,13 +45,16 @@ interface ReadResult {
 /** Retention or an election may intervene, and tiered records wait for the remote metadata. */
 const TRANSIENT = ['OFFSET_OUT_OF_RANGE', 'NOT_LEADER_OR_FOLLOWER', 'REPLICA_NOT_AVAILABLE'];
 
+/** The mirror topic's source skips offsets, and transactions add markers. */
+const MAX_OFFSETS_PER_RECORD = 10;
+
 export class Checker {
   readonly #world: World;
   readonly #ledger: Ledger;
   readonly #client: Cluster;
   readonly #excuses: Excuses;
-  /** Whether records of the damaged partition are missing. */
-  hasFoundLoss = false;
+  /** The names of the damaged partitions that lack records. */
+  readonly withLoss = new Set<string>();
   /** Whether a consumer has received an error for it. */
   hasSeenCorruption = false;
 
@@ -75,14 +80,20 @@ export class Checker {
     const places = existingPartitions(this.#ledger);
     await this.#checkCommits(places);
     const bounds = await this.#boundsOf(places);
-    for (const place of places) await this.#checkRecords(place, bounds);
-    if (this.#excuses.damaged !== undefined) return;
+    // The journal may have had the remote metadata, without which tiered records are unavailable.
+    const readable = places.filter(({ topic }) => topic !== 'tiered' || this.#excuses.lostJournal !== true);
+    for (const place of readable) await this.#checkRecords(place, bounds);
+    if (this.#excuses.damaged !== undefined || this.#excuses.lostJournal === true) return;
     // New writes must work. The transaction also ends any that was left open, unless the coordinator may have lost
     // the producer's epoch (ADR 0067).
     await workload.transact(true, this.#excuses.lostUnflushed === true ? 'another writer' : undefined);
     for (const place of places) await workload.produce(place);
     if (places.length > 0) await workload.commit(places[0]!);
     if (this.#excuses.lostUnflushed !== true) await this.#checkTransactions(places);
+  }
+
+  #isDamaged(name: string): boolean {
+    return this.#excuses.damaged === name || this.#excuses.lostJournal === true;
   }
 
   #checkTopics(topics: Awaited<ReturnType<Cluster['metadata']>>['topics']): void {
@@ -99,7 +110,8 @@ export class Checker {
     const asked = await committedOffsets(this.#client, GROUP, places, { isStable: false });
     for (const place of places) {
       const name = partitionName(place);
-      const allowed = this.#excuses.lostUnflushed === true ? [-1, ...place.everCommitted] : place.commits;
+      const { lostUnflushed = false, lostJournal = false } = this.#excuses;
+      const allowed = lostUnflushed || lostJournal ? [-1, ...place.everCommitted] : place.commits;
       for (const offset of [found, asked].map((commits) => Number(commits.get(name)?.metadata || -1))) {
         if (!allowed.includes(offset)) {
           throw new Violation(`wrong committed offset: ${name} has ${offset}, expected one of ${allowed}`);
@@ -111,10 +123,14 @@ export class Checker {
 
   async #checkRecords(place: PartitionLedger, bounds: Bounds): Promise<void> {
     const name = partitionName(place);
+    // Reading up to a corrupt end offset would take a request for each offset.
+    if (bounds.ends.get(name)! > MAX_OFFSETS_PER_RECORD * this.#ledger.counter) {
+      throw new Violation(`wrong end offset: ${name} ends at ${bounds.ends.get(name)}`);
+    }
     const served = await this.#read(place, 'read_uncommitted', bounds);
     const { start, end, offsets, corrupt } = served;
     const topic = this.#ledger.topics.get(place.topic)!;
-    const isDamaged = this.#excuses.damaged === name;
+    const isDamaged = this.#isDamaged(name);
     if (start < place.deletedBefore) {
       throw new Violation(`DeleteRecords was undone: ${name} starts at ${start}, not at ${place.deletedBefore}`);
     }
@@ -133,11 +149,12 @@ export class Checker {
         lost.add(record);
         continue;
       }
-      if (!isDamaged || (offset < end && !corrupt.has(offset))) {
+      const isReplaced = this.#excuses.lostJournal === true && offset < end && (await this.#hasMarkerAt(place, offset));
+      if (!isDamaged || (offset < end && !corrupt.has(offset) && !isReplaced)) {
         const how = offset < end ? 'skipped' : 'lost';
         throw new Violation(`${how} record: ${describeRecord(place, record)}; the log has ${start} to ${end}`);
       }
-      this.hasFoundLoss = true;
+      this.withLoss.add(name);
     }
     if (isDamaged) return;
     for (const record of place.records) {
@@ -161,7 +178,11 @@ export class Checker {
 
   /** Samsa's own client would reject a damaged batch, and so hide that the broker has served it. */
   async #checkUndamaged(place: PartitionLedger, offset: number): Promise<void> {
-    const damaged = (await this.#fetchUnchecked(place, offset, 1024 ** 2)).find((batch) => !batch.isValid());
+    const { topics } = await this.#client.metadata([place.topic]);
+    const { leaderEpoch } = topics[0]!.partitions.find(({ partitionIndex }) => partitionIndex === place.partition)!;
+    const damaged = (await this.#fetchUnchecked(place, offset, 1024 ** 2)).find(
+      (batch) => !batch.isValid() || batch.partitionLeaderEpoch > leaderEpoch,
+    );
     if (damaged !== undefined) {
       throw new Violation(`damaged batch served: ${partitionName(place)}:${damaged.baseOffset}`);
     }
@@ -226,10 +247,10 @@ export class Checker {
     const byTimestamp = new Map(place.records.map((record) => [record.timestamp, record]));
     const fetcher = new Fetcher(this.#client);
     for (let offset = start; offset < end;) {
-      if (this.#excuses.damaged === name) await this.#checkUndamaged(place, offset);
+      if (this.#isDamaged(name)) await this.#checkUndamaged(place, offset);
       const [fetched] = await fetcher.fetch({ partitions: [{ topic, partition, offset }], isolation, maxWaitMs: 100 });
       const { error, messages, nextOffset } = fetched!;
-      if (error?.error === 'CORRUPT_MESSAGE' && this.#excuses.damaged === name) {
+      if (error?.error === 'CORRUPT_MESSAGE' && this.#isDamaged(name)) {
         this.hasSeenCorruption = true;
         served.corrupt.add(offset++);
         continue;

@@ -5,6 +5,7 @@
  */
 import { basename, dirname } from 'node:path/posix';
 import { crc32 } from 'node:zlib';
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { NO_PARTITION } from '../../../protocol/samsa/broker-reports.ts';
 import { ACCEPT_LOSS } from '../../../protocol/samsa/schema/accept-loss.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -13,6 +14,9 @@ import { Broker } from '../../../src/broker/node/broker.ts';
 import type { TierFactory } from '../../../src/broker/node/open-tier.ts';
 import { Tier } from '../../../src/broker/tier/tier.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
+import { listOffsets } from '../../../src/client/consume/offsets.ts';
+import { commitOffsets, committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
+import { readReport } from '../../../src/client/samsa/reports.ts';
 import { getOrInsert } from '../../../src/common/collections/get-or-insert.ts';
 import {
   type FileOperation,
@@ -39,6 +43,7 @@ import {
   deleteOfflineBelow,
   derivedFiles,
   offline,
+  removeJournal,
   restoreSegment,
   segmentFiles,
   spoilTransactionIndex,
@@ -47,7 +52,7 @@ import {
 import { ownFiles, returnFromKafka } from './hand-over.ts';
 import { copyLedger, existingPartitions, type Ledger, markFlushed, newLedger } from './ledger.ts';
 import { RefusingDisk } from './refusing-disk.ts';
-import { type Features, featuresOf, settingsFor, Workload } from './workload.ts';
+import { type Features, featuresOf, LOG_DIRS, settingsFor, Workload } from './workload.ts';
 
 /** The number of distinct faults that a run has checked, by kind. */
 export interface FaultCounts {
@@ -61,6 +66,10 @@ const HAND_OVER_STEPS = 12;
 const SOON_MS = 20_000;
 /** Long enough for a resumed move to finish, and for each periodic task to run. */
 const SETTLE_MS = 800;
+/** Long enough for a checkpoint of the high watermarks. */
+const CHECKPOINT_MS = 450;
+/** A group that has read every record. */
+const CAUGHT_UP = 'caught up';
 /** Long enough for a running broker to notice deleted segments. */
 const HEAD_CHECK_MS = 5500;
 /** One in this many recoveries is itself crashed at every point. */
@@ -77,6 +86,8 @@ interface State {
   readonly disk: MemoryFileSystem;
   readonly objects: ReadonlyMap<string, Buffer>;
   readonly ledger: Ledger;
+  /** The machine's wall-clock time. */
+  readonly nowMs: number;
 }
 
 /** One machine, whose broker the caller starts and stops. */
@@ -113,7 +124,10 @@ class Bench extends World {
       this.#broker = await Broker.start({ ...options, makeTier }).catch((failure) => void onFatal(failure));
     });
     this.machine.kill();
-    if (state !== undefined) this.machine.disk.forkFrom(state.disk);
+    if (state !== undefined) {
+      this.machine.disk.forkFrom(state.disk);
+      this.machine.clockSkewMs = state.nowMs - this.time.now();
+    }
     this.#isWanted = true;
   }
 
@@ -121,7 +135,14 @@ class Bench extends World {
   capture(): State {
     const disk = new MemoryFileSystem({ tracksDurability: true });
     disk.forkFrom(this.machine.disk);
-    return { features: this.features, disk, objects: new Map(this.store.objects), ledger: copyLedger(this.ledger) };
+    const nowMs = this.time.now() + this.machine.clockSkewMs;
+    return {
+      features: this.features,
+      disk,
+      objects: new Map(this.store.objects),
+      ledger: copyLedger(this.ledger),
+      nowMs,
+    };
   }
 
   /** Lets the partition start at `offset`, because an operator has deleted the earlier segments. */
@@ -202,9 +223,49 @@ class Bench extends World {
     const checker = new Checker(this, this.ledger, this.client, excuses);
     await this.perform('the check ends', checker.check());
     const problems = this.#broker!.problems();
+    if (excuses.lostJournal === true) {
+      const report = readReport(this.client, 1, 'losses');
+      await this.perform('the losses are reported', report);
+      const reported = new Set((await report)?.map(partitionName));
+      const silent = [...checker.withLoss].find((name) => !reported.has(name));
+      if (silent !== undefined) throw new Violation(`silent loss: the broker reports none in ${silent}`);
+      return;
+    }
     if (excuses.damaged === undefined && problems.length > 0) throw new Violation(`unhealthy: ${problems}`);
     const isReported = problems.length > 0 || checker.hasSeenCorruption || excuses.isSalvaged === true;
-    if (checker.hasFoundLoss && !isReported) throw new Violation('silent loss: the broker reports no problem');
+    if (checker.withLoss.size > 0 && !isReported) throw new Violation('silent loss: the broker reports no problem');
+  }
+
+  /** Commits the end offsets for a group. */
+  async catchUp(): Promise<void> {
+    const places = existingPartitions(this.ledger);
+    const commit = async (): Promise<void> => {
+      const ends = await listOffsets(this.client, places, LATEST_TIMESTAMP);
+      const offsets = places.map((place) => ({
+        topic: place.topic,
+        partition: place.partition,
+        offset: ends.get(partitionName(place))!,
+      }));
+      await commitOffsets(this.client, CAUGHT_UP, offsets);
+    };
+    await this.perform('a group catches up', commit());
+  }
+
+  /** That group must not be left beyond the end of a partition, where it would skip new records. */
+  async checkNotAhead(name: string): Promise<void> {
+    // A mirror's groups may be ahead of its records.
+    const places = existingPartitions(this.ledger).filter(
+      (each) => partitionName(each) === name && each.topic !== 'mirrored',
+    );
+    const check = async (): Promise<void> => {
+      const end = (await listOffsets(this.client, places, LATEST_TIMESTAMP)).get(name) ?? 0;
+      const { offset = -1 } = (await committedOffsets(this.client, CAUGHT_UP, places)).get(name) ?? {};
+      if (offset > end) {
+        throw new Violation(`a group would skip records: it is at ${name}:${offset}, beyond the end ${end}`);
+      }
+    };
+    await this.run(50);
+    await this.perform('the group is checked', check());
   }
 
   async #untilOrExit(what: string, isTrue: () => boolean): Promise<void> {
@@ -317,7 +378,6 @@ export function runRefusals(seed: number, stride = STRIDE): Promise<FaultCounts>
 interface Restart {
   readonly seed: number;
   readonly step: number;
-  readonly elapsedMs: number;
   readonly state?: State;
 }
 
@@ -329,18 +389,12 @@ interface Operation {
   readonly index: number;
 }
 
-async function continueFrom({ seed, state, elapsedMs }: Restart): Promise<Bench> {
-  const bench = new Bench(seed, state);
-  await bench.run(elapsedMs);
-  return bench;
-}
-
 /** Runs a workload without faults. Each process gets a new bench, so that a replay can skip the earlier processes. */
 async function recordOperations(seed: number): Promise<{ operations: Operation[]; end: State }> {
   const operations: Operation[] = [];
-  for (let next: Restart = { seed, step: 0, elapsedMs: 0 }; ;) {
+  for (let next: Restart = { seed, step: 0 }; ;) {
     const restart = next;
-    const bench = await continueFrom(restart);
+    const bench = new Bench(restart.seed, restart.state);
     let index = 0;
     bench.machine.disk.onOperation = (operation, path) => {
       operations.push({ operation, path, restart, index: index++ });
@@ -350,8 +404,7 @@ async function recordOperations(seed: number): Promise<{ operations: Operation[]
       await bench.stop();
       return { operations, end: bench.capture() };
     }
-    const elapsedMs = bench.time.monotonic();
-    next = { seed: seedFor(`${seed} ${step}`), step, elapsedMs, state: bench.capture() };
+    next = { seed: seedFor(`${seed} ${step}`), step, state: bench.capture() };
   }
 }
 
@@ -371,7 +424,7 @@ export async function runDiskErrors(seed: number, stride = STRIDE): Promise<Faul
     const isKilled = random.float() < 0.5;
     if (dice * stride >= 1) continue;
     await findings.note(`${at} ${operation} ${path}`, async () => {
-      const bench = await continueFrom(restart);
+      const bench = new Bench(restart.seed, restart.state);
       const { disk } = bench.machine;
       let count = 0;
       let failed: string | undefined;
@@ -453,16 +506,30 @@ async function removeLog(seed: number, state: State, directory: string): Promise
   const restored = new Bench(seed, removed.capture());
   await move(restored, aside, directory);
   await restored.boot();
-  // The journal could not be replayed without the directory. Its records were saved, which is reported until accepted.
-  if (restored.machine.disk.startup.list(dirname(directory)).some(({ name }) => name.endsWith('.salvage'))) {
-    await restored.untilHealthy(false);
-    for (const bench of [restored, removed]) await acceptLoss(bench, NO_PARTITION);
-  }
-  await restored.untilHealthy(true);
   await restored.check();
   const [topic, partition] = basename(directory).split('-');
   await acceptLoss(removed, { topic: topic!, partition: Number(partition) });
+  // The log's entries in the journal were saved.
+  await acceptLoss(removed, NO_PARTITION);
   await removed.untilHealthy(true);
+  await removed.checkNotAhead(basename(directory));
+}
+
+/** Removes a journal after a power failure that follows a checkpoint of the high watermarks, but precedes a flush. */
+async function loseJournal(seed: number, state: State, logDir: string): Promise<void> {
+  const bench = new Bench(seedFor(`${seed} journal ${logDir}`), state, { ...state.features, journalsAll: true });
+  await bench.boot();
+  const checkpointedMs = bench.time.monotonic() + CHECKPOINT_MS;
+  for (const place of existingPartitions(bench.ledger)) {
+    for (const _ of [1, 2, 3]) await bench.perform('a produce ends', bench.workload.produce(place));
+  }
+  await bench.until('the checkpoint is written', () => bench.time.monotonic() >= checkpointedMs, SOON_MS);
+  bench.machine.losePower();
+  await removeJournal(bench.machine.disk, logDir);
+  for (const _ of [1, 2]) {
+    await bench.boot();
+    await bench.check({ lostJournal: true });
+  }
 }
 
 async function acceptLoss(bench: Bench, { topic, partition }: TopicPartition): Promise<void> {
@@ -471,8 +538,9 @@ async function acceptLoss(bench: Bench, { topic, partition }: TopicPartition): P
 }
 
 /**
- * Loses, shortens and corrupts each segment: after a kill, after a kill and a reboot, after a graceful shutdown, and
- * while the other disk has a copy of the log. Tearing any other file must have no effect, and neither must losing or
+ * Loses, shortens and corrupts each segment: after a kill, after a kill and a reboot, after both once the broker was
+ * idle, after a graceful shutdown, and while the other disk has a copy of the log. Hides each partition's directory, and
+ * removes each journal after a power failure. Tearing any other file must have no effect, and neither must losing or
  * changing a transaction index.
  */
 export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<FaultCounts> {
@@ -484,6 +552,7 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
     return false;
   });
   await bench.run(SETTLE_MS);
+  await bench.catchUp();
   // Leave the logs unflushed, or in the middle of a roll or a compaction.
   for (const place of existingPartitions(bench.ledger)) {
     for (const _ of [1, 2]) await bench.perform('a produce ends', bench.workload.produce(place));
@@ -491,20 +560,40 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
   const kill = bench.capture();
   const reboot = bench.capture();
   reboot.disk.remount();
+  const powerCut = bench.capture();
+  powerCut.disk.crash();
+  await bench.catchUp();
+  await bench.run(CHECKPOINT_MS);
+  const idleKill = bench.capture();
+  const idlePowerCut = bench.capture();
+  idlePowerCut.disk.crash();
   await bench.stop();
   const shutdown = bench.capture();
   const findings = new Findings();
   const { isDurable } = bench.features;
   let count = 0;
   let checked = 0;
-  for (const [how, state] of Object.entries({ kill, reboot, shutdown, duplicate: shutdown, future: shutdown })) {
+  const idle = { 'idle kill': idleKill, ...(isDurable && { 'idle power cut': idlePowerCut }) };
+  for (const [how, state] of Object.entries({
+    kill,
+    reboot,
+    ...idle,
+    shutdown,
+    duplicate: shutdown,
+    future: shutdown,
+  })) {
     const copy = how === 'duplicate' || how === 'future' ? how : undefined;
     for (const { partition, path, isActive, batchCount } of segmentFiles(state.disk)) {
       for (const damage of DAMAGES) {
-        // Nothing records where the log of a killed broker ended, and after a reboot, a corrupt last batch may be a torn
-        // write (docs/maintainers/storage.md).
-        if (state !== shutdown && isActive && !damage.includes('flip')) continue;
-        if (state === reboot && (!damage.includes('flip') || batchCount === 1)) continue;
+        // Until the high watermark is checkpointed, nothing records where the log of a killed broker ended, and after a
+        // reboot, a corrupt last batch may be a torn write (docs/maintainers/storage.md).
+        const movesEnd =
+          !damage.includes('flip') || (damage.includes('base offset') && (damage.includes('last') || batchCount === 1));
+        if ((state === kill || state === reboot) && isActive && movesEnd) continue;
+        if (state === reboot && (!damage.includes('flip') || damage.includes('the last base') || batchCount === 1)) {
+          continue;
+        }
+        if (how in idle && !isActive) continue;
         // Startup chooses between the copies without reading them.
         if (copy !== undefined && damage.startsWith('flip')) continue;
         if ((++count + seed) % stride !== 0) continue;
@@ -527,6 +616,7 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
               disk.startup.list(dirname(path)).some(({ name }) => name.endsWith('.salvage'));
             const excuses = { damaged: partition, ...(isSalvaged && { isSalvaged, lostUnflushed: true }) };
             await damaged.check(copy === undefined && !isDeletion ? excuses : {});
+            if (isActive) await damaged.checkNotAhead(partition);
           }
         });
       }
@@ -546,7 +636,11 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
       await restored.check();
     });
   }
-  for (const [how, state] of Object.entries({ kill, shutdown })) {
+  for (const logDir of isDurable ? LOG_DIRS : []) {
+    checked++;
+    await findings.note(`remove the journal of ${logDir}`, () => loseJournal(seed, shutdown, logDir));
+  }
+  for (const [how, state] of Object.entries({ kill, ...(isDurable && { 'power cut': powerCut }), shutdown })) {
     for (const { partition, path, isActive } of segmentFiles(state.disk)) {
       if (!isActive || (++count + seed) % Math.ceil(stride / 4) !== 0) continue;
       checked++;

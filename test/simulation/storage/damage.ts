@@ -1,7 +1,7 @@
 /** Loses or damages the segment files of a stopped broker. */
 import { basename, dirname } from 'node:path/posix';
 import { batches } from '../../../protocol/records/batch.ts';
-import { LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
+import { LAST_OFFSET_DELTA, LENGTH, PARTITION_LEADER_EPOCH } from '../../../protocol/records/layout.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { LOG_DIRS } from './workload.ts';
 
@@ -10,19 +10,21 @@ export const DAMAGES = [
   'lose with its indexes',
   'flip a byte in',
   'flip the last offset in',
+  'flip the first base offset in',
+  'flip the last base offset in',
+  'flip the first leader epoch in',
+  'flip the last leader epoch in',
   'unindex and flip',
   'shorten',
+  'tear',
 ] as const;
 export type Damage = (typeof DAMAGES)[number];
 
 /** The files that each damage removes. A missing index makes startup validate a segment that it would otherwise trust. */
-const REMOVED: Readonly<Record<Damage, readonly string[]>> = {
+const REMOVED: Readonly<Partial<Record<Damage, readonly string[]>>> = {
   lose: ['.log'],
   'lose with its indexes': ['.log', '.index', '.timeindex', '.txnindex', '.snapshot'],
-  'flip a byte in': [],
-  'flip the last offset in': [],
   'unindex and flip': ['.index'],
-  shorten: [],
 };
 
 const DERIVED = /(index|\.snapshot|-checkpoint|partition\.metadata|\.samsa-(manifest|logs))$/;
@@ -88,13 +90,25 @@ export function damageFile(disk: MemoryFileSystem, path: string, damage: Damage)
     const bytes = await copy.readFile(path);
     const ends = batchEnds(bytes);
     if (damage.includes('flip')) {
+      const start = damage.includes('first') ? 0 : (ends.at(-2) ?? 0);
       // With a negative last offset delta, the batch seems to end before any offset that is read.
       if (damage === 'flip the last offset in') bytes[LAST_OFFSET_DELTA]! ^= 0x80;
+      // These two fields are outside the checksum. Each grows by 65,536.
+      else if (damage.includes('base offset')) bytes[start + LENGTH - 3]! ^= 1;
+      else if (damage.includes('leader epoch')) bytes[start + PARTITION_LEADER_EPOCH + 1]! ^= 1;
       else bytes[ends[0]! - 2]! ^= 0x10;
       await copy.writeFile(path, bytes, { sync: true });
     }
     if (damage === 'shorten') await copy.writeFile(path, bytes.subarray(0, ends.at(-2) ?? 0), { sync: true });
-    for (const suffix of REMOVED[damage]) await copy.remove(path.replace(/\.log$/, suffix));
+    if (damage === 'tear') await copy.writeFile(path, bytes.subarray(0, ends.at(-1)! - 3), { sync: true });
+    for (const suffix of REMOVED[damage] ?? []) await copy.remove(path.replace(/\.log$/, suffix));
+  });
+}
+
+export function removeJournal(disk: MemoryFileSystem, logDir: string): Promise<void> {
+  return offline(disk, `${logDir}/meta.properties`, async (copy) => {
+    await copy.remove(`${logDir}/.samsa-journal`);
+    await copy.syncDirectory(logDir);
   });
 }
 

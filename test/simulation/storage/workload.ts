@@ -61,6 +61,8 @@ export interface Features {
   readonly isDurable: boolean;
   /** Whether the workload has a tiered topic and a mirror topic. */
   readonly hasCopies: boolean;
+  /** By default, only the smallest appends go to the journal. */
+  readonly journalsAll?: boolean;
   /** By default, the disks refuse nothing. */
   readonly refusals?: Refusals;
 }
@@ -69,10 +71,11 @@ export function featuresOf(seed: number): Features {
   return { isDurable: seed % 2 === 0, hasCopies: seed % 4 === 0 || seed % 4 === 3 };
 }
 
-export function settingsFor({ isDurable, hasCopies }: Features): Record<string, string> {
+export function settingsFor({ isDurable, hasCopies, journalsAll }: Features): Record<string, string> {
   return {
     ...STORAGE_SETTINGS,
     'samsa.durable': String(isDurable),
+    ...(journalsAll && { 'samsa.log.journal.max.append.bytes': '10000' }),
     ...(hasCopies && TIER_SETTINGS),
   };
 }
