@@ -706,6 +706,7 @@ class LogLoader {
       highWatermark: this.#options.highWatermark ?? 0,
       storedEpochOf: (offset) => this.#storedEpochs.epochFor(offset),
       limit,
+      nextSegment: limit === undefined ? undefined : this.#segments.get(limit),
       gapsBelow: isEndKnown ? this.#recoveryPoint : Number.POSITIVE_INFINITY,
       flushedOffset: this.#recoveryPoint,
       checkpoint,

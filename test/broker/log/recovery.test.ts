@@ -279,22 +279,18 @@ describe('recovery', () => {
       'moves a batch to a separate file if its byte %i is corrupt, and keeps all other batches',
       { tags: 'both' },
       async (at) => {
-        // The checksum does not cover the leader epoch, so the record survives.
-        const isEpoch = at >= 12 && at < 16;
         for (const index of [0, 1]) {
           const { log, fs, reopen, damaged } = await recovered((file) => {
             file[index * size + at]! ^= 0x41;
           }, 2);
           const lost = 2 + index;
           const all = values('v', RECORDS).map((value, offset): [number, string] => [offset, value]);
-          const left = isEpoch ? all : all.filter(([offset]) => offset !== lost);
+          const left = all.filter(([offset]) => offset !== lost);
           expect(await readAll(log)).toEqual(left);
           expect(log.logEndOffset).toBe(RECORDS);
-          expect(log.damagedFrom).toBe(isEpoch ? undefined : lost);
-          if (!isEpoch) {
-            const kept = await fs.readFile(`${DIRECTORY}/${String(lost).padStart(20, '0')}.log.salvage`);
-            expect(kept).toEqual(damaged.subarray(index * size, (index + 1) * size));
-          }
+          expect(log.damagedFrom).toBe(lost);
+          const kept = await fs.readFile(`${DIRECTORY}/${String(lost).padStart(20, '0')}.log.salvage`);
+          expect(kept).toEqual(damaged.subarray(index * size, (index + 1) * size));
           // The repaired log behaves normally, even when it is reopened after a power failure.
           await append(log, batch(['next']));
           await log.abandon();

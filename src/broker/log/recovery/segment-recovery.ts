@@ -28,6 +28,7 @@ export interface SegmentRecoveryOptions {
   readonly highWatermark: number;
   /** The base offset of the next segment, or undefined if this is the last segment. */
   readonly limit: number | undefined;
+  readonly nextSegment: Segment | undefined;
   /** Below this offset, a gap before the log's last batch is attributed to compaction or truncation. */
   readonly gapsBelow: number;
   /** The recovery point. The batches above it may exist only in the page cache. */
@@ -224,12 +225,14 @@ export class SegmentRecovery {
   }
 
   /**
-   * Reads the next batch from the segment. This is needed for the last batch in a chunk, whose successor has not been
-   * read yet.
+   * Reads the next batch of the log. This is needed for the last batch in a chunk, whose successor has not been read
+   * yet.
    */
   async #batchAfter({ batch, position }: LocatedBatch): Promise<BatchView | undefined> {
+    const end = position + batch.sizeInBytes;
+    const scan = end < this.#segment.sizeInBytes ? this.#segment.scan(end) : this.#options.nextSegment?.scan();
     try {
-      for await (const [next] of this.#segment.scan(position + batch.sizeInBytes)) return next?.batch;
+      for await (const [next] of scan ?? []) return next?.batch;
     } catch (error) {
       // Ignore an invalid batch here. It is handled when the main scan reaches it.
       if (!(error instanceof KafkaError)) throw error;
