@@ -103,6 +103,7 @@ it('groups read all new records after a forced election', async () => {
   await world.produce('common');
   three!.kill();
   await world.untilIsr(1);
+  await world.run(1000);
   await world.produce('a', 'b');
   expect(await work(world)).toEqual(['common', 'a', 'b']);
   await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
