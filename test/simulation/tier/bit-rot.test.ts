@@ -248,7 +248,8 @@ describe('background scrubbing', () => {
     await rot(world, world.node(1), inValue(0));
     await rot(world, world.node(2), (bytes) => bytes.writeInt32BE(7, 12));
     await world.run(2 * MINUTE_MS);
-    expect(await world.metric('samsa_log_corrupt_segments')).toBe(1);
+    // The other replica's epoch is corrupt too.
+    expect(await world.metric('samsa_log_corrupt_segments')).toBe(2);
   });
 
   it('does not treat the offset gaps left by compaction as corruption', async () => {
