@@ -15,7 +15,7 @@ import { TransactionClients } from './transaction-clients.ts';
 import { TransactionalProducer } from './transactional-producer.ts';
 
 /** Durable, because a coordinator that has lost records cannot tell who is fenced. */
-const DURABLE: Variant = { settings: { ...SETTINGS, 'samsa.durable': 'true' }, isDurable: true };
+const DURABLE: Variant = { settings: SETTINGS };
 const TRANSACTIONAL_IDS = ['a', 'b', 'c', 'd'];
 const written = [0, 1].map((partition) => ({ topic: 'orders', partition }));
 const TROUBLE_MS = 6000;
