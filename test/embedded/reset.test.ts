@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { ConfigResourceType } from '../../protocol/constants.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import {
   getTelemetrySubscriptionsRequest,
@@ -120,6 +121,10 @@ describe('reset', () => {
   test('forgets client instances that subscribed to metrics before the reset', async () => {
     const broker = await started();
     const client = await connected(broker);
+    const configs = [{ name: 'metrics', configOperation: 0, value: '*' }];
+    await client.request(api.incrementalAlterConfigs, 1, {
+      resources: [{ resourceType: ConfigResourceType.CLIENT_METRICS, resourceName: 'all', configs }],
+    });
     const subscriptions = [getTelemetrySubscriptionsRequest, getTelemetrySubscriptionsResponse] as const;
     const clientInstanceId = 'AAAAAAAAAAAAAAAAAAAAKw';
     const ask = async () => (await client.request(subscriptions, 0, { clientInstanceId })).errorCode;
