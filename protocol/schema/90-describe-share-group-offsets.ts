@@ -70,6 +70,8 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
               hasMarkers: bool('0+', { tagged: '0+', tag: 1, default: false }),
               /** The number of finished records from the leader's start offset on. */
               completed: int64('0+', { tagged: '0+', tag: 2, default: -1 }),
+              /** Whether records wait for their dead letters, or for the state to note that these are written. */
+              isArchiving: bool('0+', { tagged: '0+', tag: 3, default: false }),
             },
             { tagged: '0+', tag: TAGS.deliveries, nullable: '0+', default: null, ignorable: true },
           ),

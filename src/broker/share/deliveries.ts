@@ -55,6 +55,7 @@ function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, w
   const deliveries = {
     holders: [...held].map(([memberId, count]) => ({ memberId, count })),
     completed: runs.reduce((sum, run) => sum + (isComplete(run.deliveryState) ? sizeOf(run) : 0), 0),
+    isArchiving: runs.some(({ deliveryState }) => deliveryState === ARCHIVING),
     retrying: failed.reduce((sum, run) => sum + sizeOf(run), 0),
     delayed: failed.filter(isDelayed).reduce((sum, run) => sum + sizeOf(run), 0),
     mostDelivered: mostDelivered.slice(0, MAX_LISTED),

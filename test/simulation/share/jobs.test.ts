@@ -1,7 +1,9 @@
 /** Runs the simulation of queues. Use `npm run test:simulation -- jobs --seeds 1000` to check that many seeds. */
 import { describe, expect, it } from 'vitest';
 import { reportedFindings } from '../../../src/admin/health/reported-findings.ts';
+import { Reject } from '../../../src/client/queue/reject.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
+import type { Node } from '../broker-cluster.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedJobBugs } from './planted-bugs.ts';
@@ -63,7 +65,7 @@ it('the disk use of a queue levels off', async () => {
 
 it('the disk use of a queue that completes a million jobs levels off', { tags: 'long' }, async () => {
   const sizes = await diskUse(50_000, 20);
-  if (process.env.SEED !== undefined) console.log(sizes.join());
+  console.log(`bytes after each round: ${sizes.join(' ')}`);
   expectLevel(sizes);
 });
 
@@ -86,4 +88,67 @@ it('health warns when an abandoned queue keeps much of a disk', async () => {
   jobs.process(() => {}, { concurrency: 10 });
   await world.run(3000);
   expect(await warnings()).toEqual([]);
+});
+
+it('the default retention keeps unfinished jobs in remote storage, and deletes finished ones', async () => {
+  const world = new QueueWorld(1);
+  await world.open({
+    settings: { 'samsa.remote.storage': 's3://simulated', 'remote.log.manager.task.interval.ms': '500' },
+  });
+  const jobs = world.queueOf();
+  await world.finish(jobs.send([{ value: 'a' }, { value: 'b' }]));
+  const { log } = world.nodes[0]!.broker.replicas.find(QUEUE, 0)!;
+
+  await world.passDays(9);
+  await world.until('the jobs are only in remote storage', () => log.localStartOffset === 2, 60_000);
+  await world.run(3000);
+  expect(log.logStartOffset).toBe(0);
+
+  const done: string[] = [];
+  jobs.process((job) => void done.push(job.text()));
+  await world.until('the finished jobs are deleted', () => log.logStartOffset === 2, 60_000);
+  expect(done).toEqual(['a', 'b']);
+});
+
+it('graceful restarts give no failing job a second dead letter', async () => {
+  const world = new QueueWorld(1, [1, 100]);
+  await world.open({});
+  const jobs = world.queueOf();
+  await world.finish(jobs.send(Array.from({ length: 100 }, (_, at) => ({ value: String(at) }))));
+
+  let runs = 0;
+  const fail = (): never => {
+    if (++runs % 70 === 0) world.time.after(world.between([0, 5]), () => world.restart(world.nodes[0]!));
+    throw new Error('not now');
+  };
+  const worker = jobs.process(fail, { concurrency: 10 });
+  for (const event of ['failed', 'lost', 'warning'] as const) worker.on(event, () => {});
+  await world.run(40_000);
+
+  expect(await world.finish(jobs.counts())).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 100 });
+  expect(world.nodes[0]!.broker.replicas.find(`dlq.${QUEUE}`, 0)!.log.logEndOffset).toBe(100);
+});
+
+it('a discarded letter does not come back if it expires before its write is resumed', async () => {
+  const world = new QueueWorld(1, [1, 100]);
+  await world.open({});
+  const jobs = world.queueOf();
+  const worker = jobs.process(() => Promise.reject(new Reject())).on('failed', () => {});
+  await world.finish(worker.on('warning', () => {}).ready());
+  await world.run(100);
+
+  const [{ broker, machine }] = world.nodes as [Node];
+  const { log } = broker.replicas.find(`dlq.${QUEUE}`, 0)!;
+  void jobs.send({ value: 'job' });
+  await world.until('the letter is written', () => log.logEndOffset === 1, 10_000);
+  world.crash(machine, false);
+  await world.finish(worker.close({ force: true }));
+  await world.untilWhole();
+
+  expect(await world.finish(jobs.counts())).toMatchObject({ waiting: 1, dead: 1 });
+  await world.finish(jobs.discardDeadLetters('all'));
+  await world.passDays(9);
+  jobs.process(() => {});
+  await world.run(3000);
+  expect(await world.finish(jobs.counts())).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
 });

@@ -4,7 +4,9 @@ import { DEAD_LETTER_TOPIC, hasQueueConfigs } from '../../../../protocol/samsa/q
 import { retryTopicOf } from '../../../../protocol/samsa/scheduling.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { chunksOf, findLog, unresolved } from '../../../client/share/dead-letter-log.ts';
+import { deliveriesOf } from '../../../client/share/deliveries.ts';
 import { within } from '../../../client/share/offset-ranges.ts';
+import { shareOffsets } from '../../../client/share/share-offsets.ts';
 import { holdsBrokerState } from '../../../common/config/system-topics.ts';
 import { type Persister, type StateSummary, UNINITIALIZED } from '../../coordinator/share/persister.ts';
 import { configResource, type MetadataImage } from '../../metadata/image/image.ts';
@@ -103,7 +105,7 @@ function hasState({ stateEpoch, startOffset }: StateSummary): boolean {
 async function lettersIn(
   cluster: Cluster,
   queue: QueueConfig,
-  { topicPartition: { partition } }: Partition,
+  { topicPartition: { partition }, log: { logStartOffset } }: Partition,
   { end, countedEnd }: { readonly end: number; readonly countedEnd: number },
 ): Promise<Unfinished | undefined> {
   const log = await findLog(cluster, queue.name);
@@ -119,5 +121,15 @@ async function lettersIn(
     count += letters.filter(({ offset }) => offset < countedEnd).length;
     if (firstOffset !== undefined && covered.at(-1)![1] >= countedEnd) break;
   }
+  // A leader that resumes an interrupted write must find its letters, even if they have been resolved since (ADR 0152).
+  if (countedEnd < end && firstOffset !== logStartOffset && (await isArchiving(cluster, queue)))
+    firstOffset = logStartOffset;
   return firstOffset === undefined ? undefined : { kind: 'dead letter', firstOffset, count };
+}
+
+async function isArchiving(cluster: Cluster, { name }: QueueConfig): Promise<boolean> {
+  const unfinished = (await shareOffsets(cluster, name)).filter(({ lag }) => lag !== 0);
+  // With `asksStates`, a leader that cannot respond causes an error instead of being left out.
+  const deliveries = await deliveriesOf(cluster, name, unfinished, { asksStates: true });
+  return deliveries.values().some((each) => each.isArchiving);
 }
