@@ -64,9 +64,7 @@ it('the disk use of a queue levels off', async () => {
 });
 
 it('the disk use of a queue that completes a million jobs levels off', { tags: 'long' }, async () => {
-  const sizes = await diskUse(50_000, 20);
-  console.log(`bytes after each round: ${sizes.join(' ')}`);
-  expectLevel(sizes);
+  expectLevel(await diskUse(50_000, 20));
 });
 
 it('health warns when an abandoned queue keeps much of a disk', async () => {

@@ -388,11 +388,13 @@ export async function runJobs(seed: number): Promise<{ jobs: number; digest: num
   };
   const names = Object.entries(operations).flatMap(([name, [weight]]) => Array<string>(weight).fill(name));
 
+  // With ACLs, a retry has only the dead letter to go by, and few random histories get a large job that far.
+  const opening = seed % 12 === 9 ? ['large', 'drain'] : ['add'];
   const history: string[] = [];
   try {
     await run.prepare();
     while (history.length < STEPS) {
-      history.push(history.length === 0 ? 'add' : world.pick(names)!);
+      history.push(opening[history.length] ?? world.pick(names)!);
       world.tell(`step ${history.at(-1)}`);
       await operations[history.at(-1)!]![1]();
       await run.compare();

@@ -122,8 +122,9 @@ async function lettersIn(
     if (firstOffset !== undefined && covered.at(-1)![1] >= countedEnd) break;
   }
   // A leader that resumes an interrupted write must find its letters, even if they have been resolved since (ADR 0152).
-  if (countedEnd < end && firstOffset !== logStartOffset && (await isArchiving(cluster, queue)))
+  if (countedEnd < end && firstOffset !== logStartOffset && (await isArchiving(cluster, queue))) {
     firstOffset = logStartOffset;
+  }
   return firstOffset === undefined ? undefined : { kind: 'dead letter', firstOffset, count };
 }
 
