@@ -31,7 +31,11 @@ export const knownDifferences = new Map([
     'alter a subscription: match=client_id=a=b (IncrementalAlterConfigs v1)',
   ]),
   ...named('Apache Kafka 4.4.0 returns INVALID_REQUEST instead of STREAMS_INVALID_TOPOLOGY_EPOCH (KAFKA-21370)', [
-    'streams group life: joins with a different topology (StreamsGroupHeartbeat v1)',
+    'streams group dynamic: joins with a different topology (StreamsGroupHeartbeat v1)',
+  ]),
+  ...named('Apache Kafka 4.4.0 omits the tasks that a member has yet to revoke (KAFKA-21182)', [
+    'streams group dynamic: described while it reconciles (StreamsGroupDescribe v1)',
+    'streams group internal: described with a source that has grown (StreamsGroupDescribe v1)',
   ]),
   ['null records (Produce v9)', 'Apache Kafka fails internally and never responds; Samsa returns INVALID_RECORD'],
   [
