@@ -143,6 +143,13 @@ describe('a flipped bit outside the checksum', () => {
     expect([recovered.holeFrom, await valuesIn(recovered)]).toEqual([1, ['v0', 'v2', 'v3']]);
   });
 
+  it('is not taken for a lost write in a durable log, although the batch contains zeros', async () => {
+    const { log, fs, reopen } = await openLog({ flushMessages: 1 });
+    for (const value of ['\0'.repeat(600), 'b']) await append(log, batch([value]));
+    await fs.writeFile(SEGMENT, (await fs.readFile(SEGMENT)).fill(1, 13, 14));
+    expect(await reopen()).toMatchObject({ holeFrom: 0, logEndOffset: 2 });
+  });
+
   it('is not blamed on the batches if it is in the epoch checkpoint', async () => {
     const { fs, reopen } = await flipped([2, 2, 4, 4], 0, 0, 0);
     await fs.writeFile(`${DIRECTORY}/leader-epoch-checkpoint`, '0\n2\n3 0\n4 2\n');

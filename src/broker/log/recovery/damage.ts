@@ -114,11 +114,11 @@ export async function mayBeUnwritten(segment: Segment, { position, end, offset }
   const bytes = sizeInBytes < BATCH_HEADER_BYTES ? range : range.subarray(0, sizeInBytes);
   const isBlank = (part: Buffer): boolean => part.every((byte) => byte === 0);
   const head = bytes.subarray(0, Math.min(LENGTH, SECTOR_BYTES - (position % SECTOR_BYTES)));
-  return (
-    (isBlank(head) && baseOffset !== offset) ||
-    bytes.includes(Buffer.alloc(SECTOR_BYTES)) ||
-    isBlank(bytes.subarray(-MIN_BLANK_END_BYTES))
-  );
+  if (isBlank(head) && baseOffset !== offset) return true;
+  // Zeros that the checksum confirms were written. The fault is then in the base offset or the leader epoch.
+  const isComplete = bytes.length === sizeInBytes && frameFault(bytes, 0) === undefined;
+  if (isComplete && new BatchView(bytes).isValid()) return false;
+  return bytes.includes(Buffer.alloc(SECTOR_BYTES)) || isBlank(bytes.subarray(-MIN_BLANK_END_BYTES));
 }
 
 /**
