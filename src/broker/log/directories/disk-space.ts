@@ -47,7 +47,7 @@ const OUT_OF_SPACE: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT
 export class DiskFullError extends KafkaError {
   constructor(
     directory: string,
-    message = `the disk of ${directory} is nearly full; delete topics or records, or enlarge it`,
+    message = `the disk of ${directory} is nearly full; delete topics or records, enlarge it, or lower samsa.log.dir.reserve.bytes`,
   ) {
     super('KAFKA_STORAGE_ERROR', message);
   }
@@ -100,9 +100,15 @@ export class DiskSpace {
    */
   static async open(directory: string, options: DiskSpaceOptions): Promise<DiskSpace> {
     const diskSpace = new DiskSpace(directory, options);
-    if (options.reserveBytes === 0) return diskSpace;
     const { fs } = options;
-    if (await fs.exists(diskSpace.#reservePath)) diskSpace.#heldBytes = (await fs.stat(diskSpace.#reservePath)).size;
+    const hasReserve = await fs.exists(diskSpace.#reservePath);
+    if (options.reserveBytes === 0) {
+      // Nothing would ever release the reserve of an earlier run.
+      if (hasReserve) await fs.remove(diskSpace.#reservePath);
+      return diskSpace;
+    }
+
+    if (hasReserve) diskSpace.#heldBytes = (await fs.stat(diskSpace.#reservePath)).size;
     if (!(await diskSpace.#canWrite())) {
       await diskSpace.#release();
       diskSpace.#becomeFull('nothing can be written');
