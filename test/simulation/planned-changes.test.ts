@@ -57,8 +57,12 @@ it('samsa cluster reports a fenced broker as down, although Metadata lists it', 
   expect(nodes).toMatchObject([{ id: 1, state: 'down' }]);
 });
 
-it('a new coordinator with too few replicas responds to reads with all that was acknowledged', async () => {
+it.each([
+  { when: 'after a wait', disabled: '' },
+  { when: 'at once without the safeguard coordinator-reads', disabled: 'coordinator-reads' },
+])('a new coordinator with too few replicas responds with all that was acknowledged, $when', async ({ disabled }) => {
   const world = await ObservedCluster.start([1, 2, 3], {
+    'samsa.disabled.safeguards': disabled,
     'min.insync.replicas': '2',
     'offsets.topic.num.partitions': '1',
     'transaction.state.log.num.partitions': '1',
@@ -96,6 +100,19 @@ it('a new coordinator with too few replicas responds to reads with all that was 
     imageOf(world.node(1)).topicsByName.get(topic)!.partitions.get(0)!.isr.join() === '1';
   await world.until('only node 1 is in sync', () => names.every(isAlone), SOON_MS);
   await world.run(100);
+
+  // Each read has its own connection, so that it does not queue behind the other.
+  const connect = () => world.finish(world.newClient().at({ host: 'node1', port: 9092 }));
+  const toGroups = await connect();
+  const toTransactions = await connect();
+  let responded = 0;
+  const reads = [
+    toGroups.send(DESCRIBE_GROUPS, { groups: ['readers'] }),
+    toTransactions.send(api.describeTransactions, { transactionalIds: ['writer'] }),
+  ].map((read) => read.then(() => responded++));
+  await world.run(100);
+  expect(responded).toBe(disabled === '' ? 0 : 2);
+  await world.finish(Promise.all(reads));
 
   const offsets = await world.finish(committedOffsets(client, 'readers', null, { isStable: false }));
   expect(offsets.get('orders-0')?.offset).toBe(7);

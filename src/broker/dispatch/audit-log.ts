@@ -1,5 +1,6 @@
 import { AclOperation, AclPermission, aclCodeName, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../protocol/errors.ts';
+import { offSwitch } from '../../common/config/safeguards.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -125,6 +126,9 @@ export class AuditLog {
 
 function described({ isAllowed, operation, resourceType, name, by }: AccessDecision): string {
   const what = `${aclCodeName(AclOperation, operation)} on ${aclCodeName(ResourceType, resourceType)} ${JSON.stringify(cut(name))}`;
+  if (by === 'queue-acls') {
+    return `no ACL allows ${what}, and allow.everyone.if.no.acl.found does not open what belongs to a queue; ${offSwitch(by)}`;
+  }
   if (by === 'no ACL') {
     return isAllowed ? `${what} is allowed by allow.everyone.if.no.acl.found` : `no ACL allows ${what}`;
   }

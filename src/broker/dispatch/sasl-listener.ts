@@ -1,4 +1,5 @@
 /** This module is loaded only if a SASL listener is configured. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { saslHandshakeRequest } from '../../../protocol/schema/17-sasl-handshake.ts';
 import { apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
@@ -6,6 +7,7 @@ import { saslAuthenticateRequest } from '../../../protocol/schema/36-sasl-authen
 import { sleep } from '../../common/async/sleep.ts';
 import { isPromise } from '../../common/async/sync-promise.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
+import { offSwitch } from '../../common/config/safeguards.ts';
 import type { Connection, FrameHandler, FrameResponse, ResponseSlot } from '../../common/net/connection.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -130,7 +132,8 @@ export class SaslListener {
     const revoke = (): void => {
       const reason = `${principalName(peer.principal)} was deleted`;
       const { id, listenerName } = connection;
-      this.#options.logger.info({ connection: id, listener: listenerName }, `closing connection: ${reason}`);
+      const message = `closing connection: ${reason}; ${offSwitch('deleted-users')}`;
+      this.#options.logger.info({ connection: id, listener: listenerName }, message);
       connection.close(reason);
     };
     const unwatch = (): void => revoked?.removeEventListener('abort', revoke);

@@ -9,6 +9,7 @@ import { TimeBudget } from '../../common/async/time-budget.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { TimerHeap } from '../../common/collections/timer-heap.ts';
+import { hasSafeguard } from '../../common/config/safeguards.ts';
 import { Limits } from '../../common/metrics/limits.ts';
 import type { BoundListener } from '../../common/net/connection.ts';
 import { DEFAULT_QUEUED_REQUEST_BYTES } from '../../common/net/limits.ts';
@@ -533,6 +534,7 @@ function createHandlerParts(
     if (acls === null) return null;
     return new Authorizer({
       ...acls,
+      opensQueueTopics: !hasSafeguard(config, 'queue-acls'),
       deadLetterPrefix,
       configs: () => image().configsByResource,
       acls: () => (isLoaded() ? securityRecords(image()).acls : undefined),

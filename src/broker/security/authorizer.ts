@@ -37,6 +37,8 @@ export interface AuthorizerOptions {
   readonly superUsers: ReadonlySet<string>;
   /** `allow.everyone.if.no.acl.found` */
   readonly allowIfNoAcl: boolean;
+  /** Whether `allowIfNoAcl` also opens a queue's retry and dead-letter topics, as in Kafka. Default: false. */
+  readonly opensQueueTopics?: boolean;
   /** `errors.deadletterqueue.topic.name.prefix` */
   readonly deadLetterPrefix: () => string;
   /** The `configsByResource` of the current metadata image. */
@@ -56,7 +58,8 @@ export interface AccessDecision {
   readonly operation: number;
   readonly resourceType: number;
   readonly name: string;
-  readonly by: Acl | 'super.users' | 'no ACL';
+  /** `queue-acls` is the safeguard that keeps a resource closed in spite of `allow.everyone.if.no.acl.found`. */
+  readonly by: Acl | 'super.users' | 'no ACL' | 'queue-acls';
 }
 
 /**
@@ -231,10 +234,10 @@ export class Authorizer {
       }
     }
 
-    if (allowing === undefined && (hasEntries || !this.#options.allowIfNoAcl || this.#needsAcl(resourceType, name))) {
-      return decision(false, 'no ACL');
-    }
-    return decision(true, allowing ?? 'no ACL');
+    if (allowing !== undefined) return decision(true, allowing);
+    if (hasEntries || !this.#options.allowIfNoAcl) return decision(false, 'no ACL');
+    if (!this.#options.opensQueueTopics && this.#needsAcl(resourceType, name)) return decision(false, 'queue-acls');
+    return decision(true, 'no ACL');
   }
 
   /**

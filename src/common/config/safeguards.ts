@@ -1,9 +1,12 @@
 /** The checks that Samsa adds to Apache Kafka's, and that no other config turns off. See docs/reference/differences.md. */
 export const SAFEGUARDS = [
+  'coordinator-reads',
+  'dead-letter-access',
   'deleted-users',
   'duplicate-records',
   'first-sequence',
   'last-copies',
+  'queue-acls',
   'replaced-connections',
 ] as const;
 

@@ -145,6 +145,7 @@ export class GroupCoordinator implements Coordinator {
       writeTimeoutMs: config.offsetsCommitTimeoutMs,
       compression: config.compression,
       loadBufferBytes: config.offsetsLoadBufferSize,
+      readsAtOnce: config.readsAtOnce,
       afterQueuedWork: options.afterQueuedWork,
     });
 

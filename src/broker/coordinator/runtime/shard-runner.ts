@@ -55,6 +55,8 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly writeTimeoutMs: number;
   readonly compression: CompressionType;
   readonly loadBufferBytes: number;
+  /** Whether reads skip the wait of up to `CATCH_UP_MS` after loading. */
+  readonly readsAtOnce?: boolean | undefined;
   /**
    * The pool to which loading returns its read buffers. Decoded byte fields are views of those buffers, so set this
    * only if `Shard.replay` retains none of them.
@@ -374,7 +376,7 @@ export class ShardRunner<S extends Shard<R>, R> {
 
     this.#transition('ACTIVE');
     pipeline.onHighWatermark(writer.highWatermark(this.partition));
-    if (!this.isCaughtUp && !this.#isStopping) {
+    if (!this.isCaughtUp && !this.#isStopping && !this.#options.readsAtOnce) {
       live.catchUp = { timer: clock.after(CATCH_UP_MS, () => this.#releaseReads(live)), reads: [] };
     }
     shard.onLoaded();

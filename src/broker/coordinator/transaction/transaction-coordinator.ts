@@ -102,6 +102,7 @@ export class TransactionCoordinator implements Coordinator {
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
       loadBufferBytes: config.loadBufferBytes,
+      readsAtOnce: config.readsAtOnce,
     });
 
     this.#endings = new TransactionEndings({

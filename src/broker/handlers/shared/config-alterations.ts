@@ -7,6 +7,7 @@ import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
+import { hasSafeguard, offSwitch } from '../../../common/config/safeguards.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
 import { isPortableConfig } from '../../../common/config/topic-keys.ts';
 import type { PatternMatcher } from '../../../common/patterns/pattern-matcher.ts';
@@ -207,7 +208,7 @@ function preprocess<R extends Resource>(
     const isControllerLogger = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
     const operation = isControllerLogger ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
-    if (resourceType === ConfigResourceType.GROUP) {
+    if (resourceType === ConfigResourceType.GROUP && hasSafeguard(broker.config, 'dead-letter-access')) {
       for (const each of configs) checkDeadLetterTopic(each, context, broker);
     }
 
@@ -261,7 +262,7 @@ function checkDeadLetterTopic(
   }
   throw new KafkaError(
     'TOPIC_AUTHORIZATION_FAILED',
-    `setting ${name} requires Create or Write on the topic that it names`,
+    `setting ${name} requires Create or Write on the topic that it names; ${offSwitch('dead-letter-access')}`,
   );
 }
 

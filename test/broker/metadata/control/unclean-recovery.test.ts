@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { unregisterBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
+import { electUncleanLeaders } from '../../../../src/broker/metadata/control/leader-election.ts';
 import { UncleanRecovery } from '../../../../src/broker/metadata/control/unclean-recovery.ts';
 import { decodeLogEnds, encodeLogEnds } from '../../../../src/broker/metadata/log-ends.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
@@ -84,6 +85,18 @@ describe('unclean recovery', () => {
     expect([test.report(1, [1, 30]), test.report(2, [1, 20]), test.report(3, [1, 10])]).toEqual([-1, -1, -1]);
     test.unfence(1);
     expect(test.report(1, [1, 30])).toBe(1);
+  });
+
+  it('does not wait for a missing replica once unclean.leader.election.enable is set', () => {
+    const test = new Crashed();
+    test.fence(1);
+    test.apply(electUncleanLeaders(test.state, test.config));
+    expect([test.report(2, [1, 20]), test.report(3, [1, 10])]).toEqual([-1, -1]);
+
+    test.alterConfig('foo', 'unclean.leader.election.enable', 'true');
+    test.apply(electUncleanLeaders(test.state, test.config));
+
+    expect(test.partition('foo')).toMatchObject({ leader: 3, isr: [3] });
   });
 
   it('does not wait for a report from a broker that has been unregistered', () => {
