@@ -132,5 +132,5 @@ async function isArchiving(cluster: Cluster, { name }: QueueConfig): Promise<boo
   const unfinished = (await shareOffsets(cluster, name)).filter(({ lag }) => lag !== 0);
   // With `asksStates`, a leader that cannot respond causes an error instead of being left out.
   const deliveries = await deliveriesOf(cluster, name, unfinished, { asksStates: true });
-  return deliveries.values().some((each) => each.isArchiving);
+  return [...deliveries.values()].some((each) => each.isArchiving);
 }
