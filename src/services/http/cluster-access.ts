@@ -43,9 +43,3 @@ export function accessChecks(
     },
   };
 }
-
-/** Handles the failure to describe a topic that was just created, since Create does not imply Describe. */
-export function nullIfHidden(failure: unknown): null {
-  if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return null;
-  throw failure;
-}

@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
+import type { LocalClient } from '../../../src/client/local/local-client.ts';
 import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
@@ -62,4 +63,20 @@ test.each([
   broker.faults.inject({ api: 'ListOffsets', error, count: 1 });
   const response = await fetch(`${broker.httpUrl}/topics/t`);
   expect(await response.json()).toMatchObject({ partitions: [{ earliest: 0, latest: 1 }] });
+});
+
+test.each([
+  { api: '/topics', body: { name: 'late', partitions: 2 }, expected: { partitions: 2, replicationFactor: 1 } },
+  { api: 'REST v3', body: { topic_name: 'late', partitions_count: 2 }, expected: { partitions_count: 2 } },
+])('$api reports a new topic that the broker learns of late, as under a Kafka controller', async (each) => {
+  let staleResponses = 2;
+  const onClient = (client: LocalClient): void => {
+    const topicMetadata = client.topicMetadata.bind(client);
+    client.topicMetadata = (name, options) => topicMetadata(staleResponses-- > 0 ? 'unknown' : name, options);
+  };
+  const { call, broker } = await startHttp({}, { onClient });
+  const path = each.api === '/topics' ? each.api : `/v3/clusters/${broker.clusterId}/topics`;
+
+  expect(await call('POST', path, each.body)).toMatchObject({ status: 201, body: each.expected });
+  expect(staleResponses).toBeLessThan(0);
 });

@@ -17,8 +17,8 @@ import { describeConfigs } from '../../../client/resources/configs.ts';
 import { leadersBytes, sumOf } from '../../../client/resources/log-dirs.ts';
 import { rejectUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
-import { nullIfHidden } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
+import { describeCreated } from '../created-topic.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { closedObject, documented } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
@@ -75,7 +75,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       ]);
       throwIfFailed(created!, `Creating ${name}`);
       reply.status(201).header('location', `/topics/${name}`);
-      const topic = await topicNamed(client, name).catch(nullIfHidden);
+      const topic = await describeCreated(client, name);
       if (topic === null) {
         // As in Kafka's response, a count that the user may not see is -1.
         const counts = { partitions: partitions ?? -1, replicationFactor: replicationFactor ?? -1 };

@@ -5,8 +5,8 @@ import type { TopicMetadata } from '../../../../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../../../../client/errors.ts';
 import { withRetriesDeleted } from '../../../../client/groups/groups.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
-import { nullIfHidden } from '../../cluster-access.ts';
 import type { HttpContext } from '../../context.ts';
+import { describeCreated } from '../../created-topic.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { objectOf } from '../../open-api/schemas.ts';
 import { RestError } from '../rest-error.ts';
@@ -60,7 +60,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     const [created] = await scope.client.createTopics([topic], { validateOnly });
     throwIfFailed(created!, `Creating ${name}`);
     reply.status(201);
-    const found = validateOnly ? null : await topicNamed(scope.client, name).catch(nullIfHidden);
+    const found = validateOnly ? null : await describeCreated(scope.client, name);
     return topicResource(scope, found ?? { name, isInternal: false, partitions: [] });
   });
   app.get<{ Params: TopicParams }>(`${TOPICS}/:topic`, async (request) => {
