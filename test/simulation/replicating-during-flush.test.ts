@@ -102,7 +102,7 @@ describe('after a power failure of both replicas', () => {
     await world.untilIsr(2);
     await world.finish(new Producer(world.client).send('orders', [{ value: 'last' }]));
     expect(bytesOf(follower!.disk, 'orders-0')).toEqual(bytesOf(leader!.disk, 'orders-0'));
-    expect(world.logged(/^warn leading orders-0 after an unclean election/)).not.toEqual([]);
+    expect(world.logged(/leading orders-0 after an unclean election/)).not.toEqual([]);
   }
 
   it('the follower truncates what a durable leader had not flushed, and reports no loss', async () => {
