@@ -437,6 +437,8 @@ test('no batch is accepted ahead of one that arrived while its topic was being r
 
 test('a producer that abandons a refused batch is not blocked', async () => {
   const { send, refuse } = await idempotentProducer();
+  // A partition that has never had a record insists on sequence 0 (see first-sequence.test.ts).
+  expect(await send(0, 0, 8)).toBe(NONE);
   await refuse(0);
   expect([await send(1), await send(1), await send(2)]).toEqual([NOT_ENOUGH_REPLICAS, NONE, NONE]);
   await refuse(3);
