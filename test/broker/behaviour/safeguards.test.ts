@@ -7,8 +7,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { Reject, startBroker, startCluster } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
 import * as api from '../../support/apis.ts';
 import { authority } from '../../support/certificates.ts';
@@ -125,6 +127,18 @@ describe('limits', () => {
     await commit('third');
   });
 
+  it("kafkajs can send a request that exceeds one client's share of queued.max.request.bytes", async () => {
+    const limit = String(MIB);
+    const { port } = await startTestBroker({ 'queued.max.request.bytes': limit, 'socket.request.max.bytes': limit });
+    const messages = [{ value: Buffer.alloc(1_000_000) }];
+    const producers = await Promise.all([1, 2, 3].map(() => producerOf(kafkajs(port))));
+    await run(port, `topic create ${topic}`);
+
+    const sent = await Promise.all(producers.map((each) => each.send({ topic, timeout: NEVER_MS, messages })));
+
+    expect(sent.map(([result]) => result!.baseOffset).sort()).toEqual(['0', '1', '2']);
+  });
+
   it('kafkajs is disconnected above max.connections, and connects without it', async () => {
     const lines: string[] = [];
     const limited = await startTestBroker({ 'max.connections': '0' }, undefined, lines);
@@ -135,6 +149,87 @@ describe('limits', () => {
     const admin = await connected(kafkajs(port).admin());
     expect(await admin.listTopics()).toEqual([]);
   });
+});
+
+describe('what Samsa keeps longer than Kafka', () => {
+  it("kafkajs's records outlast a clock jump until the CLI ends the grace period", async () => {
+    class SkewedClock extends SystemClock {
+      skewMs = 0;
+
+      override now(): number {
+        return super.now() + this.skewMs;
+      }
+    }
+    const clock = new SkewedClock();
+    const settings = { 'log.retention.check.interval.ms': '20', 'log.initial.task.delay.ms': '0' };
+    const lines: string[] = [];
+    const { port } = await startTestBroker(settings, undefined, lines, { clock });
+    const producer = await producerOf(kafkajs(port));
+    await producer.send({ topic, timeout: NEVER_MS, messages: [{ value: 'one' }] });
+    const admin = await connected(kafkajs(port).admin());
+    const logStart = async () => (await admin.fetchTopicOffsets(topic))[0]!.low;
+    const command = 'config set broker default samsa.clock.jump.grace.ms=0';
+
+    clock.skewMs = 8 * 24 * 3_600_000;
+    await expect.poll(() => lines.join('\n')).toContain(`samsa ${command}`);
+    expect(await logStart()).toBe('0');
+
+    await run(port, command);
+    await expect.poll(logStart).toBe('1');
+  });
+
+  it('a rejected job waits for its missing dead-letter topic until the CLI clears the name', async () => {
+    await using broker = await startBroker();
+    const jobs = broker.queue('jobs');
+    const worker = jobs.process(() => Promise.reject(new Reject())).on('failed', () => {});
+    await worker.ready();
+    await run(broker.port, 'topic delete dlq.jobs --yes');
+    await jobs.add('job');
+    await expect.poll(async () => (await cli(broker.port, ['cluster'])).stdout).toContain('dlq.jobs');
+    expect(await jobs.counts()).toMatchObject({ waiting: 1 });
+
+    await run(broker.port, 'config set group jobs errors.deadletterqueue.topic.name=');
+
+    await expect.poll(() => jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
+  });
+
+  it.each([
+    { waits: true, keys: ['deleted', 'other'] },
+    { waits: false, keys: ['other'] },
+  ])(
+    "with samsa.log.cleaner.wait.for.replicas=$waits and a replica down, kafkajs's keys end as $keys",
+    { tags: 'long' },
+    async ({ waits, keys }) => {
+      const configs = { 'samsa.log.cleaner.wait.for.replicas': waits, 'log.cleaner.backoff.ms': 100 };
+      await using cluster = await startCluster({ configs });
+      const compacted = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 0, 'delete.retention.ms': 1000 };
+      await cluster.createTopic(topic, { replicationFactor: 3, configs: { ...compacted, 'segment.ms': 1000 } });
+      const { leaderId } = (await cluster.getTopicMetadata(topic)).partitions[0]!;
+      await cluster.stop(cluster.brokers.find(({ nodeId }) => nodeId !== leaderId)!.nodeId);
+      const brokers = [cluster.brokers.find(({ nodeId }) => nodeId === leaderId)!.address];
+      const producer = await producerOf(kafkajs(0, { brokers, retry: { retries: 100 } }));
+      const write = async (key: string, value: string | null) => {
+        const timestamp = String(cluster.clock.now());
+        await producer.send({ topic, timeout: NEVER_MS, messages: [{ key, value, timestamp }] });
+        await cluster.clock.advance(2000);
+      };
+      await write('deleted', 'old');
+      await write('deleted', null);
+
+      // Each pass of the cleaner removes the overwritten values of `other`. A tombstone can expire in its second pass.
+      for (let pass = 0; pass < 4; pass++) {
+        await write('other', `pass ${pass}`);
+        const overwrite = async () => {
+          await write('other', 'later');
+          return (await cluster.records(topic)).map(({ value }) => String(value));
+        };
+        await expect.poll(overwrite).not.toContain(`pass ${pass}`);
+      }
+
+      const stored = await cluster.records(topic);
+      expect([...new Set(stored.map(({ key }) => String(key)))]).toEqual(keys);
+    },
+  );
 });
 
 describe('authentication', () => {
