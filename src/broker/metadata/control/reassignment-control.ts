@@ -35,6 +35,8 @@ export function alterReassignments(
 ): Decision<ReassignedTopic[]> {
   const records: MetadataRecord[] = [];
   const placement = new DirectoryPlacement(state);
+  // Every change is computed from `state`, so a second one would not fit the result of the first.
+  const changed = new Set<PartitionRegistration>();
 
   const response = topics.map(({ name, partitions }) => ({
     name,
@@ -43,6 +45,11 @@ export function alterReassignments(
 
       try {
         const { topic, partition } = find(state, name, partitionIndex);
+        if (changed.has(partition)) {
+          const message = `The request lists ${name}-${partitionIndex} more than once. List each partition once.`;
+          throw new KafkaError('INVALID_REQUEST', message);
+        }
+
         const change = partitionChange(
           replicas === null
             ? cancelled(state, config, topic, partition)
@@ -53,7 +60,10 @@ export function alterReassignments(
                 allowReplicationFactorChange,
               ),
         );
-        if (change !== undefined) records.push(new RecordWriter(state).write('PartitionChangeRecord', change));
+        if (change !== undefined) {
+          records.push(new RecordWriter(state).write('PartitionChangeRecord', change));
+          changed.add(partition);
+        }
         return { partitionIndex, error: null };
       } catch (failure) {
         return { partitionIndex, error: toKafkaError(failure) };

@@ -8,6 +8,7 @@ import { registerBroker, unregisterBroker } from '../../../../src/broker/metadat
 import { RecordWriter } from '../../../../src/broker/metadata/control/decision.ts';
 import { assignReplicasToDirs } from '../../../../src/broker/metadata/control/directory-control.ts';
 import { electPreferredLeaders, electUncleanLeaders } from '../../../../src/broker/metadata/control/leader-election.ts';
+import { alterReassignments } from '../../../../src/broker/metadata/control/reassignment-control.ts';
 import { supportedFeatures } from '../../../../src/broker/metadata/features.ts';
 import { DirectoryId } from '../../../../src/broker/metadata/image/image.ts';
 import { PREFERRED, TestCluster, UNCLEAN, uuid } from './test-cluster.ts';
@@ -313,6 +314,18 @@ describe('preferred leaders', () => {
 });
 
 describe('a reassignment', () => {
+  it('changes a partition only once per request, which keeps its leader in the ISR', () => {
+    const test = cluster([1, 2, 3]);
+    test.createTopic('foo', [1, 2, 3]);
+    test.fence(3);
+    const partitions = [[2], [1, 2]].map((replicas) => ({ partitionIndex: 0, replicas }));
+    const request = { topics: [{ name: 'foo', partitions }], allowReplicationFactorChange: true };
+
+    const [response] = test.apply(alterReassignments(test.state, test.config, request, () => true));
+    expect(test.partition('foo')).toMatchObject({ replicas: [2], isr: [2], leader: 2 });
+    expect(response!.partitions.map(({ error }) => error?.error)).toEqual([undefined, 'INVALID_REQUEST']);
+  });
+
   it('of several partitions adds and removes replicas, rejects invalid assignments, and can be cancelled', () => {
     const test = cluster([0, 1, 2, 3, 4]);
     test.createTopic('foo', [1, 2, 3, 4], [0, 1, 2, 3], [4, 3, 1, 0], [2, 3, 4, 1]);
