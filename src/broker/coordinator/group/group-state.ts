@@ -97,6 +97,7 @@ export class GroupState {
     this.groups = new TimelineMap(registry);
     this.offsets = new OffsetStore(registry);
     this.classic = new ClassicGroups({
+      image,
       timers,
       grace,
       clock,

@@ -1,6 +1,7 @@
 /** Classic groups keep their members, and an owner for each partition, when a member or the coordinator restarts. */
 import { describe, expect, it } from 'vitest';
 import { ClassicClient, COOPERATIVE, failOver, stableGroup } from '../support/classic-client.ts';
+import { ConsumerFixture } from '../support/consumer-fixture.ts';
 import { outcome, settled } from '../support/counters.ts';
 import { GroupFixture } from '../support/group-fixture.ts';
 
@@ -72,6 +73,21 @@ describe('a static member that restarts', () => {
     await leader.sync([leader, ofLeader], [old, [0]]);
     void new ClassicClient(fixture, { instanceId: 'i' }).join();
     expect(await leader.heartbeat()).toBe(expected);
+  });
+
+  it.each([
+    ['starts a rebalance if a topic has grown', COOPERATIVE, 3, 'REBALANCE_IN_PROGRESS'],
+    ['keeps the generation if the topics are unchanged', COOPERATIVE, 2, 'NONE'],
+    ['keeps the generation if a custom assignor leaves a partition out', 'custom', 3, 'NONE'],
+  ])('as the leader %s', async (_, assignor, orders, expected) => {
+    const fixture = await ConsumerFixture.start({ orders: 2 });
+    const options = { instanceId: 'i', assignors: [assignor] };
+    const other = new ClassicClient(fixture, { assignors: [assignor] });
+    await stableGroup([new ClassicClient(fixture, options), [0]], [other, [1]]);
+
+    await fixture.setTopics({ orders });
+    void new ClassicClient(fixture, options).join();
+    expect(await other.heartbeat()).toBe(expected);
   });
 
   it('does not learn an ID that cannot be stored, even if a rebalance completes meanwhile', async () => {

@@ -72,7 +72,6 @@ class GroupSimulation implements World {
   readonly random: Random;
   readonly troubles: Troubles;
   readonly heldInstances = new Set<string>();
-  readonly assignedCounts = new Map<number, ReadonlyMap<string, number>>();
   readonly #protocol: Protocol;
   readonly #options: GroupOptions;
   readonly #hasFaults: boolean;
@@ -155,6 +154,7 @@ class GroupSimulation implements World {
     const leave = withSome('leaves', (member) => member.leave(false));
     const restart = withSome('restarts', async (member) => {
       await member.leave(true);
+      if (this.#below(5) === 0) await this.#grow();
       this.fixture.clock.after(this.#below(3000), () => this.#join(member.sender));
     });
     const resubscribe = withSome('changes its subscription', (member) => {
@@ -166,12 +166,7 @@ class GroupSimulation implements World {
 
   #topicMoves(): (() => unknown)[] {
     const { counts } = this.topics;
-    const grow = () => {
-      counts.orders = (counts.orders ?? 0) + 1;
-      // A streams group is not ready until its changelog topic has as many partitions as its source.
-      if (this.#below(4) > 0) counts.store = counts.orders;
-      return this.#publishTopics();
-    };
+    const grow = () => this.#grow();
     const recreate = async () => {
       const name = this.#pick(['orders', 'refunds']);
       this.topics.delete(name);
@@ -181,6 +176,14 @@ class GroupSimulation implements World {
       await this.#publishTopics();
     };
     return this.#protocol.type === 'consumer' ? [grow, recreate] : [grow];
+  }
+
+  #grow(): Promise<void> {
+    const { counts } = this.topics;
+    counts.orders = (counts.orders ?? 0) + 1;
+    // A streams group is not ready until its changelog topic has as many partitions as its source.
+    if (this.#below(4) > 0) counts.store = counts.orders;
+    return this.#publishTopics();
   }
 
   #faults(): (() => unknown)[] {

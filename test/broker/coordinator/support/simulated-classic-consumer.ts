@@ -37,6 +37,7 @@ export class SimulatedClassicConsumer implements SimulatedMember {
   #joinedTopics: readonly string[] = [];
   /** The partition counts that this member watches as the leader. */
   #watched: ReadonlyMap<string, number> = new Map();
+  #countsAtJoin: Readonly<Record<string, number>> = {};
 
   constructor(sender: Sender, assignors: readonly string[], world: World) {
     this.sender = sender;
@@ -108,7 +109,10 @@ export class SimulatedClassicConsumer implements SimulatedMember {
     const metadata = subscriptionBytes(this.#joinedTopics, [...this.owned].map(parsePartition), generationId);
     const protocols = Object.fromEntries(this.#assignors.map((name) => [name, metadata]));
     const request = { memberId: this.#memberId, clientId, instanceId, protocols, sessionTimeoutMs: SESSION_MS };
-    const response = await this.#send('JoinGroup', () => this.#world.fixture.join(request));
+    const response = await this.#send('JoinGroup', () => {
+      this.#countsAtJoin = { ...this.#world.topics.counts };
+      return this.#world.fixture.join(request);
+    });
 
     if (response.error === 'NONE') {
       this.#memberId = response.memberId;
@@ -122,13 +126,16 @@ export class SimulatedClassicConsumer implements SimulatedMember {
   }
 
   async #sync(generation: Generation): Promise<void> {
-    const { fixture, topics, assignedCounts } = this.#world;
+    const { fixture, topics } = this.#world;
     const { generationId, protocolType, protocolName, leader, skipAssignment } = generation;
     const isLeader = leader === this.#memberId;
+    if (isLeader) {
+      // A restarted static leader skips the assignment, and notices only the changes since it joined.
+      const counts = skipAssignment ? this.#countsAtJoin : topics.counts;
+      const names = generation.members.flatMap(({ metadata }) => parseSubscription(metadata).topics);
+      this.#watched = new Map(names.map((name) => [name, counts[name] ?? 0]));
+    }
     const assignments = isLeader && !skipAssignment ? this.#assign(generation) : new Map();
-    // A restarted static leader skips the assignment. A real one cannot know whether topics grew while it was down, and
-    // neither can the broker, which does not know the assignor. This one is told what its predecessor saw.
-    if (isLeader) this.#watched = assignedCounts.get(generationId) ?? new Map();
 
     const identity = { groupId: GROUP, memberId: this.#memberId, groupInstanceId: this.sender.instanceId };
     let labels = new Map<string, string>();
@@ -148,18 +155,15 @@ export class SimulatedClassicConsumer implements SimulatedMember {
   }
 
   /** Assigns in turns. The cooperative assignor withholds a partition for as long as another member reports it. */
-  #assign({ generationId, protocolName, members }: Generation): Map<string, Buffer> {
-    const { topics, assignedCounts } = this.#world;
+  #assign({ protocolName, members }: Generation): Map<string, Buffer> {
     const plans = members
       .map(({ memberId, metadata }) => {
         const { topics: names, owned } = parseSubscription(metadata);
         return { memberId, names, reported: new Set(owned.map(partitionName)), assigned: [] as TopicPartition[] };
       })
       .sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
-    const counts = new Map(plans.flatMap(({ names }) => names.map((name) => [name, topics.counts[name] ?? 0])));
-    assignedCounts.set(generationId, counts);
 
-    for (const [topic, count] of counts) {
+    for (const [topic, count] of this.#watched) {
       const subscribers = plans.filter(({ names }) => names.includes(topic));
       for (let partition = 0; partition < count; partition++) {
         const owner = subscribers[partition % subscribers.length]!;

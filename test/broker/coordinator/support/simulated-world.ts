@@ -42,8 +42,6 @@ export interface World {
   readonly troubles: Troubles;
   /** The instance IDs of consumer protocol members whose leaving the coordinator has not confirmed. */
   readonly heldInstances: Set<string>;
-  /** The partition counts from which the leader of each classic generation computed its assignment. */
-  readonly assignedCounts: Map<number, ReadonlyMap<string, number>>;
   /** Called when a member has taken ownership of partitions. */
   onChange(): void;
   /** Called when a member is fenced, before it drops its partitions. */

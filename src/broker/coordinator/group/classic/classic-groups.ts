@@ -3,6 +3,7 @@ import type { Clock } from '../../../../common/platform/clock.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
 import type { MemberGrace } from '../../../../common/platform/member-grace.ts';
 import type { Random } from '../../../../common/platform/random.ts';
+import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { Decision } from '../../runtime/decision.ts';
 import type { ShardTimers } from '../../runtime/shard-timers.ts';
 import type { GroupCoordinatorConfig } from '../config.ts';
@@ -21,6 +22,7 @@ export interface ClassicGroupsOptions {
   readonly logger: Logger;
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
+  readonly image: () => MetadataImage;
   /**
    * Returns the group's persisted metadata. Returns null if the group has only committed offsets, and undefined if
    * there is no such classic group.
@@ -38,6 +40,7 @@ export class ClassicGroups {
   readonly logger: Logger;
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
+  readonly image: () => MetadataImage;
   /**
    * Member epochs from before a downgrade to classic, keyed by group ID and member ID. Until the next generation
    * starts, members can use them to commit offsets and revoke partitions.
@@ -54,6 +57,7 @@ export class ClassicGroups {
     this.logger = options.logger;
     this.random = options.random;
     this.config = options.config;
+    this.image = options.image;
     this.saved = options.saved;
     this.#onRestored = options.onRestored;
   }

@@ -205,7 +205,8 @@ function joinAsKnownInstance(
     restartSession(groups, group, member);
   };
 
-  if (group.isIn('STABLE') && group.electProtocol() === group.protocolName && !needsNewAssignment(group, old, member)) {
+  const isSettled = group.isIn('STABLE') && group.electProtocol() === group.protocolName;
+  if (isSettled && !needsNewAssignment(groups.image(), group, old, member)) {
     return respondAfterWrite(join, (held) => {
       enter(held);
       return keepGeneration(groups, group, held, { old, member, leaderBefore });

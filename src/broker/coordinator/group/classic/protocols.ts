@@ -7,6 +7,14 @@ import type { ClassicMember } from './member.ts';
 /** The protocol type used by ordinary consumers. The broker can decode the member metadata of groups of this type. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
+/** The assignors that clients ship. Each assigns every subscribed partition, and needs no user data in an assignment. */
+export const STANDARD_ASSIGNORS: ReadonlySet<string | null> = new Set([
+  'range',
+  'roundrobin',
+  'sticky',
+  'cooperative-sticky',
+]);
+
 /**
  * The most protocols that a member may offer. Each join compares those of all members, and real clients offer a few.
  */

@@ -2,21 +2,29 @@
 import { isDeepStrictEqual } from 'node:util';
 import { partitionName } from '../../../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
+import type { MetadataImage } from '../../../metadata/image/image.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
 import { decodeAssignment, decodeSubscription, type NamedPartitions } from '../consumer/classic-protocol.ts';
 import type { JoinResult } from '../requests.ts';
 import type { ClassicGroups, GroupDecision } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import type { ClassicMember, Join } from './member.ts';
+import { STANDARD_ASSIGNORS } from './protocols.ts';
 
 /** Larger subscriptions are not compared, because they would be decoded on the event loop. */
 const MAX_COMPARED_BYTES = 1024 * 1024;
 
 /**
  * Whether partitions would stay without an owner if `member` simply took over the assignment of `old`: it subscribes to
- * other topics, or `old` stopped between the two rounds of a cooperative rebalance.
+ * other topics, `old` stopped between the two rounds of a cooperative rebalance, or `old` was the leader and missed a
+ * change to the topics.
  */
-export function needsNewAssignment(group: ClassicGroup, old: ClassicMember, member: ClassicMember): boolean {
+export function needsNewAssignment(
+  image: MetadataImage,
+  group: ClassicGroup,
+  old: ClassicMember,
+  member: ClassicMember,
+): boolean {
   const oldMetadata = old.metadata(group.protocolName ?? '');
   const metadata = member.metadata(group.protocolName ?? '');
   if (!group.usesConsumerProtocol || Math.max(oldMetadata.length, metadata.length) > MAX_COMPARED_BYTES) return false;
@@ -24,6 +32,7 @@ export function needsNewAssignment(group: ClassicGroup, old: ClassicMember, memb
   try {
     const { topics, ownedPartitions } = decodeSubscription(oldMetadata);
     if (!isDeepStrictEqual(new Set(topics), new Set(decodeSubscription(metadata).topics))) return true;
+    if (group.isLeader(member.memberId) && isOutdated(image, group)) return true;
 
     const unassigned = new Set(namesOf(ownedPartitions));
     // The old member comes first, because it has usually kept all of its partitions.
@@ -37,6 +46,27 @@ export function needsNewAssignment(group: ClassicGroup, old: ClassicMember, memb
     if (failure instanceof DecodeError) return false;
     throw failure;
   }
+}
+
+/**
+ * Whether the assignment was computed for other partition counts. Only the leader watches them, and a restarted one
+ * takes the current counts for those of the assignment.
+ * @throws DecodeError
+ */
+function isOutdated({ topicsByName }: MetadataImage, group: ClassicGroup): boolean {
+  const { subscribedTopics, protocolName } = group;
+  if (subscribedTopics === null || !STANDARD_ASSIGNORS.has(protocolName)) return false;
+
+  const counts = new Map<string, number>();
+  for (const { assignment } of group.members()) {
+    if (assignment.length === 0) continue;
+    for (const { topic, partitions } of decodeAssignment(assignment).assignedPartitions) {
+      counts.set(topic, (counts.get(topic) ?? 0) + partitions.length);
+    }
+  }
+  return [...subscribedTopics].some(
+    (name) => (counts.get(name) ?? 0) !== (topicsByName.get(name)?.partitions.size ?? 0),
+  );
 }
 
 function* namesOf(topics: NamedPartitions): Generator<string> {

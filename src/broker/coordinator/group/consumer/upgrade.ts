@@ -7,6 +7,7 @@ import { abridged } from '../../../../common/text/wording.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { ClassicGroup } from '../classic/group.ts';
 import type { ClassicMember } from '../classic/member.ts';
+import { STANDARD_ASSIGNORS } from '../classic/protocols.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 import { MemberState, type OwnedPartitions, partitionsOf } from '../modern/current-assignment.ts';
@@ -26,12 +27,6 @@ import { metadataHashOf } from './subscriptions.ts';
 
 /** The most member metadata that an upgrade decodes, because it blocks the event loop meanwhile. */
 const MAX_UPGRADED_BYTES = 8 * 1024 * 1024;
-
-/**
- * The members of these assignors do not need the user data in their assignments, which a consumer group cannot provide.
- * It may be there nonetheless: librdkafka's leader copies it from the member's subscription.
- */
-const STANDARD_ASSIGNORS: ReadonlySet<string | null> = new Set(['range', 'roundrobin', 'sticky', 'cooperative-sticky']);
 
 const NO_PARTITIONS = { assignedPartitions: [], userData: null };
 
@@ -165,6 +160,7 @@ function decodeMember({ groupId, protocolName }: ClassicGroup, member: ClassicMe
   try {
     const { topics, rackId, ownedPartitions } = decodeSubscription(supportedProtocols[0]!.metadata);
     const { assignedPartitions, userData } = assignment.length > 0 ? decodeAssignment(assignment) : NO_PARTITIONS;
+    // A consumer group cannot provide user data. With a standard assignor, librdkafka's leader adds some that nobody reads.
     if (userData?.length && !STANDARD_ASSIGNORS.has(protocolName)) {
       throw upgradeError(groupId, 'it has a custom assignor; stop the classic members first');
     }
