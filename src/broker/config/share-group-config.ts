@@ -31,8 +31,8 @@ export interface ShareGroupSettings {
   /** The group's dead-letter settings, or undefined if the group has no dead-letter topic (KIP-1191). */
   readonly deadLetters: { readonly topic: string; readonly copiesRecords: boolean } | undefined;
   /**
-   * Why the stored name of the dead-letter topic is ignored. Kafka 4.4.0 accepts names that no topic can have, and
-   * waiting for such a topic would stop the group for ever.
+   * Why no topic can have the stored name of the dead-letter topic, which Kafka 4.4.0 accepts. A plain share group
+   * ignores such a name, so that it does not stop. A queue keeps its failed jobs until the name is corrected.
    */
   readonly deadLetterNameProblem: string | undefined;
 }
@@ -54,6 +54,7 @@ export function shareGroupSettings(
   const mode = text('share.release.backoff.mode');
   const topic = hasDeadLetters ? text('errors.deadletterqueue.topic.name') : '';
   const deadLetterNameProblem = topic === '' ? undefined : invalidTopicName(topic);
+  const isQueue = hasQueueConfigs(configs);
   const deadLetters = { topic, copiesRecords: isOn('errors.deadletterqueue.copy.record.enable') };
   const backoff = {
     firstMs: number('share.release.backoff.ms'),
@@ -61,7 +62,7 @@ export function shareGroupSettings(
     grows: mode === 'exponential',
   };
   return {
-    isQueue: hasQueueConfigs(configs),
+    isQueue,
     lockDurationMs: number('share.record.lock.duration.ms'),
     deliveryCountLimit: number('share.delivery.count.limit'),
     maxRecordLocks: number('share.partition.max.record.locks'),
@@ -69,7 +70,7 @@ export function shareGroupSettings(
     mayRenew: isOn('share.renew.acknowledge.enable'),
     offsetReset: reset === 'earliest' || reset === 'latest' ? reset : durationMs(reset),
     backoff: mode === 'off' ? undefined : backoff,
-    deadLetters: topic === '' || deadLetterNameProblem !== undefined ? undefined : deadLetters,
+    deadLetters: topic === '' || (deadLetterNameProblem !== undefined && !isQueue) ? undefined : deadLetters,
     deadLetterNameProblem,
   };
 }

@@ -15,10 +15,11 @@ export function deadLetterFindings(groups: Iterable<ServedGroup>, image: Metadat
 function findingFor(group: ServedGroup, image: MetadataImage): Finding | undefined {
   const { deadLetters, deadLetterNameProblem } = group.settings();
   if (deadLetterNameProblem !== undefined) {
+    const fate = deadLetters === undefined ? 'skipped without a dead letter' : 'kept, and will hold up later ones,';
     return {
       status: 'problem',
       text: `queue ${group.id} has an illegal dead-letter topic: ${deadLetterNameProblem}`,
-      advice: 'Its failed jobs are skipped without a dead letter until you change errors.deadletterqueue.topic.name.',
+      advice: `Its failed jobs are ${fate} until you change errors.deadletterqueue.topic.name.`,
       commands: [],
     };
   }

@@ -15,6 +15,7 @@ import {
 } from '../../../protocol/samsa/dead-letters.ts';
 import { JOB_HEADROOM_BYTES, LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
+import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import { nextIteration, sleep } from '../../common/async/sleep.ts';
@@ -304,7 +305,7 @@ async function prepareTopic(topic: string, { image, settings, createTopic }: Dea
   }
   if (!image().topicsByName.has(topic)) {
     // An existing topic is protected by `ENABLE`, which a queue's own topics do not have.
-    const problem = reservedNameProblem(topic);
+    const problem = invalidTopicName(topic) ?? reservedNameProblem(topic);
     if (problem !== undefined) throw new KafkaError('INVALID_CONFIG', `${topic}: ${problem}`);
     if (settings().value(AUTO_CREATE) !== true) {
       const fix = `Create it with ${ENABLE}=true, or set the broker's ${AUTO_CREATE}=true.`;

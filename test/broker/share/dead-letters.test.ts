@@ -4,6 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { OF_NEW_QUEUES } from '../../../protocol/samsa/queues.ts';
 import * as groupConfig from '../../../src/broker/config/group-config.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
@@ -402,6 +403,27 @@ it('a stored dead-letter topic name that is illegal is reported, and does not st
     expect(reports?.deadLetters).toMatchObject([
       { status: 'problem', text: expect.stringContaining("'dlq.my orders' contains") },
     ]);
+  });
+});
+
+it('a queue with an illegal stored dead-letter topic name keeps its failed jobs until the name is corrected', () => {
+  const validate = vi.spyOn(groupConfig, 'validateGroupConfigs').mockImplementation(() => {});
+  onTestFinished(() => validate.mockRestore());
+  const group = { ...Object.fromEntries(OF_NEW_QUEUES), 'errors.deadletterqueue.topic.name': 'dlq.my orders' };
+  return Scene.of({ group }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(2);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 1, REJECT, ACCEPT]);
+    await scene.world.sleep(60_000);
+    const { deadLetters } = await readReports(scene.client, 1, ['deadLetters']);
+    expect(deadLetters).toMatchObject([{ status: 'problem', advice: expect.stringContaining('are kept') }]);
+
+    await scene.configure({ 'errors.deadletterqueue.topic.name': DLQ });
+    await scene.world.sleep(60_000);
+    expect((await scene.read(DLQ)).map(headersOf)).toMatchObject([{ offset: '0' }]);
+    expect(await scene.completed()).toBe(2);
   });
 });
 
