@@ -57,8 +57,8 @@ export async function jobRetention(
 }
 
 /**
- * Checks a retry or dead-letter topic that somebody else may have created, and raises its size limit unless it has one
- * of its own.
+ * Checks a retry or dead-letter topic that somebody else may have created, and raises its size limit. A limit of its own
+ * is raised only if a source has one of its own whose jobs would not fit.
  * @param configs the topic's values for `FIT_KEYS`
  * @param role what the topic is, for an error message
  */
@@ -73,9 +73,16 @@ export async function fitExistingTopic(
     const fix = 'set its cleanup.policy to delete';
     throw new KafkaError('INVALID_CONFIG', `${role} ${name} is compacted, which would drop jobs: ${fix}`);
   }
-  if (limit === undefined || limit.configSource === ConfigSource.TOPIC_CONFIG) return;
+  if (limit === undefined) return;
 
-  const bytes = await neededBytes(cluster, await limitsOfAll(cluster, sources));
+  const limits = await limitsOfAll(cluster, sources);
+  const isLarger = ({ name, value, configSource }: Limit): boolean =>
+    name === MESSAGE_BYTES &&
+    configSource === ConfigSource.TOPIC_CONFIG &&
+    Number(value) + JOB_HEADROOM_BYTES > Number(limit.value);
+  if (limit.configSource === ConfigSource.TOPIC_CONFIG && !limits.some(isLarger)) return;
+
+  const bytes = await neededBytes(cluster, limits);
   if (bytes <= Number(limit.value)) return;
   const change = { name: MESSAGE_BYTES, value: String(bytes), configOperation: AlterConfigOp.SET };
   // Without the permission, a job that does not fit stays where it is, and the error names this limit.

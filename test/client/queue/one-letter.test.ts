@@ -59,6 +59,16 @@ test.each([
   },
 );
 
+test("the next worker raises the limits that a queue's topics have stored, if its own topic accepts more", async () => {
+  const broker = await start();
+  await broker.createTopic('jobs', { configs: { 'max.message.bytes': 6_000_000 } });
+  for (const name of ['dlq.jobs', 'samsa.retry.jobs']) {
+    await broker.createTopic(name, { configs: { 'max.message.bytes': 4 * 1024 ** 2 } });
+  }
+  const jobs = await rejectAll(broker, [randomBytes(2_500_000).toString('hex')]);
+  expect(await jobs.retryDeadLetters('all')).toBe(1);
+});
+
 test("a job waits while it exceeds the dead-letter topic's own limit, and health names that limit", async () => {
   const broker = await start();
   await broker.createTopic('dlq.jobs', { configs: { 'max.message.bytes': 2000 } });
