@@ -115,8 +115,9 @@ test('a queue uses a dead-letter topic that somebody else has created', async ()
 
 test('on brokers without backoff and dead letters, a worker refuses or warns until they are turned off', async () => {
   const { alterConfigs } = configs;
+  const shareVersion = { feature: 'share.version', min: 0, max: 1, level: 1 };
   const spies = [
-    vi.spyOn(features, 'listFeatures').mockResolvedValue({ features: [], epoch: 0 }),
+    vi.spyOn(features, 'listFeatures').mockResolvedValue({ features: [shareVersion], epoch: 0 }),
     vi.spyOn(configs, 'alterConfigs').mockImplementation(async (...args) => {
       const unknown = args[2].find(({ name }) => name.startsWith('share.release.'));
       if (unknown !== undefined) throw new KafkaError('INVALID_CONFIG', `Unknown group config name: ${unknown.name}`);
