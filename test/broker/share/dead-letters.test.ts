@@ -417,8 +417,8 @@ it('a queue with an illegal stored dead-letter topic name keeps its failed jobs 
     await a.take();
     await a.say([0, 1, REJECT, ACCEPT]);
     await scene.world.sleep(60_000);
-    const { deadLetters } = await readReports(scene.client, 1, ['deadLetters']);
-    expect(deadLetters).toMatchObject([{ status: 'problem', advice: expect.stringContaining('are kept') }]);
+    const reports = await readReports(scene.client, 1, ['deadLetters']);
+    expect(reports?.deadLetters).toMatchObject([{ status: 'problem', advice: expect.stringContaining('are kept') }]);
 
     await scene.configure({ 'errors.deadletterqueue.topic.name': DLQ });
     await scene.world.sleep(60_000);
