@@ -268,9 +268,7 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   });
   running.add('disk stall checks', () => diskStalls.close());
   const diskSpaces = new Map<string, DiskSpace>();
-  const freeSpace = async (directory: string, path: string) =>
-    (await diskSpaces.get(directory)?.freeSpaceFor(path)) === true;
-  const fs = new WatchedFileSystem(baseFs, diskStalls, freeSpace);
+  const fs = new WatchedFileSystem(baseFs, diskStalls, diskSpaces);
 
   const expiryClock = new ExpiryClock({
     clock: timers,

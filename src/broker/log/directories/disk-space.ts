@@ -132,6 +132,11 @@ export class DiskSpace {
     return this.#isFull;
   }
 
+  /** Whether `freeSpaceFor` has anything to release. */
+  get hasReserve(): boolean {
+    return this.#heldBytes > 0;
+  }
+
   start(): void {
     if (!Number.isFinite(this.#leftBytes) && !this.#isFull) return;
     this.#tasks.every(CHECK_INTERVAL_MS, 'the free space check', () => this.check());

@@ -6,12 +6,17 @@ import type {
   OpenOptions,
 } from '../../../common/platform/files/file-system.ts';
 import { FileSystemLayer } from '../../../common/platform/files/file-system-layer.ts';
-import { isOutOfSpace } from './disk-space.ts';
+import { isOutOfSpace, type DiskSpace as WatchedSpace } from './disk-space.ts';
 import type { DiskActivity, DiskStalls } from './disk-stalls.ts';
 
-/** Tries to free space in a log directory for a write to `path`, and returns whether it has. */
-type FreeSpace = (directory: string, path: string) => Promise<boolean>;
-type WithSpace = <T>(write: () => Promise<T>) => Promise<T>;
+/** The reserves of disk space, by log directory. */
+type Reserves = ReadonlyMap<string, Pick<WatchedSpace, 'hasReserve' | 'freeSpaceFor'>>;
+
+/** How the writes to one file get space on a full disk. */
+interface Space {
+  readonly hasReserve: () => boolean;
+  readonly with: <T>(write: () => Promise<T>) => Promise<T>;
+}
 
 /**
  * Reports a node's writes and flushes to `DiskStalls`. Removals are not reported, because removing a large directory is
@@ -22,13 +27,13 @@ type WithSpace = <T>(write: () => Promise<T>) => Promise<T>;
  */
 export class WatchedFileSystem extends FileSystemLayer {
   readonly #stalls: DiskStalls;
-  readonly #freeSpace: FreeSpace;
+  readonly #reserves: Reserves;
   readonly #lastSpaces = new Map<string, DiskSpace>();
 
-  constructor(below: FileSystem, stalls: DiskStalls, freeSpace: FreeSpace = async () => false) {
+  constructor(below: FileSystem, stalls: DiskStalls, reserves: Reserves = new Map()) {
     super(below);
     this.#stalls = stalls;
-    this.#freeSpace = freeSpace;
+    this.#reserves = reserves;
   }
 
   protected access<T>(path: string, operation: (path: string) => Promise<T>): Promise<T> {
@@ -45,9 +50,11 @@ export class WatchedFileSystem extends FileSystemLayer {
       this.#withSpace(path, () => this.below.open(path, options)),
     );
     const activity = this.#stalls.activityAt(path);
-    return activity === undefined
-      ? file
-      : new WatchedFile(file, activity, options?.durable === true, (write) => this.#withSpace(path, write));
+    if (activity === undefined) return file;
+    return new WatchedFile(file, activity, options?.durable === true, {
+      hasReserve: () => this.#reserves.get(activity.directory)?.hasReserve === true,
+      with: (write) => this.#withSpace(path, write),
+    });
   }
 
   override writeFile(path: string, data: Buffer | string, options?: { readonly sync?: boolean }): Promise<void> {
@@ -102,7 +109,7 @@ export class WatchedFileSystem extends FileSystemLayer {
   #withSpace<T>(path: string, write: () => Promise<T>): Promise<T> {
     return write().catch(async (error: unknown) => {
       const directory = isOutOfSpace(error) ? this.#stalls.activityAt(path)?.directory : undefined;
-      if (directory === undefined || !(await this.#freeSpace(directory, path))) throw error;
+      if (directory === undefined || !(await this.#reserves.get(directory)?.freeSpaceFor(path))) throw error;
       return this.#withSpace(path, write);
     });
   }
@@ -120,13 +127,13 @@ class WatchedFile implements File {
   readonly #file: File;
   readonly #activity: DiskActivity;
   readonly #isDurable: boolean;
-  readonly #withSpace: WithSpace;
+  readonly #space: Space;
 
-  constructor(file: File, activity: DiskActivity, isDurable: boolean, withSpace: WithSpace) {
+  constructor(file: File, activity: DiskActivity, isDurable: boolean, space: Space) {
     this.#file = file;
     this.#activity = activity;
     this.#isDurable = isDurable;
-    this.#withSpace = withSpace;
+    this.#space = space;
   }
 
   get path(): string {
@@ -154,7 +161,7 @@ class WatchedFile implements File {
   }
 
   write(buffers: readonly Buffer[], position: number): Promise<void> {
-    const writing = this.#withSpace(() => this.#file.write(buffers, position));
+    const writing = this.#space.with(() => this.#file.write(buffers, position));
     return this.#isDurable ? this.#activity.flush(writing) : this.#activity.write(writing, sizeOf(buffers));
   }
 
@@ -163,7 +170,7 @@ class WatchedFile implements File {
       if (this.#activity.isSlow || this.#file.writeSync(buffers, position) === 'suspended') return 'suspended';
     } catch (error) {
       // The caller repeats it with `write`, which can wait for space.
-      if (isOutOfSpace(error)) return 'suspended';
+      if (isOutOfSpace(error) && this.#space.hasReserve()) return 'suspended';
       throw error;
     }
     this.#activity.wrote(sizeOf(buffers));
