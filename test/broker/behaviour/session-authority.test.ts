@@ -126,13 +126,15 @@ it('each request in a share session needs Read on the topic and on the group', a
   const bob = await connect('bob');
   expect(errorsOf(await alice.request(SHARE_FETCH, 1, { ...member, shareSessionEpoch: 0, topics }))).toEqual([]);
 
-  await deny('bob', ResourceType.TOPIC, 'orders');
-  const fetched = await bob.request(SHARE_FETCH, 1, { ...member, shareSessionEpoch: 1 });
-  const acknowledged = await bob.request(SHARE_ACKNOWLEDGE, 1, { ...member, shareSessionEpoch: 2, topics });
-  expect([fetched, acknowledged].flatMap(errorsOf)).toEqual(Array(2).fill('TOPIC_AUTHORIZATION_FAILED'));
-
+  const foreign = await bob.request(SHARE_FETCH, 1, { ...member, shareSessionEpoch: 1 });
+  expect(errorsOf(foreign)).toEqual(['SHARE_SESSION_NOT_FOUND']);
   await deny('bob', ResourceType.GROUP, 'workers');
   const closed = await bob.request(SHARE_ACKNOWLEDGE, 1, { ...member, shareSessionEpoch: FINAL_EPOCH });
   expect(errorsOf(closed)).toEqual(['GROUP_AUTHORIZATION_FAILED']);
-  expect(errorsOf(await alice.request(SHARE_FETCH, 1, { ...member, shareSessionEpoch: 3 }))).toEqual([]);
+  expect(errorsOf(await alice.request(SHARE_FETCH, 1, { ...member, shareSessionEpoch: 1 }))).toEqual([]);
+
+  await deny('alice', ResourceType.TOPIC, 'orders');
+  const fetched = await alice.request(SHARE_FETCH, 1, { ...member, shareSessionEpoch: 2 });
+  const acknowledged = await alice.request(SHARE_ACKNOWLEDGE, 1, { ...member, shareSessionEpoch: 3, topics });
+  expect([fetched, acknowledged].flatMap(errorsOf)).toEqual(Array(2).fill('TOPIC_AUTHORIZATION_FAILED'));
 });
