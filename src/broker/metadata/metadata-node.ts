@@ -75,6 +75,8 @@ export interface MetadataNodeOptions {
   readonly hasEnded?: (broker: readonly Endpoint[]) => Promise<boolean>;
   /** Opens the log in `__cluster_metadata-0`. Defaults to the implementation in `src/broker/log`. */
   readonly openLog?: (options: RaftLogOptions) => Promise<RaftLog>;
+  /** Whether the node has partition logs. Its metadata log is then kept whole until `keepDeletionsWhile` is called. */
+  readonly isBroker?: boolean;
   /** Called once if the metadata log can no longer be written or replayed. The node must then stop. */
   readonly onFatal: (failure: Error) => void;
 }
@@ -272,6 +274,14 @@ export class MetadataNode {
     return this.#deletions.has(topicId, this.image().offset + 1);
   }
 
+  /**
+   * Keeps the deletions of topics in the metadata log until this node has deleted their logs. After a crash, a log whose
+   * deletion `wasDeleted` cannot find is set aside, and fails health.
+   */
+  keepDeletionsWhile(isDeletingLogs: () => boolean): void {
+    this.#generator.isNeededBefore = (endOffset) => this.appliedImage().offset + 1 < endOffset || isDeletingLogs();
+  }
+
   /** The latest image that this node's listeners have handled. */
   appliedImage(): MetadataImage {
     return this.#loader.applied;
@@ -393,7 +403,7 @@ function createSnapshotGenerator(
   { log, snapshots }: RaftStorage,
 ): SnapshotGenerator {
   const { clock, logger } = options;
-  return new SnapshotGenerator({
+  const generator = new SnapshotGenerator({
     raft,
     log,
     snapshots,
@@ -401,6 +411,8 @@ function createSnapshotGenerator(
     logger,
     config: options.snapshotConfig ?? defaultSnapshotConfig,
   });
+  generator.isNeededBefore = () => options.isBroker === true;
+  return generator;
 }
 
 function createController(options: MetadataNodeOptions, raft: KRaftNode, loader: MetadataLoader): QuorumController {

@@ -55,6 +55,8 @@ export interface SnapshotGeneratorOptions {
  * incrementally while the node keeps running.
  */
 export class SnapshotGenerator {
+  /** Whether the log before `endOffset` must stay for now, whatever its retention. */
+  isNeededBefore: (endOffset: number) => boolean = () => false;
   readonly #options: SnapshotGeneratorOptions;
   #bytes = 0;
   #timestamp = 0;
@@ -182,7 +184,7 @@ export class SnapshotGenerator {
     const { raft, log, snapshots, config, clock } = this.#options;
     for (;;) {
       const [oldest, next] = snapshots.ids;
-      if (oldest === undefined || next === undefined) return;
+      if (oldest === undefined || next === undefined || this.isNeededBefore(next.endOffset)) return;
       let sizeBytes = log.sizeInBytes;
       for (const id of snapshots.ids) sizeBytes += await snapshots.size(id);
       const isTooMuch = config.retentionBytes >= 0 && sizeBytes > config.retentionBytes;

@@ -75,6 +75,7 @@ export function openMetadata(
   const logger = loggers.named('samsa.metadata');
   return MetadataNode.open({
     nodeId,
+    isBroker: config.roles.broker,
     logDirs,
     metadataLogDir,
     fs,

@@ -55,6 +55,7 @@ export async function openStorage(
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
   reportMissingHeads(ports, logs);
+  metadata.keepDeletionsWhile(() => logs.isDeleting);
 
   // Only after log recovery is it known whether this broker has lost records.
   life.recovered({

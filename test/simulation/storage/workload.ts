@@ -47,9 +47,7 @@ const STORAGE_SETTINGS = {
   'log.roll.ms': '500',
   'metadata.log.max.record.bytes.between.snapshots': '1500',
   'metadata.log.segment.ms': '300',
-  // This fits two snapshots. With only one, a topic's deletion could leave the metadata log before its logs are removed,
-  // and startup would set them aside, as it does for a disk that has been away for that long.
-  'metadata.max.retention.bytes': '12000',
+  'metadata.max.retention.bytes': '3000',
 };
 
 const TIER_SETTINGS = {

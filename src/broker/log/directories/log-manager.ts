@@ -75,6 +75,7 @@ export class LogManager {
   readonly #changes = new NameQueue();
   readonly #opener: LogOpener;
   readonly #remover: LogRemover;
+  #runningDeletions = 0;
   readonly #tasks: BackgroundTasks;
   readonly #cleaner: LogCleaner | undefined;
   readonly #closing = new AbortController();
@@ -347,9 +348,15 @@ export class LogManager {
    * reject on disk errors.
    */
   delete(partitions: readonly TopicPartition[]): Promise<void> {
-    const deleted = this.#delete(partitions);
+    this.#runningDeletions++;
+    const deleted = this.#delete(partitions).finally(() => this.#runningDeletions--);
     this.#tasks.start('deleting logs', () => deleted);
     return deleted;
+  }
+
+  /** Whether a deleted log may still be on disk under its own name. */
+  get isDeleting(): boolean {
+    return this.#runningDeletions > 0 || this.#remover.hasUnfinished;
   }
 
   async #delete(partitions: readonly TopicPartition[]): Promise<void> {

@@ -90,6 +90,11 @@ export class LogRemover {
     await this.#finish(directory);
   }
 
+  /** Whether a removal in place can still finish. Those in an offline log directory cannot. */
+  get hasUnfinished(): boolean {
+    return [...this.#unfinished.values()].some(({ home }) => !home.isOffline);
+  }
+
   async retry(): Promise<void> {
     for (const directory of [...this.#unfinished.keys()]) await this.#finish(directory);
   }
