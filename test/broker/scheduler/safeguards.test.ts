@@ -481,6 +481,7 @@ test("a queue's counts() method requires no permission on the retry topic", asyn
 
 test('a queue worker that is granted access to the retry topic while it is running starts to receive its retries', async () => {
   const { jobs, allow } = await restrictedQueue();
+  await allow(ResourceType.TOPIC, 'dlq.jobs', AclOperation.ALL);
   const seen: number[] = [];
   const worker = jobs.process(({ deliveryCount }) => {
     if (seen.push(deliveryCount) === 1) throw new Retry('again', { delayMs: 0 });
