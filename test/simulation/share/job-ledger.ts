@@ -21,10 +21,15 @@ export interface Job {
   /** Whether a user has deleted a topic that may have held it. */
   mayBeDeleted: boolean;
   /**
-   * Whether a worker has scheduled its retry and then lost the lock. It then has two series of attempts, which can end
-   * differently, but must not be listed twice.
+   * How many further series of attempts it may have: one for each time that a worker lost its lock while scheduling a
+   * retry. Each series ends once. They can end differently, but the job must not be listed twice.
    */
-  mayBeForked: boolean;
+  forks: number;
+  /**
+   * Whether a fault may have interrupted its move to the retry or dead-letter topic, so that it is counted in both
+   * places until a worker has drained the queue.
+   */
+  mayBeMoving: boolean;
 }
 
 export interface Letter {
@@ -32,21 +37,35 @@ export interface Letter {
   readonly value: string;
 }
 
+/** How many series of attempts of the job may be waiting or have a letter. */
+function seriesOf(job: Job): number {
+  return (job.state === 'open' ? 1 : 0) + job.forks;
+}
+
+/** How many times the job may be counted as waiting, active or delayed. */
+function mostCounted(job: Job, isDead: boolean): number {
+  const unfinished = seriesOf(job) - (isDead ? 1 : 0);
+  return job.mayBeMoving ? Math.max(2 * unfinished, unfinished + 1) : unfinished;
+}
+
 export class JobLedger {
   readonly #jobs = new Map<string, Job>();
-  /** False after an event whose effect on the counts is unknown until the queue has been drained. */
-  isCertain = true;
 
   get all(): Job[] {
     return [...this.#jobs.values()];
+  }
+
+  /** False while the broker may write further letters without a worker. */
+  get isCertain(): boolean {
+    return !this.all.some((job) => job.mayBeMoving || job.mayBeDeleted);
   }
 
   /** Returns the value to add. */
   add(fate: Fate, bytes = 0): string {
     const name = `job${this.#jobs.size}`;
     const value = name.padEnd(bytes);
-    const flags = { hasSucceeded: false, wasRetried: false, mayBeDeleted: false, mayBeForked: false };
-    this.#jobs.set(name, { name, bytes: value.length, fate, state: 'open', ...flags });
+    const flags = { hasSucceeded: false, wasRetried: false, mayBeDeleted: false, mayBeMoving: false };
+    this.#jobs.set(name, { name, bytes: value.length, fate, state: 'open', forks: 0, ...flags });
     return value;
   }
 
@@ -61,8 +80,14 @@ export class JobLedger {
 
   delivered(value: string): Job {
     const job = this.jobOf(value, 'a delivery');
-    if (job.state !== 'open' && !job.mayBeForked) throw new Violation(`${job.name} runs although it is ${job.state}`);
+    if (seriesOf(job) === 0) throw new Violation(`${job.name} runs although it is ${job.state}`);
     return job;
+  }
+
+  /** Records that a series of attempts has been completed, or that its letter has been discarded or retried. */
+  settle(job: Job, state: Job['state']): void {
+    if (job.state !== 'open' && job.forks > 0) job.forks--;
+    job.state = state;
   }
 
   /** Call while no worker is running. */
@@ -73,9 +98,11 @@ export class JobLedger {
 
     const least = this.#unfinished(dead).length;
     const counted = counts.waiting + counts.active + counts.delayed;
-    const isExact = this.isCertain && counts.approximate !== true;
+    const most = this.all.reduce((sum, job) => sum + mostCounted(job, dead.has(job)), 0);
     if (counted < least) throw new Violation(`a job is lost: ${least} are unfinished, but the queue has ${counted}`);
-    if (isExact && counted > least) throw new Violation(`${least} unfinished jobs are counted as ${counted}`);
+    if (counted > most && counts.approximate !== true) {
+      throw new Violation(`at most ${most} unfinished jobs are counted as ${counted}`);
+    }
   }
 
   /** Call once the queue has nothing left to deliver. */
@@ -86,9 +113,10 @@ export class JobLedger {
 
     for (const job of this.all) {
       if (job.state === 'open' && !dead.has(job)) job.state = job.hasSucceeded ? 'completed' : 'discarded';
-      Object.assign(job, { hasSucceeded: false, mayBeDeleted: false });
+      // Every series has ended. All that can be left of a fork is a letter.
+      job.forks = job.state !== 'open' && dead.has(job) ? 1 : 0;
+      Object.assign(job, { hasSucceeded: false, mayBeDeleted: false, mayBeMoving: false });
     }
-    this.isCertain = true;
   }
 
   #dead(letters: readonly Letter[]): Set<Job> {
@@ -96,9 +124,7 @@ export class JobLedger {
     for (const { id, value } of letters) {
       const job = this.jobOf(value, `dead letter ${id}`);
       if (dead.has(job)) throw new Violation(`${job.name} is listed twice`);
-      if (job.state !== 'open' && !job.mayBeForked) {
-        throw new Violation(`${job.name} is ${job.state} and a dead letter`);
-      }
+      if (seriesOf(job) === 0) throw new Violation(`${job.name} is ${job.state} and a dead letter`);
       dead.add(job);
     }
     return dead;

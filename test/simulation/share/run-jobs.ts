@@ -22,6 +22,7 @@ const RETRIES = `samsa.retry.${QUEUE}`;
 /** With the overhead of its batch, this just fits the default `max.message.bytes`. */
 const LARGEST_JOB_BYTES = 1_048_500;
 const MAX_DELAY_DAYS = 20;
+const DEFAULT_ATTEMPTS = 5;
 const FATES: readonly Fate[] = [
   'succeeds',
   'succeeds',
@@ -128,6 +129,8 @@ class JobRun {
   async #startWorker(queue: Queue, onDelivery: () => void = () => {}): Promise<Worker | undefined> {
     const world = this.#world;
     const { ledger } = this;
+    /** The deliveries after which the worker schedules a retry. */
+    const retried = new WeakSet<object>();
     const handle: Parameters<Queue['process']>[0] = (message) => {
       let job: Job;
       try {
@@ -138,17 +141,18 @@ class JobRun {
       onDelivery();
       const outcome = this.#outcomeOf(job, message.deliveryCount);
       world.tell(`${job.name}, delivery ${message.deliveryCount}: ${outcome}`);
+      if (outcome === 'release' && message.deliveryCount < DEFAULT_ATTEMPTS) retried.add(message);
       if (outcome !== 'accept') throw outcome === 'reject' ? new Reject('never') : new Error('not now');
     };
 
     const worker = queue
       .process(handle, { concurrency: world.count(1, 4) })
-      .on('completed', (message) => Object.assign(ledger.jobOf(message.text(), 'a delivery'), { state: 'completed' }))
+      .on('completed', (message) => ledger.settle(ledger.jobOf(message.text(), 'a delivery'), 'completed'))
       .on('lost', (message) => {
         const job = ledger.jobOf(message.text(), 'a delivery');
         world.tell(`the lock on ${job.name} is lost`);
-        job.mayBeForked ||= job.fate === 'keeps failing' || job.fate === 'succeeds later';
-        ledger.isCertain = false;
+        if (retried.has(message)) job.forks++;
+        job.mayBeMoving = true;
       })
       .on('failed', () => {})
       .on('warning', ({ message }) => world.tell(`warning: ${message}`));
@@ -168,9 +172,11 @@ class JobRun {
   async work(fault?: 'restart' | 'kill' | 'worker dies'): Promise<void> {
     const world = this.#world;
     const queue = world.queueOf('alice');
+    const dead = this.#letters.map(({ id, value }) => this.ledger.jobOf(value, `dead letter ${id}`));
+    const unfinished = this.ledger.all.filter((job) => job.forks > 0 || (job.state === 'open' && !dead.includes(job)));
     const strike = (): void => {
       const node = world.pick(world.nodes);
-      this.ledger.isCertain = false;
+      for (const job of unfinished) job.mayBeMoving = true;
       if (fault === 'worker dies') void queue.close({ force: true });
       else if (node !== undefined && fault === 'kill') world.crash(node.machine, false);
       else if (node !== undefined) world.restart(node);
@@ -207,7 +213,7 @@ class JobRun {
       if (results[0]!.error !== undefined) {
         throw new Violation(`acknowledging ${job.name} failed: ${results[0]!.error}`);
       }
-      if (outcome === 'accept') job.state = 'completed';
+      if (outcome === 'accept') this.ledger.settle(job, 'completed');
     }
     await world.closeHttpWorkers();
     await world.run(300);
@@ -232,8 +238,8 @@ class JobRun {
 
     for (const { id, value } of chosen) {
       const job = this.ledger.jobOf(value, `dead letter ${id}`);
-      if (action === 'discard') job.state = 'discarded';
-      else Object.assign(job, { state: 'open', fate: world.pick(FATES)!, wasRetried: true, hasSucceeded: false });
+      this.ledger.settle(job, action === 'discard' ? 'discarded' : 'open');
+      if (action === 'retry') Object.assign(job, { fate: world.pick(FATES)!, wasRetried: true, hasSucceeded: false });
     }
     await world.run(100);
   }
@@ -248,7 +254,6 @@ class JobRun {
     const dead = this.#letters.map(({ id, value }) => this.ledger.jobOf(value, `dead letter ${id}`));
     const taken = name === RETRIES ? this.ledger.all.filter((job) => job.wasRetried && !dead.includes(job)) : dead;
     for (const job of taken) job.mayBeDeleted = true;
-    this.ledger.isCertain &&= taken.length === 0;
     this.#hasNewRetryTopic ||= name === RETRIES;
     if (world.chance(0.5)) await this.#create(name, 1);
   }
@@ -272,11 +277,12 @@ class JobRun {
   async #counts(isOverHttp: boolean): Promise<JobCounts> {
     if (!isOverHttp) return this.#world.finish(this.#queue.counts());
     type State = JobCounts & { inFlight: number; deadLetters: number | null };
-    const { waiting, inFlight, delayed, deadLetters, approximate } = await this.#world.http<State>(
+    const { waiting, inFlight, delayed, deadLetters, deleted, approximate } = await this.#world.http<State>(
       'GET',
       `/queues/${QUEUE}`,
     );
-    return { waiting, active: inFlight, delayed, dead: deadLetters ?? 0, ...(approximate && { approximate }) };
+    const caveats = { ...(deleted !== undefined && { deleted }), ...(approximate && { approximate }) };
+    return { waiting, active: inFlight, delayed, dead: deadLetters ?? 0, ...caveats };
   }
 
   async #list(isOverHttp: boolean): Promise<Letter[]> {
