@@ -4,6 +4,7 @@ import { listGroupsForDisplay } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
 import { countAllJobs, topicsOfQueue } from '../../client/share/job-counts.ts';
+import { declaredQueues } from '../../client/share/queue-settings.ts';
 import { abridged, count } from '../../common/text/wording.ts';
 import { fromBytes } from '../../services/http/json/json-values.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -17,12 +18,16 @@ const TOPIC_LENGTH = 249;
 
 /** Lists a queue that cannot be counted too, so that it does not hide the others, and then exits with an error. */
 export async function listQueues({ cluster, output, stderr }: Session): Promise<number> {
+  const groups = await listGroupsForDisplay(cluster);
+  const shareGroups = groups.filter(({ type }) => type === 'share').map(({ groupId }) => groupId);
+  const declared = await cluster.retrying(() => declaredQueues(cluster, new Set(groups.map(({ groupId }) => groupId))));
+
   const rows = [];
   let exitCode: number = ExitCode.OK;
-  for (const { groupId: queue, type } of await listGroupsForDisplay(cluster)) {
-    if (type !== 'share') continue;
+  for (const queue of [...shareGroups, ...declared]) {
     try {
-      rows.push({ queue, ...(await countAllJobs(cluster, queue, await topicsOfQueue(cluster, queue))) });
+      const topics = declared.includes(queue) ? [queue] : await topicsOfQueue(cluster, queue);
+      rows.push({ queue, ...(await countAllJobs(cluster, queue, topics)) });
     } catch (failure) {
       if (!(failure instanceof KafkaError)) throw failure;
       stderr.write(`samsa: cannot count the messages of queue ${queue}: ${failure.message}\n`);

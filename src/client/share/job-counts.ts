@@ -54,7 +54,7 @@ export interface QueueCounts {
 
 interface CountOptions {
   /** The queue's offsets, if the caller has just read them. */
-  readonly offsets?: readonly ShareOffset[];
+  readonly offsets?: readonly ShareOffset[] | undefined;
   /** Where the queue will start reading. Used only if its group does not exist yet. */
   readonly startAt?: QueueSettings['startAt'] | undefined;
   /** Handles the failure of a request that only some counts need. By default, the failure is thrown. */
@@ -114,7 +114,9 @@ export async function countJobs(
     const isRetries = place.topic === retryTopic;
     if (isRetries && offset === null && backlog === 0) continue;
 
-    const counts = splitBacklog(backlog, deliveries.get(partitionName(place)));
+    const counts = exists
+      ? splitBacklog(backlog, deliveries.get(partitionName(place)))
+      : { waiting: backlog, inFlight: 0, delayed: 0, retrying: 0 };
     partitions.push({ ...place, offset, ...counts, ...(isRetries && { retrying: backlog }) });
   }
 

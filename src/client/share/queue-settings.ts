@@ -4,6 +4,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
 import { DEAD_LETTER_TOPIC, hasQueueConfigs, OF_NEW_QUEUES } from '../../../protocol/samsa/queues.ts';
 import { MAX_SCHEDULE_MS } from '../../../protocol/samsa/scheduling.ts';
+import { LIST_CONFIG_RESOURCES } from '../../../protocol/schema/74-list-config-resources.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Isolation } from '../consume/offsets.ts';
@@ -255,6 +256,39 @@ export async function declareQueue(
 ): Promise<void> {
   if (isQueue(await describeQueueConfigs(cluster, groupId)) || (await isShareGroup(cluster, groupId))) return;
   await prepareQueue(cluster, groupId, { startAt, isolation }, () => {});
+}
+
+/**
+ * Whether a name that has no group belongs to a queue that awaits its first worker: it has the configs of a queue, and a
+ * topic. False if the user may not see both.
+ */
+export async function isDeclaredQueue(cluster: Cluster, name: string): Promise<boolean> {
+  if ((await cluster.metadata([name])).topics[0]?.errorCode !== ErrorCode.NONE) return false;
+  return describeQueueConfigs(cluster, name).then(isQueue, (failure: unknown) => {
+    // Older versions of Apache Kafka have no group configs.
+    const isHidden =
+      failure instanceof KafkaError && ['GROUP_AUTHORIZATION_FAILED', 'INVALID_REQUEST'].includes(failure.error);
+    if (isHidden) return false;
+    throw failure;
+  });
+}
+
+/**
+ * The queues that await their first worker. Empty if the user lacks DescribeConfigs on the cluster.
+ * @param groupIds the groups that exist
+ */
+export async function declaredQueues(cluster: Cluster, groupIds: ReadonlySet<string>): Promise<string[]> {
+  const link = await cluster.any();
+  if ((link.versionOf(LIST_CONFIG_RESOURCES[0]) ?? 0) < 1) return [];
+  const response = await link.send(LIST_CONFIG_RESOURCES, { resourceTypes: [ConfigResourceType.GROUP] });
+  if (response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return [];
+  throwIfFailed(response, 'listing group configs');
+
+  const queues: string[] = [];
+  for (const { resourceName: name } of response.configResources) {
+    if (!groupIds.has(name) && (await isDeclaredQueue(cluster, name))) queues.push(name);
+  }
+  return queues;
 }
 
 /**

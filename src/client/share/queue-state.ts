@@ -10,7 +10,7 @@ import { describeConfigs } from '../resources/configs.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { unknown } from './deliveries.ts';
 import { type CountCaveats, caveatsOf, countJobs, type QueueCounts, topicsInUse } from './job-counts.ts';
-import { CONFIG_OF, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
+import { CONFIG_OF, isDeclaredQueue, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
 import { shareOffsets } from './share-offsets.ts';
 
 const MAX_LISTED = 20;
@@ -48,15 +48,22 @@ export interface QueueState extends QueueCounts, CountCaveats {
 }
 
 /**
- * Describes a queue. Rejects with GROUP_ID_NOT_FOUND unless the ID belongs to a share group.
+ * Describes a queue. Rejects with GROUP_ID_NOT_FOUND unless the ID belongs to a share group, or to a queue that awaits
+ * its first worker.
  * @param onlyTopic leaves out the queue's other topics, except for its retries
  */
 export async function describeQueue(cluster: Cluster, groupId: string, onlyTopic?: string): Promise<QueueState> {
-  const { type, state, members } = await findGroup(cluster, groupId);
+  const group = await findGroup(cluster, groupId).catch(async (failure: unknown) => {
+    const isMissing = failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND';
+    if (isMissing && (await isDeclaredQueue(cluster, groupId))) return undefined;
+    throw failure;
+  });
+  const { type = 'share', state = 'Empty', members = [] } = group ?? {};
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
 
-  const offsets = await shareOffsets(cluster, groupId);
-  const topics = onlyTopic === undefined ? topicsInUse(groupId, members, offsets) : [onlyTopic];
+  const offsets = group && (await shareOffsets(cluster, groupId));
+  const inUse = offsets === undefined ? [groupId] : topicsInUse(groupId, members, offsets);
+  const topics = onlyTopic === undefined ? inUse : [onlyTopic];
   const [jobs, { letters, ...settings }] = await Promise.all([
     countJobs(cluster, groupId, topics, { offsets, onUnavailable: unknown }),
     settingsOf(cluster, groupId),
