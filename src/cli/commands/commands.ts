@@ -146,7 +146,7 @@ function addGroupCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.deleteGroups));
 
   withClientOptions(group.command('delete-offsets'))
-    .description('delete the offsets of topics that a consumer group no longer reads')
+    .description('delete the offsets of topics that a group or queue no longer reads')
     .argument('<group>')
     .requiredOption('-t, --topic <topic>', 'a topic, or its partitions as in orders:0,2', collect)
     .action(run((actions) => actions.deleteGroupOffsets));

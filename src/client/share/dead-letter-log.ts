@@ -77,11 +77,13 @@ export interface Chunk {
 /**
  * Looks up a queue's dead-letter topic. Resolves with undefined if none is configured or if the configured topic does
  * not exist.
+ * @param named a topic to use instead of the configured one
  */
-export async function findLog(cluster: Cluster, queue: string): Promise<DeadLetterLog | undefined> {
+export async function findLog(cluster: Cluster, queue: string, named?: string): Promise<DeadLetterLog | undefined> {
   const keys = [CONFIG_OF.deadLetterTopic, CONFIG_OF.isolation, CONFIG_OF.startAt];
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name: queue }, { keys });
-  const [topic, isolation, startAt] = keys.map((key) => configs.find(({ name }) => name === key)?.value);
+  const [configured, isolation, startAt] = keys.map((key) => configs.find(({ name }) => name === key)?.value);
+  const topic = named ?? configured;
   const found = topic ? await existingTopic(cluster, topic) : undefined;
   if (!topic || found === undefined) return undefined;
   const bounds = await boundsOf(

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { queue } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
+import { callOn } from '../../services/http/support.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
 const DAY_MS = 86_400_000;
@@ -59,6 +60,73 @@ test('the default retention keeps the jobs of a queue that has never had a worke
   await jobs.close();
   await outliveRetention(broker);
   expect(await broker.records('jobs')).toHaveLength(1);
+});
+
+test('a queue that has never had a worker is listed and described, until it is deleted', async () => {
+  const broker = await start({ topics: { plain: 1 }, configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  const jobs = broker.queue('jobs');
+  await jobs.add('waiting');
+  await jobs.close();
+  await cli(broker.port, ['config', 'set', 'group', 'plain', 'share.auto.offset.reset=earliest']);
+  const listed = async () => JSON.parse((await cli(broker.port, ['queue', 'list', '--json'])).stdout);
+  const described = (name: string) => callOn(broker.httpUrl, 'GET', `/queues/${name}`);
+
+  expect(await listed()).toEqual([{ queue: 'jobs', waiting: 1, active: 0, delayed: 0, dead: 0, retrying: 0 }]);
+  expect((await described('jobs')).body).toMatchObject({ state: 'Empty', waiting: 1, inFlight: 0, workers: [] });
+  expect((await described('plain')).status).toBe(404);
+
+  expect(await cli(broker.port, ['group', 'delete', 'jobs'])).toMatchObject({ code: 0 });
+  await expect.poll(listed).toEqual([]);
+  expect((await described('jobs')).status).toBe(404);
+});
+
+test.each(['dlq.new', ''])("dead letters are kept after deadLetterTopic has changed to '%s'", async (changed) => {
+  const broker = await start();
+  const jobs = await abandonedQueue(broker);
+  await broker.queue('another').add('job');
+  const use = async (deadLetterTopic: string) => {
+    const worker = broker.queue('jobs', { deadLetterTopic }).process(() => {});
+    await worker.ready();
+    await worker.close();
+  };
+
+  await use(changed);
+  await outliveRetention(broker);
+  await use('dlq.jobs');
+  expect(await jobs.discardDeadLetters('all')).toBe(1);
+
+  await use(changed);
+  await outliveRetention(broker);
+  expect(await broker.records('dlq.jobs')).toEqual([]);
+});
+
+test('dead letters are kept once the retention.ms of their topic has been removed', async () => {
+  const broker = await start();
+  await broker.createTopic('dlq.jobs', { configs: { 'retention.ms': 8 * DAY_MS } });
+  const jobs = await abandonedQueue(broker);
+  expect(await cli(broker.port, ['config', 'unset', 'topic', 'dlq.jobs', 'retention.ms'])).toMatchObject({ code: 0 });
+  await outliveRetention(broker);
+  expect(await jobs.deadLetters()).toHaveLength(1);
+});
+
+test.each(['orders', 'jobs'])('group delete-offsets frees the topic %s, which a queue no longer reads', async (old) => {
+  const broker = await start({ topics: { [old]: 2, refunds: 1 } });
+  for (const topic of [old, 'refunds']) {
+    const worker = broker.queue('jobs', { topics: [topic] }).process(() => {});
+    await Promise.all([once(worker, 'completed'), broker.produce(topic, { value: 'done' })]);
+    await worker.close();
+  }
+  for (const topic of [old, 'refunds']) await broker.produce(topic, { value: 'waiting' });
+  const deleteOffsets = (topic: string) => cli(broker.port, ['group', 'delete-offsets', 'jobs', '--topic', topic]);
+
+  expect(await deleteOffsets(`${old}:0`)).toMatchObject({ code: 1, stderr: expect.stringContaining('whole topic') });
+  await outliveRetention(broker);
+  expect(await broker.records(old)).not.toEqual([]);
+
+  expect(await deleteOffsets(old)).toMatchObject({ code: 0 });
+  await outliveRetention(broker);
+  expect(await broker.records(old)).toEqual([]);
+  expect(await broker.records('refunds')).not.toEqual([]);
 });
 
 test('a queue does not keep a topic with its name that it does not read', async () => {

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { reportedFindings } from '../../../src/admin/health/reported-findings.ts';
 import { Reject } from '../../../src/client/queue/reject.ts';
+import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
 import type { Node } from '../broker-cluster.ts';
 import { catchBug } from '../planted-bug.ts';
@@ -86,6 +87,30 @@ it('health warns when an abandoned queue keeps much of a disk', async () => {
   jobs.process(() => {}, { concurrency: 10 });
   await world.run(3000);
   expect(await warnings()).toEqual([]);
+});
+
+it('health says how to free the topics that a queue no longer uses', async () => {
+  const world = new QueueWorld(1);
+  world.diskBytes = 20 * 1024 ** 2;
+  await world.open({});
+  const jobs = world.queueOf();
+  const client = world.clientOf();
+  const values = Array.from({ length: 30 }, () => ({ value: 'x'.repeat(100_000) }));
+
+  const worker = jobs.process(() => Promise.reject(new Reject()), { concurrency: 10 }).on('failed', () => {});
+  await world.finish(jobs.send(values));
+  await world.run(3000);
+  await world.finish(worker.close());
+  await world.finish(jobs.send(values));
+  await world.finish(prepareQueue(client, QUEUE, { deadLetterTopic: '' }, () => {}));
+  await world.passDays(9);
+
+  const findings = await world.finish(reportedFindings(client, [1], 5000));
+  expect(findings.flatMap(({ commands = [] }) => commands.map(({ command }) => command)).sort()).toEqual([
+    'samsa group delete jobs',
+    'samsa group delete-offsets jobs --topic jobs',
+    'samsa topic delete dlq.jobs',
+  ]);
 });
 
 it('the default retention keeps unfinished jobs in remote storage, and deletes finished ones', async () => {

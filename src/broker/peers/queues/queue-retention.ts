@@ -4,6 +4,7 @@
  */
 import { isRetriable, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Finding } from '../../../../protocol/samsa/broker-reports.ts';
+import { retryTopicOf } from '../../../../protocol/samsa/scheduling.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { waitAtMost } from '../../../common/async/sleep.ts';
@@ -17,7 +18,14 @@ import type { DueRecords, RetentionGuard } from '../../log/segments/retention.ts
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import { type JobSources, type QueueConfig, queuesIn, type Unfinished, unfinishedIn } from './unfinished-jobs.ts';
+import {
+  isFormerDeadLetterTopic,
+  type JobSources,
+  type QueueConfig,
+  queuesIn,
+  type Unfinished,
+  unfinishedIn,
+} from './unfinished-jobs.ts';
 
 /** How long an explicit limit waits to learn what it deletes. It may be what frees a full disk. */
 const EXPLICIT_WAIT_MS = 1000;
@@ -31,6 +39,8 @@ const MUCH_OF_DISK = 0.1;
 
 interface Hold extends Unfinished {
   readonly queue: string;
+  /** Whether these are dead letters in a topic that the queue no longer names. */
+  readonly isLeftBehind: boolean;
 }
 
 interface Loss extends Pick<Hold, 'kind' | 'count'> {
@@ -113,9 +123,12 @@ export class QueueRetention implements RetentionGuard {
 
   async #holdsOn(partition: Partition, { dueEnd, explicitEnd }: DueRecords): Promise<Hold[]> {
     const holds: Hold[] = [];
+    const limits = { end: dueEnd, countedEnd: explicitEnd };
+    const isFormer = isFormerDeadLetterTopic(this.#ports.image(), partition.topicPartition.topic);
     const ask = async (queue: QueueConfig): Promise<void> => {
-      const found = await unfinishedIn(queue, partition, { end: dueEnd, countedEnd: explicitEnd }, this.#serving!);
-      if (found !== undefined) holds.push({ ...found, queue: queue.name });
+      const found = await unfinishedIn(queue, partition, limits, this.#serving!, isFormer);
+      if (found === undefined) return;
+      holds.push({ ...found, queue: queue.name, isLeftBehind: isFormer && found.kind === 'dead letter' });
     };
 
     // An abandoned queue keeps its partitions for months. While it has not moved, no other queue needs to be asked.
@@ -172,7 +185,7 @@ export class QueueRetention implements RetentionGuard {
       const hold = this.#holds.get(partition);
       const { diskSpace, sizeInBytes } = partition.log;
       if (hold === undefined || !partition.isLeader || diskSpace === undefined || !queues.has(hold.queue)) continue;
-      const key = JSON.stringify([hold.queue, hold.kind, diskSpace.directory]);
+      const key = JSON.stringify([hold.queue, hold.kind, hold.isLeftBehind, diskSpace.directory]);
       const total = getOrInsert(kept, key, () => ({ hold, topics: new Set<string>(), share: 0 }));
       total.topics.add(partition.topicPartition.topic);
       total.share += sizeInBytes / diskSpace.totalBytes;
@@ -196,18 +209,45 @@ function lossFinding(loss: JobLoss): Finding {
   };
 }
 
-function diskFinding(nodeId: number, { queue, kind }: Hold, topics: readonly string[], share: number): Finding {
+function diskFinding(nodeId: number, hold: Hold, topics: readonly string[], share: number): Finding {
   const size = `${Math.round(100 * share)}% of a disk of node ${nodeId}`;
-  const commands =
-    kind === 'dead letter'
-      ? [suggest('See them', shellCommand`samsa queue dead-letters ${queue}`)]
-      : [suggest('If the queue is obsolete, delete it', shellCommand`samsa group delete ${queue}`)];
   return {
     status: 'warning',
-    text: `queue ${queue} has ${kind}s older than the retention of ${topics.join(', ')}, which therefore takes ${size}`,
-    advice:
-      kind === 'dead letter' ? 'Retry or discard them.' : 'Start a worker. The space is freed once they are finished.',
-    commands,
+    text: `queue ${hold.queue} has ${hold.kind}s older than the retention of ${topics.join(', ')}, which therefore takes ${size}`,
+    ...adviceOn(hold, topics),
     topics,
+  };
+}
+
+function adviceOn(
+  { queue, kind, isLeftBehind }: Hold,
+  topics: readonly string[],
+): Pick<Finding, 'advice' | 'commands'> {
+  if (isLeftBehind) {
+    return {
+      advice: 'The queue no longer uses that topic. To retry or discard them, make it the deadLetterTopic again.',
+      commands: topics.map((topic) =>
+        suggest('If they are obsolete, delete it', shellCommand`samsa topic delete ${topic}`),
+      ),
+    };
+  }
+  if (kind === 'dead letter') {
+    return {
+      advice: 'Retry or discard them.',
+      commands: [suggest('See them', shellCommand`samsa queue dead-letters ${queue}`)],
+    };
+  }
+
+  const release = (topic: string) =>
+    suggest(
+      `If the queue no longer reads ${topic}, stop its workers and give up those jobs`,
+      shellCommand`samsa group delete-offsets ${queue} --topic ${topic}`,
+    );
+  return {
+    advice: 'Start a worker that reads them. The space is freed once they are finished.',
+    commands: [
+      ...topics.filter((topic) => topic !== retryTopicOf(queue)).map(release),
+      suggest('If the queue is obsolete, delete it', shellCommand`samsa group delete ${queue}`),
+    ],
   };
 }

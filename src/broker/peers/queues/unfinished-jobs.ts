@@ -11,6 +11,7 @@ import { holdsBrokerState } from '../../../common/config/system-topics.ts';
 import { type Persister, type StateSummary, UNINITIALIZED } from '../../coordinator/share/persister.ts';
 import { configResource, type MetadataImage } from '../../metadata/image/image.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { acceptsDeadLetters } from '../../share/dead-letters.ts';
 
 export interface QueueConfig {
   readonly name: string;
@@ -42,18 +43,28 @@ export function queuesIn(configsByResource: MetadataImage['configsByResource']):
   });
 }
 
+/** Whether the topic is for dead letters, but no group names it. A queue that once did may have left letters in it. */
+export function isFormerDeadLetterTopic(image: MetadataImage, topic: string): boolean {
+  if (!acceptsDeadLetters(image, topic)) return false;
+  return ![...image.configsByResource.values()].some((configs) => configs.get(DEAD_LETTER_TOPIC)?.trim() === topic);
+}
+
 /**
  * What the queue still needs of a partition below `end`; undefined if nothing. Rejects if that cannot be determined.
  * @param partition must be led by this broker
+ * @param isFormer the result of `isFormerDeadLetterTopic`
  */
 export async function unfinishedIn(
   queue: QueueConfig,
   partition: Partition,
   limits: { readonly end: number; readonly countedEnd: number },
   sources: JobSources,
+  isFormer: boolean,
 ): Promise<Unfinished | undefined> {
-  if (queue.deadLetterTopic === partition.topicPartition.topic) {
-    return sources.withClient((cluster) => lettersIn(cluster, queue, partition, limits));
+  if (isFormer || queue.deadLetterTopic === partition.topicPartition.topic) {
+    const letters = await sources.withClient((cluster) => lettersIn(cluster, queue, partition, limits));
+    // A queue may read the former dead-letter topic of another.
+    if (letters !== undefined || !isFormer) return letters;
   }
 
   const { log, topicId, topicPartition } = partition;
@@ -105,10 +116,10 @@ function hasState({ stateEpoch, startOffset }: StateSummary): boolean {
 async function lettersIn(
   cluster: Cluster,
   queue: QueueConfig,
-  { topicPartition: { partition }, log: { logStartOffset } }: Partition,
+  { topicPartition: { topic, partition }, log: { logStartOffset } }: Partition,
   { end, countedEnd }: { readonly end: number; readonly countedEnd: number },
 ): Promise<Unfinished | undefined> {
-  const log = await findLog(cluster, queue.name);
+  const log = await findLog(cluster, queue.name, topic);
   if (log === undefined) return undefined;
   const open = (await unresolved(cluster, log)).map((ranges, at) =>
     at === partition ? within(ranges, [[0, end]]) : [],
@@ -122,7 +133,8 @@ async function lettersIn(
     if (firstOffset !== undefined && covered.at(-1)![1] >= countedEnd) break;
   }
   // A leader that resumes an interrupted write must find its letters, even if they have been resolved since (ADR 0152).
-  if (countedEnd < end && firstOffset !== logStartOffset && (await isArchiving(cluster, queue))) {
+  const isCurrent = queue.deadLetterTopic === topic;
+  if (isCurrent && countedEnd < end && firstOffset !== logStartOffset && (await isArchiving(cluster, queue))) {
     firstOffset = logStartOffset;
   }
   return firstOffset === undefined ? undefined : { kind: 'dead letter', firstOffset, count };
