@@ -211,9 +211,10 @@ export class SegmentRecovery {
     const { epochs, storedEpochOf, limit, flushedOffset } = this.#options;
     const { partitionLeaderEpoch: epoch, baseOffset, nextOffset } = batch;
     if (epoch === this.#end.leaderEpoch || epoch === NO_PARTITION_LEADER_EPOCH) return undefined;
-    // A lost write can leave zeros in the next header.
+    // A lost write can leave zeros in the next header, and a message of magic 0 or 1 has no epoch.
+    const isWitness = next !== undefined && next.baseOffset >= nextOffset && next.isValid();
     const after =
-      next !== undefined && next.baseOffset >= nextOffset && next.isValid() ? next.partitionLeaderEpoch : undefined;
+      isWitness && next.partitionLeaderEpoch !== NO_PARTITION_LEADER_EPOCH ? next.partitionLeaderEpoch : undefined;
     if (epoch === after) return undefined;
 
     // The checkpoint can have an epoch without records at the start of the segment.
