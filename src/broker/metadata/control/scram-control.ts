@@ -14,9 +14,11 @@ import { ATOMIC, type Decision, RecordWriter } from './decision.ts';
 const MAX_ITERATIONS = 16384;
 const MAX_SALT_BYTES = 1024;
 
+/** @param isFormatting `kafka-storage format` accepts a salt and a salted password of any size */
 export function alterScramCredentials(
   state: MetadataImage,
   { deletions, upsertions }: ScramAlterations,
+  { isFormatting = false } = {},
 ): Decision<AlteredScramUser[]> {
   const writer = new RecordWriter(state);
   const isSupported = writer.metadataVersion >= MetadataVersion.SCRAM;
@@ -46,7 +48,7 @@ export function alterScramCredentials(
   for (const upsertion of upsertions) {
     alter(
       upsertion.name,
-      () => invalidUpsertion(upsertion),
+      () => invalidUpsertion(upsertion, isFormatting),
       () => credentialRecord(writer, upsertion),
     );
   }
@@ -67,7 +69,7 @@ function invalidDeletion(state: MetadataImage, { name, mechanism }: ScramDeletio
   return refusal('RESOURCE_NOT_FOUND', `${problem}: '${abridged(name)}' has none for ${mechanismOf(mechanism)!.name}.`);
 }
 
-function invalidUpsertion(upsertion: ScramUpsertion): KafkaError | undefined {
+function invalidUpsertion(upsertion: ScramUpsertion, isFormatting: boolean): KafkaError | undefined {
   const { name, mechanism, iterations, salt, saltedPassword } = upsertion;
   const error = invalidUser(name, mechanism);
   if (error !== undefined) return error;
@@ -78,6 +80,7 @@ function invalidUpsertion(upsertion: ScramUpsertion): KafkaError | undefined {
   if (iterations < minIterations || iterations > MAX_ITERATIONS) {
     return unacceptable(`${iterations} iterations. Use ${minIterations} to ${MAX_ITERATIONS}`);
   }
+  if (isFormatting) return undefined;
   if (salt.length > MAX_SALT_BYTES) {
     return unacceptable(`a salt of ${salt.length} bytes. Use at most ${MAX_SALT_BYTES}`);
   }

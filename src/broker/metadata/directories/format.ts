@@ -115,7 +115,11 @@ function scramRecords(upsertions: readonly ScramUpsertion[], levels: ReadonlyMap
   const state = makeImage({ ...fields, features: levels });
   // Add the credentials one at a time, because a single request can alter each user only once.
   return upsertions.flatMap((upsertion) => {
-    const { records, response } = alterScramCredentials(state, { deletions: [], upsertions: [upsertion] });
+    const { records, response } = alterScramCredentials(
+      state,
+      { deletions: [], upsertions: [upsertion] },
+      { isFormatting: true },
+    );
     const error = response[0]?.error;
     if (error) throw new FeatureLevelError(`--add-scram for user "${upsertion.name}": ${error.message}`);
     return records.map(({ frame }) => frame);
