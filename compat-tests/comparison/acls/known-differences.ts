@@ -13,11 +13,6 @@ export const knownDifferences: KnownDifference[] = [
     explains: (samsa, kafka) => samsa === kafka.replaceAll(/ id=\S+(?= partitions\[TOPIC_AUTHORIZATION_FAILED)/g, ''),
   },
   {
-    cases: /^broker (GetTelemetrySubscriptions|PushTelemetry) /,
-    reason: 'Apache Kafka 4.4.0 serves the telemetry APIs although it does not advertise them (KAFKA-21711)',
-    explains: (samsa) => samsa === 'UNSUPPORTED_VERSION',
-  },
-  {
     cases: / CreateTopics v7$/,
     reason: 'with validateOnly, Apache Kafka returns an ID that no topic will have; Samsa returns none',
     explains: (samsa, kafka) => samsa === kafka.replace(' id=other', ''),
