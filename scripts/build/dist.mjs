@@ -200,7 +200,11 @@ export async function build({ assetsOnly }) {
   const { outputs, packages } = await withLibraries(esbuild, built);
   for (const { path, text } of outputs) {
     mkdirSync(dirname(path), { recursive: true });
-    const code = withoutDocComments(path.endsWith('.cjs') ? text : withLazyBuiltins(text));
+    let code = withoutDocComments(path.endsWith('.cjs') ? text : withLazyBuiltins(text));
+    // This file is a second copy of the whole broker, and a quarter of the package. As in the libraries, names stay.
+    if (path === join(root, 'dist', 'index.cjs')) {
+      ({ code } = await esbuild.transform(code, { minifyWhitespace: true, lineLimit: 200 }));
+    }
     writeFileSync(path, inAscii(code), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
   }
   copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));
