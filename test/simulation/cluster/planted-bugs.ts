@@ -18,7 +18,8 @@ import { FollowerProgress } from '../../../src/broker/replication/follower-progr
 import { Leader } from '../../../src/broker/replication/leader.ts';
 import { Partition } from '../../../src/broker/replication/partition.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
-import { runPowerCuts } from '../transactions/run-transactions.ts';
+import { runStorageCluster } from '../storage/run-storage-cluster.ts';
+import { runPowerCuts, runTransactionsOnThree } from '../transactions/run-transactions.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { UNCLEAN_TOPIC } from './loss-watch.ts';
 import { runCluster, runDurableCluster, runUncleanCluster } from './run-cluster.ts';
@@ -150,6 +151,11 @@ function readAtHighWatermark(): () => void {
   };
 }
 
+/** In the storage simulation, the even seeds are durable. */
+function runDurableStorage(seed: number): Promise<unknown> {
+  return runStorageCluster(2 * seed, 1);
+}
+
 /** These need no fault to be detected, so any seed of the gate must find them. */
 export const plantedFlushBugs = {
   'the high watermark does not wait for the flush of the leader': {
@@ -179,6 +185,24 @@ export const plantedFlushBugs = {
 
 export const plantedBugs = {
   ...plantedFlushBugs,
+
+  'in the storage simulation, the high watermark does not wait for the flush of the leader': {
+    run: runDurableStorage,
+    violation: /early commit: .* has not flushed/,
+    plant: countWrittenAsDurable,
+  },
+
+  'in the storage simulation, a follower acknowledges records before it has flushed them': {
+    run: runDurableStorage,
+    violation: /early commit: .* has not flushed/,
+    plant: () => skipWaitForJournal('follower'),
+  },
+
+  'in the transaction simulation, a leader commits records before it has flushed them': {
+    run: runTransactionsOnThree,
+    violation: /early commit: .* has not flushed/,
+    plant: () => skipWaitForJournal('leader'),
+  },
 
   'a durable broker acknowledges records before the journal is flushed': {
     run: runPowerCuts,

@@ -13,6 +13,7 @@ import type { SimulatedMachine } from '../../../src/common/platform/simulation/s
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
+import { watchHighWatermarks } from '../cluster/durability-watch.ts';
 import { differentEnds, incomplete, SETTINGS } from '../cluster/run-cluster.ts';
 import { Checker } from './check.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
@@ -89,6 +90,10 @@ class StorageCluster extends BrokerCluster {
   override start(machine: SimulatedMachine): void {
     if (!machine.isRunning) this.#failedDisks.delete(machine);
     super.start(machine);
+  }
+
+  protected override nodeServes(node: Node): void {
+    watchHighWatermarks(node, (violation) => this.fail(violation));
   }
 
   protected override nodeFailed(machine: SimulatedMachine, failure: unknown): void {

@@ -6,7 +6,8 @@ import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { PartitionReader } from '../../../src/client/consume/partition-reader.ts';
-import { BrokerCluster } from '../broker-cluster.ts';
+import { BrokerCluster, type Node } from '../broker-cluster.ts';
+import { watchHighWatermarks } from '../cluster/durability-watch.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
 import { faultsOf, throwIfAny } from './check-history.ts';
 import type { Outcome, Read } from './history.ts';
@@ -76,9 +77,15 @@ export async function runPowerCuts(seed: number): Promise<TransactionsRun> {
   return runClients(world, () => world.crash(world.machine, world.chance(0.8)), [20, 800]);
 }
 
+class WatchedCluster extends BrokerCluster {
+  protected override nodeServes(node: Node): void {
+    watchHighWatermarks(node, (violation) => this.fail(violation));
+  }
+}
+
 /** Runs the simulation on three brokers, which send each other transaction markers and verification requests. */
 export async function runTransactionsOnThree(seed: number): Promise<TransactionsRun> {
-  const world = new BrokerCluster(seed, [1, 3000]);
+  const world = new WatchedCluster(seed, [1, 3000]);
   await world.boot([1, 2, 3], [1], { ...SETTINGS, ...UNREPLICATED });
   for (const name of TOPICS) await world.finish(world.createTopic(world.nodes[0]!, name, 1));
   return runClients(world, () => world.trouble());
