@@ -3,7 +3,7 @@
  * inspect queues (ADR 0053).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { StateBatch } from '../coordinator/share/persister.ts';
+import { type StateBatch, UNINITIALIZED } from '../coordinator/share/persister.ts';
 import { combineBatches } from '../coordinator/share/state-batches.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { SharePartitions } from './share-partitions.ts';
@@ -16,7 +16,7 @@ const MAX_STATES = 10_000;
 
 /**
  * Builds the `startOffset`, `deliveries` and `states` fields of DescribeShareGroupOffsets. Uses the persisted state if the group
- * has no sessions. Rejects if the share coordinator returns an error.
+ * has no sessions, and resumes the dead letters that it finds there. Rejects if the share coordinator returns an error.
  * @param partition must be led by this broker
  * @param client the `poolClient` that asks
  */
@@ -29,12 +29,17 @@ export async function deliveriesIn(
 ) {
   const { timeBudget, clock } = shares.ports;
   const share = shares.find(groupId, partition);
-  const windowOf = share === undefined ? await readStored(shares, groupId, partition) : () => share.window;
+  const isLoaded = share !== undefined && share.window.startOffset !== UNINITIALIZED;
+  const windowOf = isLoaded ? () => share.window : await readStored(shares, groupId, partition);
   const found = await timeBudget.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
+  const isArchiving = found.deliveries.isArchiving || share?.isStoringArchived === true;
+  // A copy of the queue delivers these records again, so it must not get their letters too.
+  if (isArchiving && !withStates) shares.resumeDeadLetters(groupId, client, partition);
+
   const deadLetterProblem = share?.deadLetterProblem ?? null;
   return {
     ...found,
-    deliveries: { ...found.deliveries, deadLetterProblem, hasMarkers: partition.log.producers.hasMarkers },
+    deliveries: { ...found.deliveries, isArchiving, deadLetterProblem, hasMarkers: partition.log.producers.hasMarkers },
   };
 }
 

@@ -74,6 +74,8 @@ export class SharePartition {
   #archiving: AbortController | undefined;
   /** Whether the loaded state has records that wait for dead letters, and writing these has yet to start. */
   #hasLoadedDead = false;
+  /** The number of pending writes that archive records whose dead letters are written. */
+  #archiveWrites = 0;
   #failure: KafkaError | undefined;
   #timer: Timer | undefined;
   #timerMs = NEVER;
@@ -103,6 +105,11 @@ export class SharePartition {
     return this.#isLoading || this.#isReading;
   }
 
+  /** Whether the persisted state has yet to note that some dead letters are written. */
+  get isStoringArchived(): boolean {
+    return this.#archiveWrites > 0;
+  }
+
   /** A read-only view of the in-flight records, used for metrics. */
   get window(): Pick<Window, 'startOffset' | 'size' | 'runs' | 'count'> {
     return this.#window;
@@ -121,6 +128,11 @@ export class SharePartition {
     this.#mayBeStale = false;
     if (this.#isWanted && !mustCheck) return;
     this.#isWanted = true;
+    this.load();
+  }
+
+  /** Loads the persisted state. Unless a session uses it, the share partition closes once its dead letters are written. */
+  load(): void {
     if (this.#isLoading) return;
     this.#isLoading = true;
     this.#load().then(
@@ -473,7 +485,9 @@ export class SharePartition {
     this.#withinBudget(() => {
       this.#archiving = undefined;
       if (window === this.#window) {
-        this.#writeLater(window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined })));
+        const archived = window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined }));
+        this.#archiveWrites++;
+        this.#writeLater(archived, () => this.#archiveWrites--);
       }
       this.#changed();
     });
@@ -517,12 +531,15 @@ export class SharePartition {
    * Persists the state without waiting for the write to complete. If the write is lost, a later leader redelivers the
    * records.
    */
-  #writeLater(runs: readonly Run[]): void {
+  #writeLater(runs: readonly Run[], onSettled?: () => void): void {
     void this.#write(runs)
       .catch(({ message }: KafkaError) => {
         if (this.#failure === undefined) this.#ports.warn('write', message);
       })
-      .then(() => this.#closeIfIdle());
+      .then(() => {
+        onSettled?.();
+        this.#closeIfIdle();
+      });
   }
 
   // Reacting to state changes

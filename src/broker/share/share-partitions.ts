@@ -59,7 +59,7 @@ export class SharePartitions {
     return this.#groups.get(groupId)?.owner ?? client;
   }
 
-  /** Returns the share partition, or undefined if no session has fetched from it. */
+  /** Returns the share partition, or undefined if it is not in use. */
   find(groupId: string, partition: Partition): SharePartition | undefined {
     return this.#groups.get(groupId)?.partitions.get(partition);
   }
@@ -75,6 +75,12 @@ export class SharePartitions {
     share.group.client = client;
     share.open();
     return share;
+  }
+
+  /** Continues an interrupted write of dead letters, although no session fetches from the partition (ADR 0152). */
+  resumeDeadLetters(groupId: string, client: string, partition: Partition): void {
+    if (this.#stopped !== undefined || !partition.isLeader || this.find(groupId, partition) !== undefined) return;
+    this.#create(groupId, client, partition).load();
   }
 
   /**

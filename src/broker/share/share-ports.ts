@@ -47,7 +47,7 @@ export interface SharePorts extends FetchPorts {
 /** A share group with sessions or unfinished work on this broker. */
 export interface ShareGroup {
   readonly id: string;
-  /** The `poolClient` whose fetch made this broker serve the group. The group's work is scheduled under this key. */
+  /** The `poolClient` whose request made this broker serve the group. The group's work is scheduled under this key. */
   readonly owner: string;
   /** The `poolClient` that fetched most recently. Dead letters are read and written on its behalf. */
   client: string;

@@ -35,7 +35,7 @@ import {
   startsAfter,
   unresolved,
 } from './dead-letter-log.ts';
-import { deletedJobs } from './deliveries.ts';
+import { deletedJobs, settledDeliveriesOf, unknown } from './deliveries.ts';
 import { contains, merged, type Range, rangesOf, sizeOf, within, without } from './offset-ranges.ts';
 import { ensureRetryTopic, fromRetry, retryTopicOf, storeRetryStartOffset, toRetry } from './retry-topic.ts';
 import { consumedTopics, shareOffsets } from './share-offsets.ts';
@@ -63,6 +63,8 @@ const MAX_FENCED_ATTEMPTS = 20;
 const TWIN_DISTANCE = 1000;
 /** How many of the most recently read jobs `FirstLetters` remembers. */
 const MAX_REMEMBERED_JOBS = 20_000;
+/** Within this time, a leader has either written its dead letters or reported why it cannot. */
+const ARCHIVING_WAIT_MS = 10_000;
 
 export interface StoredDeadLetter {
   /** The dead letter's position in the dead-letter topic, in the form `partition:offset`. */
@@ -217,6 +219,9 @@ export async function resolveDeadLetters(
     );
   }
 
+  // A user who may not describe the queue can still resolve its letters.
+  await finishArchiving(cluster, queue).catch(unknown);
+
   const resolution = new Resolution(cluster, log, action, signal);
   await resolution.run(places);
 
@@ -233,6 +238,18 @@ export async function resolveDeadLetters(
   if (failureCount === 0) return { count, warning: problems[0]! };
   const done = `${count} ${action === 'retry' ? 'retried' : 'discarded'}`;
   throw new KafkaError('RESOURCE_NOT_FOUND', [...problems, done].join('; '));
+}
+
+/**
+ * Waits until the jobs that have a letter are archived. Before that, the letter is the only record of its own write, so
+ * it would be written again if its topic were deleted.
+ */
+async function finishArchiving(cluster: Cluster, queue: string): Promise<void> {
+  const unfinished = (await shareOffsets(cluster, queue)).filter(({ lag }) => lag !== 0);
+  if (unfinished.length === 0) return;
+  // A cached leader may predate the fault that interrupted the write.
+  await cluster.metadata([...new Set(unfinished.map(({ topic }) => topic))]);
+  await settledDeliveriesOf(cluster, queue, unfinished, ARCHIVING_WAIT_MS);
 }
 
 /**
@@ -268,10 +285,10 @@ class Resolution {
   async run(places: readonly Omit<Position, 'topic'>[] | undefined): Promise<void> {
     const cluster = this.#cluster;
     const log = this.#log;
-    const unknown = (place: Omit<Position, 'topic'>) => this.#fail(place, `does not exist in queue ${log.queue}`);
+    const missing = (place: Omit<Position, 'topic'>) => this.#fail(place, `does not exist in queue ${log.queue}`);
     const isStored = ({ partition, offset }: Omit<Position, 'topic'>): boolean =>
       contains(log.bounds.slice(partition, partition + 1), offset);
-    for (const place of places ?? []) if (!isStored(place)) unknown(place);
+    for (const place of places ?? []) if (!isStored(place)) missing(place);
     const stored = places?.filter(isStored);
     const wanted =
       stored && log.bounds.map((_, index) => rangesOf(stored.filter(({ partition }) => partition === index)));
@@ -285,7 +302,7 @@ class Resolution {
       const { partition, letters } = chunk;
       const covered = await this.#resolve(chunk);
       for (const [start, end] of places === undefined ? [] : without(covered, rangesOf(letters))) {
-        for (let offset = start; offset < end; offset++) unknown({ partition, offset });
+        for (let offset = start; offset < end; offset++) missing({ partition, offset });
       }
       left = left.with(partition, without(left[partition]!, covered));
     }

@@ -6,6 +6,8 @@ import {
 } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { exponentialBackoff } from '../../common/async/retry.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
 import { groupByLeader } from '../consume/offsets.ts';
 import { errorOf, requestError } from '../errors.ts';
@@ -24,6 +26,8 @@ export type Deliveries = NonNullable<PartitionResponse['deliveries']> & {
 const PARTITIONS_PER_REQUEST = 900;
 /** Keeps responses small when record states are requested, because each partition can have 10,000. */
 const PARTITIONS_WITH_STATES = 12;
+const FIRST_POLL_MS = 5;
+const MAX_POLL_MS = 200;
 
 /**
  * In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it.
@@ -44,6 +48,38 @@ export async function deliveriesOf(
     if (asksStates && error !== null && isRetriable(error.error)) throw error;
   });
   return found;
+}
+
+/** Whether a partition is writing dead letters while no worker holds any of its jobs, as it does after a fault. */
+export function isMovingToDeadLetters(deliveries: Deliveries | undefined): boolean {
+  return deliveries?.isArchiving === true && deliveries.holders.length === 0;
+}
+
+/**
+ * Like `deliveriesOf`, which makes the leaders resume interrupted writes of dead letters, but waits up to `timeoutMs` for
+ * those (ADR 0152). It does not wait for a leader that reports why it cannot write them.
+ */
+export async function settledDeliveriesOf(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+  timeoutMs: number,
+): Promise<{ deliveries: Map<string, Deliveries>; hasWaited: boolean }> {
+  const { clock } = cluster.ports;
+  const deliveries = await deliveriesOf(cluster, groupId, partitions);
+  const isPending = (place: TopicPartition): boolean => {
+    const found = deliveries.get(partitionName(place));
+    return isMovingToDeadLetters(found) && found?.deadLetterProblem === null;
+  };
+
+  const deadlineMs = clock.monotonic() + timeoutMs;
+  let polls = 0;
+  while (partitions.some(isPending) && clock.monotonic() < deadlineMs) {
+    await sleep(clock, exponentialBackoff(FIRST_POLL_MS, MAX_POLL_MS, polls++));
+    const latest = await deliveriesOf(cluster, groupId, partitions.filter(isPending));
+    for (const [name, each] of latest) deliveries.set(name, each);
+  }
+  return { deliveries, hasWaited: polls > 0 };
 }
 
 /**

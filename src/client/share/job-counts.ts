@@ -11,11 +11,14 @@ import { scheduledCount } from '../samsa/scheduling.ts';
 import { type Backlog, backlogIn } from './backlog.ts';
 import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
-import { type Deliveries, deletedJobs, deliveriesOf } from './deliveries.ts';
+import { type Deliveries, deletedJobs, isMovingToDeadLetters, settledDeliveriesOf } from './deliveries.ts';
 import type { Range } from './offset-ranges.ts';
 import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';
 import { retryTopicOf } from './retry-topic.ts';
 import { isShareGroup, type ShareOffset, shareOffsets } from './share-offsets.ts';
+
+/** How long a count waits for dead letters that are being written. After that, it is marked as approximate. */
+const DEAD_LETTER_WAIT_MS = 1000;
 
 /**
  * The messages of a queue by state. The figures are read one after another, so they are not an atomic snapshot.
@@ -79,9 +82,12 @@ export async function countJobs(
   const retryTopic = retryTopicOf(queue);
   const places = await partitionsOf(cluster, queue, topics);
   const exists = options.offsets !== undefined || (await isShareGroup(cluster, queue));
-  const listed = options.offsets ?? (exists ? await shareOffsets(cluster, queue) : []);
+  const { deliveries, hasWaited } = exists
+    ? await settledDeliveriesOf(cluster, queue, places, DEAD_LETTER_WAIT_MS)
+    : { deliveries: new Map<string, Deliveries>(), hasWaited: false };
+  const known = hasWaited ? undefined : options.offsets;
+  const listed = known ?? (exists ? await shareOffsets(cluster, queue) : []);
   const offsets = new Map(listed.map((each) => [partitionName(each), each]));
-  const deliveries = exists ? await deliveriesOf(cluster, queue, places) : new Map<string, Deliveries>();
   const bounds = await boundsOf(cluster, places).catch(onUnavailable);
 
   const backlogOf = async (place: TopicPartition, range: Range | undefined): Promise<Backlog | null> => {
@@ -103,7 +109,7 @@ export async function countJobs(
 
   const partitions: CountedJobs['partitions'][number][] = [];
   let deleted = 0;
-  let isExact = true;
+  let isExact = ![...deliveries.values()].some(isMovingToDeadLetters);
   for (const [at, place] of places.entries()) {
     const offset = offsets.get(partitionName(place))?.offset ?? null;
     const found = await backlogOf(place, bounds?.[at]);

@@ -7,7 +7,7 @@ const EMPTY = { waiting: 0, active: 0, delayed: 0, dead: 0 };
 function ledgerWithJob(forks: number) {
   const ledger = new JobLedger();
   const value = ledger.add('succeeds later');
-  const job = Object.assign(ledger.delivered(value), { forks, mayBeMoving: true });
+  const job = Object.assign(ledger.delivered(value), { forks, mayBeMoving: true, wasRetried: true });
   return { ledger, value, job };
 }
 
@@ -24,6 +24,14 @@ test('a fork excuses nothing once the queue has been drained', () => {
   ledger.checkDrained([]);
   expect(() => ledger.delivered(value)).toThrow('runs although it is completed');
   expect(() => ledger.check([{ id: '0:0', value }], { ...EMPTY, dead: 1 })).toThrow('is completed and a dead letter');
+});
+
+test('a fault does not excuse counting a rejected job as waiting and dead', () => {
+  const ledger = new JobLedger();
+  const value = ledger.add('is rejected');
+  ledger.delivered(value).mayBeMoving = true;
+  const counts = { ...EMPTY, waiting: 1, dead: 1 };
+  expect(() => ledger.check([{ id: '0:0', value }], counts)).toThrow('at most 0 unfinished jobs are counted as 1');
 });
 
 test('a fault excuses counting twice only the jobs that it could have interrupted', () => {

@@ -18,6 +18,8 @@ export interface Job {
   hasSucceeded: boolean;
   /** Whether it has been in the retry topic. */
   wasRetried: boolean;
+  /** Whether it was added with a delay. */
+  readonly isDelayed: boolean;
   /** Whether a user has deleted a topic that may have held it. */
   mayBeDeleted: boolean;
   /**
@@ -26,8 +28,8 @@ export interface Job {
    */
   forks: number;
   /**
-   * Whether a fault may have interrupted its move to the retry or dead-letter topic, so that it is counted in both
-   * places until a worker has drained the queue.
+   * Whether a fault may have interrupted a move. A job that is retried or delayed may then be counted in both places
+   * until a worker has drained the queue. A move to the dead-letter topic excuses no count.
    */
   mayBeMoving: boolean;
 }
@@ -45,7 +47,8 @@ function seriesOf(job: Job): number {
 /** How many times the job may be counted as waiting, active or delayed. */
 function mostCounted(job: Job, isDead: boolean): number {
   const unfinished = seriesOf(job) - (isDead ? 1 : 0);
-  return job.mayBeMoving ? Math.max(2 * unfinished, unfinished + 1) : unfinished;
+  const mayBeInBoth = job.mayBeMoving && (job.wasRetried || job.isDelayed);
+  return mayBeInBoth ? Math.max(2 * unfinished, unfinished + 1) : unfinished;
 }
 
 export class JobLedger {
@@ -61,11 +64,11 @@ export class JobLedger {
   }
 
   /** Returns the value to add. */
-  add(fate: Fate, bytes = 0): string {
+  add(fate: Fate, { bytes = 0, isDelayed = false } = {}): string {
     const name = `job${this.#jobs.size}`;
     const value = name.padEnd(bytes);
     const flags = { hasSucceeded: false, wasRetried: false, mayBeDeleted: false, mayBeMoving: false };
-    this.#jobs.set(name, { name, bytes: value.length, fate, state: 'open', forks: 0, ...flags });
+    this.#jobs.set(name, { name, bytes: value.length, fate, isDelayed, state: 'open', forks: 0, ...flags });
     return value;
   }
 

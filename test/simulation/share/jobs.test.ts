@@ -1,10 +1,13 @@
 /** Runs the simulation of queues. Use `npm run test:simulation -- jobs --seeds 1000` to check that many seeds. */
 import { describe, expect, it } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { createAcls } from '../../../src/admin/acls.ts';
 import { reportedFindings } from '../../../src/admin/health/reported-findings.ts';
 import { Reject } from '../../../src/client/queue/reject.ts';
+import { deleteTopics } from '../../../src/client/resources/topics.ts';
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
-import type { Node } from '../broker-cluster.ts';
+import { shareOffsets } from '../../../src/client/share/share-offsets.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedJobBugs } from './planted-bugs.ts';
@@ -14,6 +17,8 @@ import { runJobs } from './run-jobs.ts';
 /** These cover ACLs, HTTP, a plain broker and a cluster. */
 const SEEDS = [1, 2, 3, 10];
 const PLANTED_SEEDS = 60;
+const DEAD_LETTERS = `dlq.${QUEUE}`;
+const EMPTY = { waiting: 0, active: 0, delayed: 0, dead: 0 };
 
 it('every job is completed, waiting or a dead letter', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
   for (const { jobs } of await overSeeds(SEEDS, runJobs)) expect(jobs).toBeGreaterThan(0);
@@ -152,26 +157,96 @@ it('graceful restarts give no failing job a second dead letter', async () => {
   expect(world.nodes[0]!.broker.replicas.find(`dlq.${QUEUE}`, 0)!.log.logEndOffset).toBe(100);
 });
 
-it('a discarded letter does not come back if it expires before its write is resumed', async () => {
+/** Kills the leader of a rejected job once its letter is written, and before its share state says so. No worker is left. */
+async function interruptedLetter({ brokers = 1, isSecure = false } = {}) {
   const world = new QueueWorld(1, [1, 100]);
-  await world.open({});
+  await world.open({ brokers, isSecure });
   const jobs = world.queueOf();
   const worker = jobs.process(() => Promise.reject(new Reject())).on('failed', () => {});
   await world.finish(worker.on('warning', () => {}).ready());
-  await world.run(100);
+  await world.run(500);
 
-  const [{ broker, machine }] = world.nodes as [Node];
-  const { log } = broker.replicas.find(`dlq.${QUEUE}`, 0)!;
+  const leaderOf = (topic: string) => world.nodes.find(({ broker }) => broker.replicas.find(topic, 0)?.isLeader)!;
+  const { log } = leaderOf(DEAD_LETTERS).broker.replicas.find(DEAD_LETTERS, 0)!;
   void jobs.send({ value: 'job' });
   await world.until('the letter is written', () => log.logEndOffset === 1, 10_000);
-  world.crash(machine, false);
+  world.crash(leaderOf(QUEUE).machine, false);
   await world.finish(worker.close({ force: true }));
   await world.untilWhole();
+  await world.run(300);
 
-  expect(await world.finish(jobs.counts())).toMatchObject({ waiting: 1, dead: 1 });
-  await world.finish(jobs.discardDeadLetters('all'));
-  await world.passDays(9);
-  jobs.process(() => {});
-  await world.run(3000);
-  expect(await world.finish(jobs.counts())).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
+  const client = world.clientOf();
+  expect(await world.finish(shareOffsets(client, QUEUE))).toContainEqual(expect.objectContaining({ lag: 1 }));
+  const deleteLetters = async () => {
+    const link = await world.finish(client.any());
+    await world.finish(deleteTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [DEAD_LETTERS]));
+    await world.run(1500);
+  };
+  return { world, jobs, client, deleteLetters };
+}
+
+describe('after a kill has interrupted the write of a letter', () => {
+  it.each([1, 3])('the first count has the job once, on %i brokers', async (brokers) => {
+    const { world, jobs } = await interruptedLetter({ brokers });
+    expect(await world.finish(jobs.counts())).toEqual({ ...EMPTY, dead: 1 });
+  });
+
+  it('the first description over HTTP has the job once', async () => {
+    const { world } = await interruptedLetter();
+    const state = await world.http('GET', `/queues/${QUEUE}`).finally(() => world.closeHttp());
+    expect(state).toMatchObject({ waiting: 0, deadLetters: 1 });
+  });
+
+  it.each([
+    { action: 'discard', brokers: 1, runs: 0 },
+    { action: 'discard', brokers: 3, runs: 0 },
+    { action: 'retry', brokers: 1, runs: 1 },
+  ] as const)('a $action outlasts the dead-letter topic, on $brokers brokers', async ({ action, brokers, runs }) => {
+    const { world, jobs, deleteLetters } = await interruptedLetter({ brokers });
+    expect(await world.finish(jobs[`${action}DeadLetters`]('all'))).toBe(1);
+    await deleteLetters();
+
+    const done: string[] = [];
+    jobs.process((job) => void done.push(job.text()));
+    await world.run(5000);
+    expect(await world.finish(jobs.counts())).toEqual(EMPTY);
+    expect(done).toHaveLength(runs);
+  });
+
+  it('the job waits if its letter is deleted unresolved, and the count is approximate', async () => {
+    const { world, jobs, deleteLetters } = await interruptedLetter();
+    await deleteLetters();
+    expect(await world.finish(jobs.counts())).toEqual({ ...EMPTY, waiting: 1, approximate: true });
+
+    jobs.process(() => {});
+    await world.run(5000);
+    expect(await world.finish(jobs.counts())).toEqual({ ...EMPTY, dead: 1 });
+  });
+
+  it('a user who may not describe the queue can discard the letter, and retention keeps it as evidence', async () => {
+    const { world, jobs, client } = await interruptedLetter({ isSecure: true });
+    const { GROUP, TOPIC, TRANSACTIONAL_ID } = ResourceType;
+    const forAlice = (resourceType: number, resourceName: string, operation: number) => ({
+      resourceType,
+      resourceName,
+      resourcePatternType: PatternType.PREFIXED,
+      principal: 'User:alice',
+      host: '*',
+      operation,
+      permissionType: AclPermission.ALLOW,
+    });
+    const acls = [
+      forAlice(GROUP, QUEUE, AclOperation.DESCRIBE_CONFIGS),
+      forAlice(TOPIC, DEAD_LETTERS, AclOperation.ALL),
+      forAlice(TRANSACTIONAL_ID, DEAD_LETTERS, AclOperation.WRITE),
+    ];
+    await world.finish(createAcls(client, acls));
+    await world.run(100);
+
+    expect(await world.finish(world.queueOf('alice').discardDeadLetters('all'))).toBe(1);
+    await world.passDays(9);
+    jobs.process(() => {});
+    await world.run(3000);
+    expect(await world.finish(jobs.counts())).toEqual(EMPTY);
+  });
 });

@@ -105,12 +105,15 @@ class JobRun {
 
   async add(kind: 'plain' | 'delayed' | 'large'): Promise<void> {
     const world = this.#world;
+    const isDelayed = kind === 'delayed';
     const values =
       kind === 'large'
-        ? [this.ledger.add(world.pick(['is rejected', 'keeps failing'] as const)!, LARGEST_JOB_BYTES)]
-        : Array.from({ length: world.count(1, kind === 'plain' ? 12 : 2) }, () => this.ledger.add(world.pick(FATES)!));
-    const delayMs = kind === 'delayed' ? world.count(1, MAX_DELAY_DAYS) * DAY_MS - DAY_MS / 2 : undefined;
-    this.#hasDelayed ||= kind === 'delayed';
+        ? [this.ledger.add(world.pick(['is rejected', 'keeps failing'] as const)!, { bytes: LARGEST_JOB_BYTES })]
+        : Array.from({ length: world.count(1, kind === 'plain' ? 12 : 2) }, () =>
+            this.ledger.add(world.pick(FATES)!, { isDelayed }),
+          );
+    const delayMs = isDelayed ? world.count(1, MAX_DELAY_DAYS) * DAY_MS - DAY_MS / 2 : undefined;
+    this.#hasDelayed ||= isDelayed;
     await world.finish(this.#queue.send(values.map((value) => ({ value, delayMs }))));
     await world.run(100);
   }
