@@ -60,14 +60,17 @@ export const plantedJobBugs = {
   'a new leader writes the dead letters of its predecessor again': {
     run: runJobs,
     violation: /has a second letter|and a dead letter/,
+    // Both a fetch and a count call `find` before they load a share partition.
     plant: () =>
       replace(
         SharePartitions.prototype,
-        'open',
-        (open) =>
+        'find',
+        (find) =>
           function (this: SharePartitions, ...args) {
+            const found = find.apply(this, args);
+            if (found !== undefined) return found;
             replace(this.ports, 'writeDeadLetters', (write) => (dead) => write({ ...dead, isResumed: false }));
-            return open.apply(this, args);
+            return undefined;
           },
       ),
   },
