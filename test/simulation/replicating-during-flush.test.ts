@@ -115,6 +115,10 @@ describe('after a power failure of both replicas', () => {
     expect(valuesOn(world, FOLLOWER)).toEqual(['first', 'last']);
     expect(world.logged(/^info truncating offsets 1 to 1 of orders-0/)).toHaveLength(1);
     expect(await world.findings()).not.toContain(FINDING);
+
+    world.crash(world.node(FOLLOWER).machine, true);
+    await world.run(2 * SOON_MS);
+    expect(world.log(FOLLOWER)).toMatchObject({ logEndOffset: 2, holeFrom: undefined, hasLostRecords: false });
   });
 
   it('the follower reports what a leader that does not flush has lost', async () => {

@@ -703,7 +703,8 @@ class LogLoader {
       clock,
       indexIntervalBytes: config.indexIntervalBytes,
       logStartOffset: this.#logStartOffset,
-      highWatermark: this.#options.highWatermark ?? 0,
+      // Apache Kafka's may be from before a truncation.
+      highWatermark: this.#options.manifest === 'outdated' ? 0 : (this.#options.highWatermark ?? 0),
       storedEpochOf: (offset) => this.#storedEpochs.epochFor(offset),
       limit,
       nextSegment: limit === undefined ? undefined : this.#segments.get(limit),

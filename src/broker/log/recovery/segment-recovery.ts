@@ -217,9 +217,15 @@ export class SegmentRecovery {
       isWitness && next.partitionLeaderEpoch !== NO_PARTITION_LEADER_EPOCH ? next.partitionLeaderEpoch : undefined;
     if (epoch === after) return undefined;
 
-    // The checkpoint can have an epoch without records at the start of the segment.
-    const before = this.#end.position > 0 ? this.#end.leaderEpoch : (epochs.epochFor(baseOffset - 1) ?? 0);
-    const isOutOfOrder = epoch < before || (after !== undefined && before <= after && after < epoch);
+    // The epochs of segments that were copied into a new topic start again, and the checkpoint drops the higher ones.
+    const stored = storedEpochOf(baseOffset);
+    if (stored === epoch && storedEpochOf(baseOffset - 1) !== epoch) return undefined;
+    const isDropped = stored === undefined && after !== undefined && storedEpochOf(next!.baseOffset) === after;
+
+    // The checkpoint can have an epoch without records at the start of the segment, even before a gap.
+    const { position, leaderEpoch, offset } = this.#end;
+    const before = position > 0 ? leaderEpoch : (epochs.epochFor(offset - 1) ?? 0);
+    const isOutOfOrder = epoch < before || (after !== undefined && before <= after && after < epoch && !isDropped);
     const isStored = limit !== undefined && nextOffset <= flushedOffset;
     const isCorrupt = isOutOfOrder || (isStored && contradictsCheckpoint(batch, storedEpochOf));
     return isCorrupt ? `an invalid leader epoch, ${epoch}` : undefined;
