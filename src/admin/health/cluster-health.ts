@@ -129,7 +129,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   const [balancing, reported, backups] = await Promise.all(
     [autoBalanceFindings, reportedFindings, backupFindings].map((find) => find(cluster, responsive, timeoutMs)),
   );
-  const sources = { cluster, link: await cluster.any(), brokers: responsive, timeoutMs };
+  const sources = { cluster, link: await cluster.any(), brokers: responsive, timeoutMs, reported: reported! };
 
   const found = [
     ...nodes.flatMap(unreachableFinding),

@@ -22,6 +22,8 @@ interface Sources {
   /** The IDs of the brokers that are responding. */
   readonly brokers: readonly number[];
   readonly timeoutMs: number;
+  /** The findings that the brokers have reported. */
+  readonly reported: readonly Finding[];
 }
 
 export async function reassignmentFindings(all: readonly Partition[], from: Sources): Promise<Finding[]> {
@@ -49,9 +51,12 @@ async function loweredMinIsrFindings(all: readonly Partition[], { link }: Source
  */
 async function throttleFindings(
   all: readonly Partition[],
-  { cluster, link, brokers, timeoutMs }: Sources,
+  { cluster, link, brokers, timeoutMs, reported }: Sources,
 ): Promise<Finding[]> {
-  const lagging = new Map(brokers.map((broker) => [broker, laggingOn(all, broker)]));
+  // Damage stops a follower at any rate, so the throttle is not to blame.
+  const faulty = new Set(reported.flatMap(({ status, topics = [] }) => (status === 'problem' ? topics : [])));
+  const sound = all.filter(({ topic }) => !faulty.has(topic));
+  const lagging = new Map(brokers.map((broker) => [broker, laggingOn(sound, broker)]));
   const topics = [...new Set([...lagging.values()].flat().map(({ topic }) => topic))];
   if (topics.length === 0) return [];
 

@@ -316,7 +316,7 @@ export class Log {
 
   /**
    * Appends batches unchanged, with the leader's offsets and epochs. Ignores a trailing partial batch, and stops at the
-   * first batch whose epoch is later than `leaderEpoch`.
+   * first batch whose epoch is later than `leaderEpoch`. With a `leaderEpoch`, it also stops where the epochs descend.
    * @param leaderEpoch the epoch in which the batches were fetched; omit it to accept all epochs, as when copying a log
    * @returns rejects with NOT_LEADER_OR_FOLLOWER if a later epoch started before the write
    */

@@ -181,7 +181,7 @@ async function* examineCluster(
     const { logDirs } = await queryLogDirs(cluster, reachable, { timeoutMs: TIMEOUT_MS, withSizes: false });
     const reported = await reportedFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
     const findings = unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered }), reported);
-    const sources = { cluster, link: connection, brokers: [...reachable], timeoutMs: TIMEOUT_MS };
+    const sources = { cluster, link: connection, brokers: [...reachable], timeoutMs: TIMEOUT_MS, reported };
     const temporary = await reassignmentFindings(partitionsOf(topics, minIsrs), sources);
     // Do not report partitions as healthy if this client cannot reach every broker, or read its report.
     const all = byRootCause([...findings, ...temporary, ...reported]);

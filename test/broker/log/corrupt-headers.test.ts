@@ -210,3 +210,22 @@ describe('a read that starts after a large batch', () => {
     expect(await bytesRead(1)).toBeLessThan(1_000_000);
   });
 });
+
+describe('a follower', () => {
+  const stamped = (epochs: readonly number[]): Buffer[] =>
+    epochs.map((partitionLeaderEpoch, baseOffset) => batch(['v'], { baseOffset, partitionLeaderEpoch }));
+
+  it.each([
+    { epochs: [2, 2, 2, 0, 2], starts: [0, 2, 3] },
+    { epochs: [2, 2, 3, 2, 2], starts: [0, 2, 3] },
+    { epochs: [1, 2, -1, 2, 3], starts: [0] },
+  ])('fetches the epochs $epochs from $starts, so that the leader checks the odd one', async ({ epochs, starts }) => {
+    const { log } = await openLog();
+    const fetched: number[] = [];
+    while (log.logEndOffset < epochs.length) {
+      fetched.push(log.logEndOffset);
+      await log.appendAsFollower(Buffer.concat(stamped(epochs).slice(log.logEndOffset)), 5);
+    }
+    expect(fetched).toEqual(starts);
+  });
+});

@@ -12,6 +12,8 @@ import type { Cluster } from '../../../src/client/cluster.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import * as configs from '../../../src/client/resources/configs.ts';
 import * as api from '../../support/apis.ts';
+import { LOG_DIR } from '../broker-cluster.ts';
+import { damageFile } from '../storage/damage.ts';
 import { type GrowingCluster, INTERVAL_MS, threeNodes } from './growing-cluster.ts';
 
 const MIN_ISR = 'min.insync.replicas';
@@ -214,6 +216,23 @@ test('a command with nothing to move keeps a deliberate throttle', async () => {
     await run(world, command);
     expect(await world.finish(listThrottles(world.client))).toEqual(deliberate);
   }
+});
+
+test('health blames a corrupt leader epoch for a stalled follower, and not the throttle', async () => {
+  const world = await withTopic([2], '1');
+  await world.stop(2);
+  const machine = world.machine(2);
+  await damageFile(machine.disk, `${LOG_DIR}/events-0/${'0'.repeat(20)}.log`, 'flip the first leader epoch in');
+  world.start(machine);
+  await world.serves(2);
+  await world.finish(setThrottle(world.client, { bytesPerSecond: 1e6, topics: [TOPIC.name], dryRun: false }));
+  const topics = [{ name: TOPIC.name, partitions: [{ partitionIndex: 0, replicas: [2, 3] }] }];
+  await world.finish(world.client.any().then((link) => link.send(api.alterPartitionReassignments, { topics })));
+  await world.run(10_000);
+
+  const { findings } = await world.finish(clusterHealth(world.client, 5000));
+  const causes = findings.map(({ text }) => text).filter((text) => /throttle|cannot serve/.test(text));
+  expect(causes).toEqual([expect.stringContaining('broker 2 cannot serve events-0')]);
 });
 
 test('health names a throttle only while it applies to a lagging replica', async () => {

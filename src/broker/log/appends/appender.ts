@@ -1,6 +1,7 @@
 import assert from 'node:assert';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { NO_PARTITION_LEADER_EPOCH } from '../../../../protocol/records/record.ts';
 import type { MirrorOperation } from '../../../../protocol/samsa/mirror.ts';
 import type { Lease } from '../../../common/async/byte-pool.ts';
 import { nextIteration } from '../../../common/async/sleep.ts';
@@ -373,7 +374,8 @@ export class Appender {
   }
 
   #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | Roll {
-    const found = untilEpoch(validateForFollower(pending.records, this.#log.name), leaderEpoch);
+    const valid = untilEpoch(validateForFollower(pending.records, this.#log.name), leaderEpoch);
+    const found = Number.isFinite(leaderEpoch) ? untilDescent(valid) : valid;
     const first = found[0];
     const last = found.at(-1);
     if (first === undefined || last === undefined) {
@@ -628,4 +630,16 @@ export class Appender {
 function untilEpoch(found: readonly BatchView[], leaderEpoch: number): readonly BatchView[] {
   const later = found.findIndex(({ partitionLeaderEpoch }) => partitionLeaderEpoch > leaderEpoch);
   return later < 0 ? found : found.slice(0, later);
+}
+
+/**
+ * If a batch has a lower leader epoch than its predecessor, one of the two is corrupt. A leader checks only the first
+ * epoch of a large fetch, so this drops batches until each of the two has been the first (ADR 0087).
+ */
+function untilDescent(found: readonly BatchView[]): readonly BatchView[] {
+  const lower = found.findIndex(
+    ({ partitionLeaderEpoch: epoch }, at) =>
+      at > 0 && epoch !== NO_PARTITION_LEADER_EPOCH && epoch < found[at - 1]!.partitionLeaderEpoch,
+  );
+  return lower < 0 ? found : found.slice(0, Math.max(lower - 1, 1));
 }
