@@ -127,19 +127,23 @@ describe('when the disk is full', () => {
     await expect.poll(health).toEqual([200, { status: 'ok' }]);
   });
 
-  it.each([10, 200_000])('all at once, during a write of %i bytes, writes resume without a restart', async (bytes) => {
+  it.each([
+    [10, 40],
+    [200_000, 40],
+    [200_000, 4000],
+  ])('all at once, during a write of %i bytes to %i MiB, writes resume without a restart', async (bytes, sizeMib) => {
     const fs = new MemoryFileSystem();
-    fs.capacityBytes = 40 * MIB;
+    fs.capacityBytes = sizeMib * MIB;
     const { client, errors } = await start(fs);
     expect([await create(client, 'orders'), await produce(client, 'orders', 10)]).toEqual([0, 0]);
-    await fs.writeFile('/other', Buffer.alloc((await fs.space('/data')).usableBytes));
+    fs.capacityBytes -= (await fs.space('/data')).usableBytes;
 
     // The first append was admitted before the broker could know.
     const first = await produce(client, 'orders', bytes);
     expect([0, ErrorCode.KAFKA_STORAGE_ERROR]).toContain(first);
     expect(await produce(client, 'orders', bytes)).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
 
-    await fs.remove('/other');
+    fs.capacityBytes = sizeMib * MIB;
     await expect.poll(() => produce(client, 'orders', bytes)).toBe(0);
     expect(await endOffset(client, 'orders')).toBe(first === 0 ? 3 : 2);
     expect(errors).toEqual([expect.stringContaining('is nearly full')]);

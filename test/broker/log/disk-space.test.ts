@@ -7,24 +7,24 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const MIB = 1024 * 1024;
 
 it.each([
-  ['immediately if free space is low', 40 * MIB, 0],
-  ['after ten seconds if there is plenty of free space', 400 * MIB, 10_000],
-])('the file that reserves disk space is written %s', async (_, capacityBytes, delayMs) => {
+  ['immediately if free space is low', 400 * MIB, 0],
+  ['after ten seconds if there is plenty of free space', 4000 * MIB, 10_000],
+])('the file that reserves disk space gets its full size %s', async (_, capacityBytes, delayMs) => {
   const fs = new MemoryFileSystem();
   fs.capacityBytes = capacityBytes;
   await fs.makeDirectory('/data');
   const clock = new SimulatedClock();
-  const diskSpace = await DiskSpace.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
-  const hasReserve = async (): Promise<boolean> => {
+  const diskSpace = await DiskSpace.open('/data', { reserveBytes: 8 * MIB, fs, clock, logger: silentLogger });
+  const reservedBytes = async (): Promise<number> => {
     await diskSpace.check();
-    return fs.exists('/data/.samsa-reserve');
+    return (await fs.stat('/data/.samsa-reserve')).size;
   };
   if (delayMs > 0) {
     await clock.advance(delayMs - 1);
-    expect(await hasReserve()).toBe(false);
+    expect(await reservedBytes()).toBe(4 * MIB);
     await clock.advance(1);
   }
-  expect(await hasReserve()).toBe(true);
+  expect(await reservedBytes()).toBe(8 * MIB);
 });
 
 it('a log accepts appends again once a disk that was unwritable at startup becomes writable, even if the disk has no size limit', async () => {

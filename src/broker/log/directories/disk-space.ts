@@ -34,10 +34,11 @@ const ENOUGH_RESERVES = 2.5;
 const MIN_RESERVE_BYTES = 64 * 1024;
 /**
  * If the free space is more than this multiple of the reserve size, the broker waits `PLENTY_MS` after startup before
- * it writes the reserve file. This lets short-lived brokers avoid writing the file at all.
+ * it writes more than `FIRST_RESERVE_BYTES` of the reserve file. This spares short-lived brokers most of the write.
  */
 const PLENTY_OF_RESERVES = 64;
 const PLENTY_MS = 10_000;
+const FIRST_RESERVE_BYTES = 4 * 1024 * 1024;
 /** The minimum interval between attempts to refill the reserve, each of which may rewrite the whole file. */
 const RETRY_MS = 5_000;
 const PIECE_BYTES = 1024 * 1024;
@@ -227,9 +228,8 @@ export class DiskSpace {
     else if (usableBytes + this.#heldBytes > ENOUGH_RESERVES * reserveBytes) {
       const isNew = clock.monotonic() < this.#openedMs + PLENTY_MS;
       const mayWait = isNew && !this.#isFull && usableBytes > PLENTY_OF_RESERVES * reserveBytes;
-      if (this.#heldBytes >= reserveBytes || (!mayWait && (await this.#makeReserve(reserveBytes)))) {
-        this.#becomeWritable();
-      }
+      const dueBytes = mayWait ? Math.min(reserveBytes, FIRST_RESERVE_BYTES) : reserveBytes;
+      if (this.#heldBytes >= dueBytes || (await this.#makeReserve(dueBytes))) this.#becomeWritable();
     }
     this.#isExhausted = this.#isFull && this.#heldBytes < reserveBytes / 2;
     this.#leftBytes = (await fs.space(this.directory)).usableBytes - reserveBytes;
