@@ -16,6 +16,7 @@ const SETTINGS = {
   'share.coordinator.state.topic.replication.factor': '1',
   'share.coordinator.state.topic.min.isr': '1',
 };
+const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
 
 /** Returns the values that the share group receives. It leaves those in `held` unfinished, and accepts the others. */
 function work(world: ObservedCluster, held: readonly string[] = []): Promise<string[]> {
@@ -86,9 +87,59 @@ it('a power failure of a durable node rewinds no group', async () => {
   expect(world.logged(/lost/)).toEqual([]);
 });
 
+it.each(['is down', 'is paused', 'returns before the leader', 'returns before the follower'])(
+  'groups read all new records after a forced election that their coordinator misses, because it %s',
+  async (how) => {
+    const world = await ObservedCluster.start([2, 3, 4], { ...SETTINGS, ...UNCLEAN });
+    const [, two, three, four] = world.machines;
+    const assign = async (topic: string, replicas: number[]): Promise<void> => {
+      const topics = [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }];
+      const link = await world.finish(world.client.any());
+      await world.finish(link.send(api.alterPartitionReassignments, { topics }));
+      await world.run(SOON_MS);
+    };
+    await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 0 }]));
+    await work(world);
+    await assign('orders', [2, 3]);
+    for (const topic of ['__consumer_offsets', '__share_group_state']) await assign(topic, [4]);
+
+    await world.produce('common');
+    three!.kill();
+    await world.untilIsr(1);
+    await world.run(1000);
+    await world.produce('a', 'b');
+    expect(await work(world)).toEqual(['common', 'a', 'b']);
+    await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+    if (how !== 'is paused') four!.kill();
+    const resume = how === 'is paused' ? four!.pause() : () => world.start(four!);
+    two!.kill();
+    world.start(three!);
+    await world.until('broker 3 leads', () => world.registration.leader === 3, 4 * SOON_MS);
+    await world.run(1000);
+    await world.produce('c', 'd', 'e');
+
+    // Until the ISR grows, the metadata shows the leader as recovering.
+    if (how === 'is down' || how === 'is paused') {
+      world.start(two!);
+      await world.untilIsr(2);
+    }
+    if (how === 'returns before the leader') await world.finish(world.node(3).broker.stop());
+    resume();
+    await world.run(SOON_MS);
+    if (how === 'returns before the leader') world.crash(three!, false);
+    await world.run(2 * SOON_MS);
+    expect([await committed(world), await work(world)]).toEqual([1, ['c', 'd', 'e']]);
+
+    // The next startup replays the same election.
+    await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 4 }]));
+    world.crash(four!, false);
+    await world.run(2 * SOON_MS);
+    expect([await committed(world), await work(world)]).toEqual([4, []]);
+  },
+);
+
 it('groups read all new records after a forced election', async () => {
-  const unclean = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
-  const world = await ObservedCluster.start([2, 3], { ...SETTINGS, ...unclean });
+  const world = await ObservedCluster.start([2, 3], { ...SETTINGS, ...UNCLEAN });
   const [, two, three] = world.machines;
   // Only broker 1 is up when the coordinators' topics are created.
   for (const machine of [two!, three!]) machine.kill();

@@ -162,7 +162,17 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
 
   const logConfig = (topic: string) => view.logConfig(topic);
   const hasKeptRecords = (brokerId: number) => brokerId === config.nodeId && member.life.hasKeptRecords;
-  const lostOffsets = new LostOffsets({ ...peers, ...coordinating, image, clock, logger, logConfig, hasKeptRecords });
+  const lostOffsets = new LostOffsets({
+    ...peers,
+    ...coordinating,
+    image,
+    clock,
+    logger,
+    logConfig,
+    hasKeptRecords,
+    nodeId: config.nodeId,
+    pastElections: metadata.pastElections,
+  });
   ports.reports.provide('dataSafety', () => [
     ...storage.logFindings(),
     ...lostOffsets.findings(),

@@ -2,7 +2,7 @@
  * A partition can lose the end of its log to damage, a forced election, or a power failure without flushing, while the
  * positions of its groups and share groups survive. New records then take those offsets, and the groups would skip
  * them. So after each election that such a log can win, each coordinator asks the new leader where the log ended, and
- * rewinds its groups.
+ * rewinds its groups. If a coordinator's own partition was offline, its next leader does that for the elections in between.
  */
 import { LeaderRecoveryState, NO_LEADER } from '../../../protocol/constants.ts';
 import { errorName, KafkaError } from '../../../protocol/errors.ts';
@@ -12,6 +12,7 @@ import { partitionName, type TopicPartition } from '../../../protocol/topic-part
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -23,9 +24,12 @@ import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts
 import type { LogConfig } from '../log/log-config.ts';
 import { isElrEnabled } from '../metadata/control/topic-configs.ts';
 import type { MetadataDelta, MetadataImage, PartitionRegistration } from '../metadata/image/image.ts';
+import type { PastElection, PastElections } from '../metadata/unclean-elections.ts';
 import type { BrokerClient } from './broker-client.ts';
 
 interface LostOffsetsPorts {
+  readonly nodeId: number;
+  readonly pastElections: PastElections;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly image: () => MetadataImage;
@@ -40,7 +44,17 @@ interface LostOffsetsPorts {
 
 interface Election extends TopicPartition {
   readonly leaderEpoch: number;
+  readonly atMs: number;
 }
+
+/** The elections that one partition of a coordinator's topic has missed, oldest first for each partition. */
+interface Missed {
+  readonly coordinator: TopicPartition;
+  readonly elections: readonly PastElection[];
+}
+
+/** Keyed by partition name. */
+type Ends = ReadonlyMap<string, KnownEnd>;
 
 /** After an election, this broker may still become a coordinator, as when the whole cluster restarts. */
 const REMEMBERED_MS = 10 * 60_000;
@@ -61,6 +75,8 @@ export class LostOffsets {
   readonly #ends = new Map<string, KnownEnd>();
   /** For each rewind in progress, the names of the partitions that it covers, and the monotonic time of its start. */
   readonly #pending = new Map<ReadonlySet<string>, number>();
+  /** The missed elections whose partitions have no leader to ask yet. */
+  readonly #missed: Missed[] = [];
   #rewound: (RewoundOffset & { readonly atMs: number })[] = [];
 
   constructor(ports: LostOffsetsPorts) {
@@ -79,34 +95,100 @@ export class LostOffsets {
 
   /** @param applied resolves once the replicas and coordinators have seen the change */
   metadataChanged({ topics }: MetadataDelta, applied: Promise<unknown>): void {
+    const { nodeId, pastElections } = this.#ports;
     const elections: Election[] = [];
     let hasNewCoordinator = false;
     for (const { before: old, after: topic, partitions } of topics.values()) {
       hasNewCoordinator ||= COORDINATED.has(topic?.name);
       for (const [partition, { before, after }] of partitions) {
         if (topic === null) this.#ends.delete(partitionName({ topic: old!.name, partition }));
-        if (topic === null || after === null || !this.#mayLackRecords(before, after)) continue;
-        // A mirror's groups may be ahead of its records.
-        if (this.#ports.logConfig(topic.name).mirror !== null) continue;
-        elections.push({ topic: topic.name, partition, leaderEpoch: after.leaderEpoch });
+        if (topic === null || after === null || after.leaderEpoch === before?.leaderEpoch) continue;
+        elections.push(...this.#named(this.#electionIn(topic.id, before, after)));
+
+        if (before === null || after.leader !== nodeId || !COORDINATED.has(topic.name)) continue;
+        const coordinator = { topic: topic.name, partition };
+        this.#missed.push({
+          coordinator,
+          elections: pastElections.duringOutage(topic.id, partition, before.leaderEpoch),
+        });
       }
     }
-    if (elections.length === 0 && !(hasNewCoordinator && this.#ends.size > 0)) return;
 
-    const names = new Set([...elections.map(partitionName), ...this.#ends.keys()]);
-    const atMs = this.#ports.clock.now();
+    if (elections.length > 0 || (hasNewCoordinator && this.#ends.size > 0)) {
+      this.#start([...elections.map(partitionName), ...this.#ends.keys()], applied, () => this.#rewind(elections));
+    }
+    if (topics.size > 0) this.#catchUp(applied);
+  }
+
+  /** Runs a rewind, and holds up the groups of the named partitions meanwhile. */
+  #start(partitions: readonly string[], applied: Promise<unknown>, rewind: () => Promise<unknown>): void {
+    const names = new Set(partitions);
     this.#pending.set(names, this.#ports.clock.monotonic());
-    this.#tasks.start('rewinding the offsets of lost records', () =>
-      applied.then(() => this.#rewind(elections, atMs)).finally(() => this.#pending.delete(names)),
-    );
+    this.#tasks.start('rewinding the offsets of lost records', async () => {
+      try {
+        await applied.then(rewind);
+      } catch (error) {
+        if (!this.#stopping.signal.aborted) throw error;
+      } finally {
+        this.#pending.delete(names);
+      }
+    });
+  }
+
+  /** Leaves out deleted topics, and mirrors, whose groups may be ahead of their records. */
+  #named(elections: readonly PastElection[]): Election[] {
+    const { image, logConfig } = this.#ports;
+    return elections.flatMap(({ topicId, ...election }) => {
+      const topic = image().topicsById.get(topicId)?.name;
+      return topic === undefined || logConfig(topic).mirror !== null ? [] : { ...election, topic };
+    });
+  }
+
+  /**
+   * Rewinds for the missed elections whose partitions have a leader. Only the coordinator that has missed them does so:
+   * the others have later commits, which a controller's wrong clock could make look earlier.
+   */
+  #catchUp(applied: Promise<unknown>): void {
+    const { topicsById } = this.#ports.image();
+    const isOffline = ({ topicId, partition }: PastElection): boolean =>
+      topicsById.get(topicId)?.partitions.get(partition)?.leader === NO_LEADER;
+    const queries = new Map<string, Promise<number>>();
+    for (const { coordinator, elections } of this.#missed.splice(0)) {
+      const waiting = elections.filter(isOffline);
+      if (waiting.length > 0) this.#missed.push({ coordinator, elections: waiting });
+      const due = this.#named(elections.filter((election) => !isOffline(election)));
+      if (due.length === 0) continue;
+
+      this.#start(due.map(partitionName), applied, async () => {
+        for (let left = due; left.length > 0;) {
+          const byPartition = [...Map.groupBy(left, partitionName).values()];
+          const oldest = byPartition.map(([first]) => first!);
+          await this.#rewindIn(coordinator, await this.#endsBefore(oldest, queries));
+          left = byPartition.flatMap((ofPartition) => ofPartition.slice(1));
+        }
+      });
+    }
+  }
+
+  /** The last election in a change, if it may have lost records. */
+  #electionIn(topicId: string, before: PartitionRegistration | null, after: PartitionRegistration): PastElection[] {
+    const { clock, image, nodeId, pastElections } = this.#ports;
+    const { partition, leaderEpoch } = after;
+    const replayed = pastElections.after(topicId, partition, before?.leaderEpoch ?? -1).slice(-1);
+    if (before === null) return after.leaderRecoveryState === LeaderRecoveryState.RECOVERING ? replayed : [];
+    // If this broker is behind, a change can span both an election and the leader's recovery.
+    if (!this.#mayLackRecords(before, after)) return replayed;
+
+    // A fenced broker may see an election long after it, when its groups have committed offsets of new records.
+    const isLate = replayed.length > 0 && image().brokers.get(nodeId)?.fenced === true;
+    return isLate ? replayed : [{ topicId, partition, leaderEpoch, atMs: clock.now() }];
   }
 
   /** Whether the change has elected a leader whose log may be shorter than that of its predecessor. */
-  #mayLackRecords(before: PartitionRegistration | null, after: PartitionRegistration): boolean {
+  #mayLackRecords(before: PartitionRegistration, after: PartitionRegistration): boolean {
     const { leader, leaderEpoch, leaderRecoveryState, isr } = after;
-    if (leaderEpoch === before?.leaderEpoch) return false;
     if (leaderRecoveryState === LeaderRecoveryState.RECOVERING) return true;
-    if (before === null || leader === NO_LEADER || isr.length > 1 || isElrEnabled(this.#ports.image())) return false;
+    if (leader === NO_LEADER || isr.length > 1 || isElrEnabled(this.#ports.image())) return false;
     // Without eligible leader replicas, the last member of the ISR is elected cleanly, whatever it has lost.
     const hasReturned = before.leader === NO_LEADER || leaderEpoch > before.leaderEpoch + 1;
     return hasReturned && !this.#ports.hasKeptRecords(leader);
@@ -121,42 +203,45 @@ export class LostOffsets {
     this.#stopping.abort();
   }
 
-  async #rewind(elections: readonly Election[], atMs: number): Promise<void> {
-    const { clock, groups, shareStates } = this.#ports;
-    for (const [name, end] of this.#ends) if (Math.abs(atMs - end.atMs) > REMEMBERED_MS) this.#ends.delete(name);
+  async #rewind(elections: readonly Election[]): Promise<void> {
+    const { clock, image } = this.#ports;
+    const nowMs = clock.now();
+    for (const [name, end] of this.#ends) if (Math.abs(nowMs - end.atMs) > REMEMBERED_MS) this.#ends.delete(name);
+    for (const [name, end] of await this.#endsBefore(elections)) this.#ends.set(name, end);
 
-    const backoffMs = (_: unknown, retries: number): number =>
-      exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, retries);
-    const { signal } = this.#stopping;
-    try {
-      await inParallel(elections, PARALLELISM, async (election) => {
-        const endOffset = await retry(clock, () => this.#endBefore(election), backoffMs, signal);
-        if (endOffset >= 0) {
-          this.#ends.set(partitionName(election), { endOffset, atMs, leaderEpoch: election.leaderEpoch });
-        }
-      });
-    } catch (error) {
-      if (signal.aborted) return;
-      throw error;
-    }
-
-    await Promise.all([
-      this.#rewindIn(GROUP_METADATA_TOPIC, (partition) => groups.rewindOffsets(partition, this.#ends)),
-      this.#rewindIn(SHARE_GROUP_STATE_TOPIC, (partition) => shareStates.rewindStates(partition, this.#ends)),
-    ]);
+    const coordinators = [GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC].flatMap((topic) =>
+      Array.from(image().topicsByName.get(topic)?.partitions.keys() ?? [], (partition) => ({ topic, partition })),
+    );
+    await Promise.all(coordinators.map((coordinator) => this.#rewindIn(coordinator, this.#ends)));
   }
 
-  /** Calls `rewind` for each partition of a coordinator's topic, and reports the result. */
-  async #rewindIn(topic: string, rewind: (partition: number) => Promise<RewoundOffset[]>): Promise<void> {
-    const { clock, logger, image, coordinators } = this.#ports;
-    const rewinds = Array.from(image().topicsByName.get(topic)?.partitions.keys() ?? [], async (partition) => {
-      await coordinators.partitionLoaded(topic, partition);
-      for (const rewound of await rewind(partition)) {
-        logger.warn({ groupId: rewound.groupId }, findingOf(rewound).text);
-        this.#rewound = [...this.#rewound.slice(1 - MAX_FINDINGS), { ...rewound, atMs: clock.monotonic() }];
-      }
+  /** Rewinds the groups in one partition of a coordinator's topic, and reports the result. */
+  async #rewindIn({ topic, partition }: TopicPartition, ends: Ends): Promise<void> {
+    const { clock, logger, coordinators, groups, shareStates } = this.#ports;
+    await coordinators.partitionLoaded(topic, partition);
+    const rewinding =
+      topic === GROUP_METADATA_TOPIC
+        ? groups.rewindOffsets(partition, ends)
+        : shareStates.rewindStates(partition, ends);
+    for (const rewound of await rewinding) {
+      logger.warn({ groupId: rewound.groupId }, findingOf(rewound).text);
+      this.#rewound = [...this.#rewound.slice(1 - MAX_FINDINGS), { ...rewound, atMs: clock.monotonic() }];
+    }
+  }
+
+  /** @param queries lets several calls share their requests */
+  async #endsBefore(elections: readonly Election[], queries = new Map<string, Promise<number>>()): Promise<Ends> {
+    const backoffMs = (_: unknown, retries: number): number =>
+      exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, retries);
+    const ends = new Map<string, KnownEnd>();
+    await inParallel(elections, PARALLELISM, async (election) => {
+      const { leaderEpoch, atMs } = election;
+      const name = partitionName(election);
+      const query = () => retry(this.#ports.clock, () => this.#endBefore(election), backoffMs, this.#stopping.signal);
+      const endOffset = await getOrInsert(queries, `${name} ${leaderEpoch}`, query);
+      if (endOffset >= 0) ends.set(name, { endOffset, atMs, leaderEpoch });
     });
-    await Promise.all(rewinds);
+    return ends;
   }
 
   /** Where the log ended at the election, or −1 if the partition has no leader that knows. */
