@@ -5,6 +5,8 @@
 export const TAGS = {
   // Fetch
   isLeaderDurable: 10_000,
+  // OffsetFetch
+  renewsOffsets: 10_000,
   // Envelope
   clientListener: 10_000,
   metadataOffset: 10_000,

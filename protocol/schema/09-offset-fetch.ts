@@ -1,3 +1,4 @@
+import { TAGS } from '../samsa/tags.ts';
 import { api, array, bool, int16, int32, int64, string, uuid } from './table.ts';
 
 export const OFFSET_FETCH = api({
@@ -31,6 +32,8 @@ export const OFFSET_FETCH = api({
       ),
     }),
     requireStable: bool('7+', { default: false }),
+    /** Samsa's own: restarts the retention of the fetched offsets, for a consumer that is not a member of its group. */
+    renewsOffsets: bool('7+', { tagged: '7+', tag: TAGS.renewsOffsets, default: false, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('3+', { ignorable: true }),

@@ -37,16 +37,16 @@ export const offsetFetch = handler({
   pieces: [{ entries: ['groups', 'topics', 'partitionIndexes'], responses: ['groups', 'topics', 'partitions'] }],
 
   async handle(request, context, broker) {
-    const { requireStable } = request;
+    const { requireStable, renewsOffsets } = request;
     if (context.apiVersion < FIRST_BATCHED_VERSION) {
       const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
-      const group = { groupId: request.groupId, memberId: null, memberEpoch: -1, topics };
+      const group = { groupId: request.groupId, memberId: null, memberEpoch: -1, topics, renewsOffsets };
       return { topics: await fetchGroup(group, requireStable, context, broker) };
     }
     const groups = request.groups.map(async (group) => {
       const { groupId } = group;
       try {
-        return { groupId, topics: await fetchGroup(group, requireStable, context, broker) };
+        return { groupId, topics: await fetchGroup({ ...group, renewsOffsets }, requireStable, context, broker) };
       } catch (failure) {
         return { groupId, errorCode: toKafkaError(failure).errorCode };
       }
@@ -73,6 +73,7 @@ interface WantedGroup extends GroupReader {
   readonly groupId: string;
   /** The topics to fetch offsets for. Null selects all topics for which the group has offsets. */
   readonly topics: readonly WantedTopic[] | null;
+  readonly renewsOffsets: boolean;
 }
 
 async function fetchGroup(group: WantedGroup, requireStable: boolean, context: RequestContext, broker: BrokerContext) {
@@ -103,6 +104,12 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
       partitionIndexes.map((partition) => ({ topic, topicId, partition })),
     );
   const offsets = (await fetchOffsets(group, partitions, requireStable, broker)).values();
+  // A renewal is like a commit of the same offsets, so it takes the same permissions.
+  if (group.renewsOffsets && mayDoToGroup(broker, context, AclOperation.READ, groupId)) {
+    const topics = [...new Set(partitions.map(({ topic }) => topic))];
+    const readable = topics.filter((topic) => mayDoToTopic(broker, context, AclOperation.READ, topic));
+    await broker.groups.renewOffsets(groupId, new Set(readable));
+  }
   return resolved.map(({ name, topicId, partitionIndexes, error }) => ({
     name,
     topicId,

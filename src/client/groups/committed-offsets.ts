@@ -21,13 +21,14 @@ export interface CommittedOffset extends TopicPartition {
 
 /**
  * Returns a group's committed offsets, keyed by `topic-partition`. If `partitions` is null, returns the offsets of all
- * partitions. Unless `isStable` is false, waits for pending transactional offset commits to complete.
+ * partitions. Unless `isStable` is false, waits for pending transactional offset commits to complete. A consumer that
+ * is not a member of the group sets `renewsOffsets`, or its offsets would expire while it polls a quiet topic.
  */
 export async function committedOffsets(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[] | null,
-  { isStable = true } = {},
+  { isStable = true, renewsOffsets = false } = {},
 ): Promise<Map<string, CommittedOffset>> {
   if (partitions?.length === 0) return new Map();
   const topics =
@@ -35,7 +36,7 @@ export async function committedOffsets(
   const response = await cluster.toCoordinator(
     groupId,
     OFFSET_FETCH,
-    { groupId, topics, requireStable: isStable },
+    { groupId, topics, requireStable: isStable, renewsOffsets },
     (got) => {
       throwIfFailed(got, `OffsetFetch for group ${groupId}`);
       for (const each of got.topics.flatMap(({ partitions: found }) => found)) {

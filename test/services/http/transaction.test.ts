@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { startBroker, startCluster } from '../../../src/index.ts';
 import { EventReader } from './event-reader.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
@@ -6,6 +7,8 @@ import { Client } from './websocket-client.ts';
 const startHttp = sharedHttp();
 
 const settings = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' };
+
+const HTTP_CONFIGS = { 'http.listeners': 'http://127.0.0.1:0' };
 
 const values = async ({ call }: TestHttp, topic: string, more = ''): Promise<string[]> => {
   const { body } = await call('GET', `/consume?topic=${topic}${more}`);
@@ -145,3 +148,36 @@ describe('HTTP consumers', () => {
     }
   });
 });
+
+test.each([
+  ['one broker', () => startBroker({ configs: HTTP_CONFIGS })],
+  ['a cluster', () => startCluster({ configs: HTTP_CONFIGS })],
+])(
+  'on %s, a group that polls a quiet topic keeps its offsets, and one that is only described loses them',
+  async (_, start) => {
+    await using broker = await start();
+    await broker.createTopic('orders', { configs: { 'retention.ms': -1 } });
+    await broker.produce('orders', { value: 'tea' });
+    const get = async (path: string) => (await fetch(`${broker.httpUrl}${path}`)).json();
+    // In a cluster, these groups have different coordinators.
+    const polling = ['a', 'b', 'c'];
+    const consumed = [...polling, 'idle'].map((group) => ({ group, topic: 'orders', offset: '0:1' }));
+    const body = JSON.stringify({ records: [{ topic: 'orders', value: 'milk' }], consumed });
+    await fetch(`${broker.httpUrl}/transaction`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    });
+
+    for (let day = 0; day <= 9; day += 3) {
+      if (day > 0) await broker.clock.advance(3 * 86_400_000);
+      await get('/groups/idle');
+      for (const group of polling) {
+        expect(await get(`/consume?topic=orders&group=${group}&wait=5000`)).toMatchObject({
+          messages: [{ value: 'milk' }],
+        });
+      }
+    }
+    await expect.poll(() => broker.committedOffsets('idle')).toEqual([]);
+  },
+);

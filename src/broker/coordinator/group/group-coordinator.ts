@@ -42,6 +42,7 @@ import { HeartbeatPace } from './modern/heartbeat-pace.ts';
 import { commitOffsets, commitTransactionalOffsets } from './offsets/commit-offsets.ts';
 import { deleteOffsets, deleteOffsetsOfTopics } from './offsets/delete-offsets.ts';
 import { fetchOffsets } from './offsets/fetch-offsets.ts';
+import { renewPolledOffsets } from './offsets/renew-offsets.ts';
 import {
   type AwaitsRewind,
   type KnownEnd,
@@ -363,6 +364,16 @@ export class GroupCoordinator implements Coordinator {
       return this.#write(groupId, 'fetch-offsets', (state) => ({ records: [], response: fetch(state, LATEST) }));
     }
     return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) => fetch(state, committed));
+  }
+
+  /** Restarts the retention of a group's offsets in `topics`. */
+  async renewOffsets(groupId: string, topics: ReadonlySet<string>): Promise<void> {
+    try {
+      await this.#write(groupId, 'renew-offsets', (state) => renewPolledOffsets(state, groupId, topics));
+    } catch (failure) {
+      // Consumers must be able to read while the offsets topic rejects writes. Their next poll tries again.
+      if (!(failure instanceof KafkaError)) throw failure;
+    }
   }
 
   /** The number of members with a pending JoinGroup or SyncGroup request. */

@@ -137,7 +137,7 @@ async function committedStarts(
   starts: ReadonlyMap<number, number>,
 ): Promise<ReadonlyMap<number, number>> {
   const places = [...starts.keys()].map((partition) => ({ topic, partition }));
-  const committed = [...(await committedOffsets(client.cluster, group, places)).values()];
+  const committed = [...(await committedOffsets(client.cluster, group, places, { renewsOffsets: true })).values()];
   return groupOffsets(client, topic, new Map(committed.map((each) => [each.partition, each.offset])), starts);
 }
 

@@ -93,7 +93,7 @@ export class ConsumerInstance {
       // Partitions that stay assigned keep their position.
       const known = this.#consumedPositions().filter(({ offset }) => offset >= 0);
       const readOn = new Map(known.map((each) => [partitionName(each), each.offset]));
-      const committed = await committedOffsets(this.#cluster, groupId, partitions);
+      const committed = await committedOffsets(this.#cluster, groupId, partitions, { renewsOffsets: true });
 
       const there = new Set((await existing(this.#cluster, partitions)).map(partitionName));
       if (partitions.length - there.size > MAX_MISSING_PARTITIONS) {
