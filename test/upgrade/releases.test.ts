@@ -114,7 +114,8 @@ describe.each([...readdirSync(RECORDINGS), FRESH])('%s', (name) => {
     const root = unpacked('data');
     const broker = await start(root, recording.timeMs);
     await broker.samsa('backup', 'verify', join(root, 'backup'));
-    await broker.samsa('restore', '--from', join(root, 'backup'));
+    // The recorded backup gets older than the retention of its topics.
+    await broker.samsa('restore', '--from', join(root, 'backup'), '--allow-expired');
     await expectApplicationData(broker);
   });
 

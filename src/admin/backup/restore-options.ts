@@ -25,5 +25,7 @@ export interface RestoreOptions extends TransferOptions {
   readonly endOffsets?: ReadonlyMap<string, number>;
   /** Restores the topics even if the offsets of some groups cannot be restored, because the groups are active. */
   readonly skipActiveGroups?: boolean | undefined;
+  /** Restores the topics even if their retention will delete some of the records at its next check. */
+  readonly allowExpired?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
 }

@@ -7,6 +7,7 @@
 import type { Acl } from '../../../protocol/acls.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
+import { DEFAULT_RETENTION_MS } from '../../client/resources/retention.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { someOf } from '../../common/text/wording.ts';
@@ -81,7 +82,6 @@ export interface RestoreResult extends CopyOutcome {
   readonly delayedMessages: number;
 }
 
-const DEFAULT_RETENTION_MS = 7 * 86_400_000;
 const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker configs, passwords or open transactions`;
 
 type RestorePlan = Awaited<ReturnType<typeof planRestore>>;
@@ -121,7 +121,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
 
   // The steps from here on change the cluster, unless this is a dry run.
   const resumed = await configureUnfinished(cluster, targets, unfinished, options, summary);
-  warnOfExpiredRecords(context, plan, resumed);
+  checkRetention(context, plan, resumed, isPromoting);
   const schemaRecords = await restoreSchemas(cluster, source, plan.schemas, targets, options, summary);
 
   if (options.dryRun !== true) {
@@ -221,20 +221,34 @@ async function selectGroupConfigs(
   return newConfigs.filter(({ configs }) => Object.keys(configs).length > 0);
 }
 
-/** @param resumed the configs of the topics that an interrupted run has created */
-function warnOfExpiredRecords(
-  { cluster, targets, summary }: RestoreContext,
+/**
+ * Throws if retention would delete restored records at its next check, unless the operator has accepted that.
+ * @param resumed the configs of the topics that an interrupted run has created
+ * @param isPromoting whether that run has copied everything. Its topics must become writable in any case.
+ */
+function checkRetention(
+  { cluster, targets, options, summary }: RestoreContext,
   { cut }: RestorePlan,
   resumed: ReadonlyMap<string, ReadonlyMap<string, string>>,
+  isPromoting: boolean,
 ): void {
-  for (const { source: from, topic } of targets) {
-    const scans = from.partitions.map((each) => cut.scans.get(each)!);
-    if (hasExpiredRecords(resumed.get(topic.name) ?? topic.configs, scans, cluster.ports.clock.now())) {
-      summary.warn(
-        `${topic.name} has records older than its retention period, so they will soon be deleted. To keep them, restore with -c retention.ms=-1`,
-      );
-    }
+  const expired = targets.filter(({ source, topic }) => {
+    const scans = source.partitions.map((each) => cut.scans.get(each)!);
+    return hasExpiredRecords(resumed.get(topic.name) ?? topic.configs, scans, cluster.ports.clock.now());
+  });
+  if (expired.length === 0) return;
+
+  const names = someOf(expired.map(({ topic }) => topic.name));
+  const problem = `records of ${names} are older than their topic's retention, which deletes them within minutes`;
+  if (options.allowExpired === true || isPromoting) {
+    summary.warn(problem);
+    return;
   }
+
+  throw new BackupError(
+    `${problem}. To keep them, add -c retention.ms=-1, which applies to all restored topics. ` +
+      'To let retention delete them, add --allow-expired',
+  );
 }
 
 /** Deletes the empty topics that the restore replaces, and returns the topics to create in their place. */

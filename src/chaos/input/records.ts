@@ -38,7 +38,7 @@ export async function loadWorkload({ init, flags, launchBroker }: Setup): Promis
   const broker = await launchBroker({ ...flags, port: 0 }, init);
   try {
     const records = await Promise.all(inputs.map((topic) => readBack(broker, topic)));
-    const emptied = topics.map((topic) => (inputs.includes(topic) ? { ...topic, records: [] } : topic));
+    const emptied = topics.map((topic) => (inputs.includes(topic) ? withoutRecords(topic) : topic));
     const isLarge = records.flat().length >= BACKLOG_RECORDS;
     return {
       init: { ...init, topics: emptied },
@@ -48,6 +48,12 @@ export async function loadWorkload({ init, flags, launchBroker }: Setup): Promis
   } finally {
     await broker.stop();
   }
+}
+
+/** A run sends the records later, with their declared timestamps, so the default retention must not delete old ones. */
+function withoutRecords(topic: InitTopic): InitTopic {
+  const hasTimes = topic.records?.some(({ timestamp }) => timestamp !== undefined);
+  return { ...topic, records: [], ...(hasTimes && { configs: { 'retention.ms': -1, ...topic.configs } }) };
 }
 
 async function readBack(broker: TestBroker, { name, records: declared = [] }: InitTopic): Promise<InputRecord[]> {

@@ -119,6 +119,7 @@ interface RestoreFlags extends SharedFlags {
   readonly partitions?: readonly string[];
   readonly endOffset?: readonly string[];
   readonly skipActiveGroups?: boolean;
+  readonly allowExpired?: boolean;
 }
 
 export function restore(session: Session, flags: RestoreFlags): Promise<number> {
@@ -138,6 +139,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     partitionCounts: new Map(flags.partitions?.map(partitionCountOf)),
     endOffsets: new Map(flags.endOffset?.map(endOffsetOf)),
     skipActiveGroups: flags.skipActiveGroups,
+    allowExpired: flags.allowExpired,
     dryRun,
   };
 

@@ -455,6 +455,7 @@ function addBackupCommands(program: Command, run: Run): void {
     .option('--no-schemas', 'leave the schema registry as it is')
     .option('--all-acls', 'also restore quotas, and the ACLs that reach beyond the restored topics and groups')
     .option('--no-history', 'skip the group and transaction history and delayed messages, if they are damaged')
+    .option('--allow-expired', "restore even though records are older than their topic's retention")
     .option('--skip-active-groups', 'restore even though groups with members will not get their offsets')
     .option(...SCHEMAS_TOPIC)
     .option(
@@ -479,6 +480,8 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--key-field <name>', 'take the key from this CSV column, or this field of a JSON value')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
     .option('--same-partition', 'with --json, send each line to its "partition"')
+    .option('--new-timestamps', 'with --json, use the current time instead of each "timestamp"')
+    .option('--allow-expired', "with --json, also send messages that are older than the topic's retention")
     .option('-k, --key <text>', 'the key of every message')
     .option('-K, --key-delimiter <text>', 'the separator between key and value')
     .option(

@@ -21,7 +21,7 @@ import { type ClientFlags, clientProperties } from './client-properties.ts';
 import { explain, isAbort } from './explain.ts';
 import { ImportProgress } from './import-progress.ts';
 import { delimiterBytes, type InputFlags, ProduceInput } from './produce-input.ts';
-import { retentionWarning } from './retention-warning.ts';
+import { retentionCheck } from './retention-check.ts';
 import { Schemas } from './schemas.ts';
 import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
@@ -30,6 +30,8 @@ export interface ProduceFlags extends InputFlags, ClientFlags {
   readonly partition?: number;
   readonly samePartition?: boolean;
   readonly skipRejected?: boolean;
+  readonly newTimestamps?: boolean;
+  readonly allowExpired?: boolean;
   readonly resume?: string;
   readonly key?: string;
   readonly header?: readonly string[];
@@ -78,7 +80,7 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
   const target = { topic, partitioner, numPartitions: partitions.length };
   const parse = flags.parseLine ?? (await lineParser(session, target, flags));
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
-  const checkRetention = retentionWarning(session, topic);
+  const checkRetention = flags.allowExpired === true ? undefined : retentionCheck(cluster, topic);
 
   /** Converts a batch to messages. A line that cannot be sent stops the import, or is left out with its outcome. */
   const prepare = async ({ lines, numbers }: NumberedLines) => {
@@ -119,7 +121,7 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
     for await (const batch of progress.remaining(input.batches(signal))) {
       const { numbers } = batch;
       const { messages, indexes, known } = await prepare(batch);
-      await checkRetention(
+      await checkRetention?.(
         messages,
         indexes.map((at) => numbers[at]!),
       );
@@ -381,7 +383,7 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
       key,
       value,
       headers,
-      timestamp,
+      timestamp: sourceTimestamp,
       keySchema,
       valueSchema,
     } = parseJsonLine(line, where);
@@ -392,6 +394,7 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
     }
 
     const partition = samePartition ? sourcePartition : flags.partition;
+    const timestamp = flags.newTimestamps === true ? undefined : sourceTimestamp;
     const message = toMessage({ key, value, headers, timestamp, partition }, `${where}: `);
     if (partition !== undefined || target.partitioner !== undefined) {
       return message;

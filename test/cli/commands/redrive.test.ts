@@ -198,19 +198,38 @@ test('a dead letter whose partition the target lacks is partitioned by key', asy
 });
 
 test.each([
-  { topic: 'daily', config: 'retention.ms=1d', warns: true },
-  { topic: 'monthly', config: 'retention.ms=30d', warns: false },
-  { topic: 'forever', config: 'retention.ms=-1', warns: false },
-  { topic: 'latest-values', config: 'cleanup.policy=compact', warns: false },
-  { topic: 'restamped', config: 'message.timestamp.type=LogAppendTime', warns: false },
-])('importing a ten-day-old record with $config warns: $warns', async ({ topic, config, warns }) => {
+  { topic: 'daily', config: 'retention.ms=1d', isRefused: true },
+  { topic: 'monthly', config: 'retention.ms=30d', isRefused: false },
+  { topic: 'forever', config: 'retention.ms=-1', isRefused: false },
+  { topic: 'latest-values', config: 'cleanup.policy=compact', isRefused: false },
+  { topic: 'restamped', config: 'message.timestamp.type=LogAppendTime', isRefused: false },
+])('importing a ten-day-old record with $config is refused: $isRefused', async ({ topic, config, isRefused }) => {
   await samsa(`topic create ${topic} --config ${config}`);
   const records = [0, 10].map((days) => ({ key: 'k', value: '', timestamp: Date.now() - days * 86_400_000 }));
 
   const { code, stderr } = await samsa(`produce ${topic} --json`, jsonLines(records));
 
-  expect(code).toBe(0);
-  expect(stderr).toEqual(warns ? expect.stringContaining('line 2 is older than the retention of daily (1 day)') : '');
+  expect(code).toBe(isRefused ? 2 : 0);
+  expect(stderr).toEqual(
+    isRefused ? expect.stringContaining('line 2 is older than the retention of daily (1 day)') : '',
+  );
+  expect(await broker.records(topic)).toHaveLength(isRefused ? 0 : 2);
+});
+
+test('each choice that a refused import of old records offers works', async () => {
+  const startMs = Date.now();
+  const input = jsonLines([{ value: 'tea', timestamp: 1000 }]);
+  const { stderr } = await samsa('produce history --json', input);
+
+  for (const flag of stderr.match(/--new-timestamps|--allow-expired/g)!) {
+    expect(await samsa(`produce history --json ${flag}`, input)).toMatchObject({ code: 0 });
+  }
+  expect(await samsa(/`samsa (.*?)`/.exec(stderr)![1]!)).toMatchObject({ code: 0 });
+  expect(await samsa('produce history --json', input)).toMatchObject({ code: 0 });
+
+  const [restamped, ...kept] = await broker.records('history');
+  expect(restamped!.timestamp).toBeGreaterThanOrEqual(startMs);
+  expect(kept).toMatchObject([{ timestamp: 1000 }, { timestamp: 1000 }]);
 });
 
 test.each(['offset', 'time'])('consume starts at the requested %s, even behind an open transaction', async (topic) => {

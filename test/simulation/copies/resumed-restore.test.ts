@@ -8,7 +8,7 @@ import { ensureTopic } from '../../../src/client/resources/topics.ts';
 import { Sites } from './sites.ts';
 
 const FOREVER = { configs: new Map([['retention.ms', '-1']]) };
-const EXPIRED = expect.stringContaining('older than its retention period');
+const EXPIRED = expect.stringContaining("older than their topic's retention");
 
 /** Restores three expired records, but stops before the promotion. Retention first runs after a minute. */
 async function interrupted(options: Partial<RestoreOptions> = {}) {
@@ -22,14 +22,15 @@ async function interrupted(options: Partial<RestoreOptions> = {}) {
   await world.run(2000);
   const spy = vi.spyOn(mirrorTopics, 'promoteTopics').mockRejectedValueOnce(new Error('interrupted'));
   onTestFinished(() => spy.mockRestore());
-  await expect(world.restore(fresh, options)).rejects.toThrow('interrupted');
+  await expect(world.restore(fresh, { allowExpired: true, ...options })).rejects.toThrow('interrupted');
   const retention = async () => (await world.finish(readTopics(fresh.cluster, () => true)))[0]!.configs['retention.ms'];
   return { world, fresh, retention };
 }
 
 it('a resumed restore applies -c, but not in a dry run', async () => {
   const { world, fresh, retention } = await interrupted();
-  expect((await world.restore(fresh, { dryRun: true })).warnings).toEqual([EXPIRED]);
+  await expect(world.restore(fresh)).rejects.toThrow('add -c retention.ms=-1');
+  expect((await world.restore(fresh, { dryRun: true, allowExpired: true })).warnings).toEqual([EXPIRED]);
   const invalid = { configs: new Map([['retention.ms', 'never']]), dryRun: true };
   await expect(world.restore(fresh, invalid)).rejects.toThrow('retention.ms');
   await world.restore(fresh, { ...FOREVER, dryRun: true });
