@@ -1,3 +1,4 @@
+import { KafkaError } from '../../../protocol/errors.ts';
 import { isBeingRestored } from '../../../protocol/samsa/mirror.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -8,6 +9,7 @@ import type { Store } from '../../common/storage/store.ts';
 import { someOf } from '../../common/text/wording.ts';
 import type { CopySummary } from '../copy/copy-summary.ts';
 import { incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
+import { hiddenDataTopics } from '../copy/hidden-topics.ts';
 import { forbiddenTopics, readTopics, topicMatcher, userTopicNames } from '../copy/topics.ts';
 import { valueOnAnyBroker } from '../excluded-brokers.ts';
 import { mayReadScheduler } from '../mirror/delayed-messages.ts';
@@ -17,12 +19,14 @@ import { type BackupOptions, currentTopicIds, type Pass, type Topic, WITHOUT_HIS
 import { unlessRefused, type Warn } from './cluster-state.ts';
 
 const GRANT_ADVICE = 'Grant this user the Read and DescribeConfigs permissions on the topics';
+const VISIBLE_ONLY = "--topics '*'";
 
 /** Returns the topics to back up. Rejects if their backup must not supersede the previous one. */
 export async function selectAndCheckTopics({
   cluster,
   archive,
   options,
+  isSelection,
   summary,
   ids,
   previous,
@@ -36,7 +40,25 @@ export async function selectAndCheckTopics({
     if (options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
     await checkNotRebuilt(cluster, archive.store, previous, ids);
   }
+  if (!isSelection) await checkSeesEverything(cluster, options.schemasTopic ?? SCHEMAS_TOPIC);
   return topics;
+}
+
+/**
+ * Rejects unless the user can see all topics. The check needs Describe on the cluster, with which brokers also list all
+ * groups, so that the backup can name those that it may not read.
+ */
+async function checkSeesEverything(cluster: Cluster, schemasTopic: string): Promise<void> {
+  const otherwise = `or add ${VISIBLE_ONLY} to back up only what it can see`;
+  const hidden = await hiddenDataTopics(cluster, schemasTopic).catch((cause: unknown) => {
+    if (!(cause instanceof KafkaError && cause.error === 'CLUSTER_AUTHORIZATION_FAILED')) throw cause;
+    throw new BackupError(
+      `ACLs may hide topics and groups from this user. Grant it Describe on the cluster, so that this can be checked, ${otherwise}`,
+      { cause },
+    );
+  });
+  if (hidden.length === 0) return;
+  throw new BackupError(`this user may not describe ${someOf(hidden)}. ${GRANT_ADVICE}, ${otherwise}`);
 }
 
 /**
@@ -127,7 +149,7 @@ async function checkSelection(cluster: Cluster, previous: Backup, patterns: read
   const unseen = topics.filter(({ topicId }) => !topicIds.has(topicId)).map(({ name }) => name);
   for (const name of await forbiddenTopics(cluster, unseen)) {
     throw new BackupError(
-      `this user may not describe ${name}, which backup ${previous.id} has. ${GRANT_ADVICE}, or add --full to leave it out`,
+      `this user may not describe ${name}, which backup ${previous.id} has. ${GRANT_ADVICE}, or add --full${patterns.length === 0 ? ` ${VISIBLE_ONLY}` : ''} to leave it out`,
     );
   }
   const existing = topics.find(({ name, role, topicId }) => role === 'data' && !matches(name) && topicIds.has(topicId));

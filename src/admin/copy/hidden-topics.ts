@@ -1,9 +1,10 @@
-/** Finds the topics that a restore's user cannot see. */
+/** Finds the topics that the user of a backup, restore or mirror cannot see. */
 
 import { PatternType, ResourceType, WILDCARD } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeLogDirs } from '../../client/resources/log-dirs.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { readAcls } from './acls.ts';
 import { forbiddenTopics } from './topics.ts';
@@ -33,6 +34,17 @@ export async function hiddenTopics(cluster: Cluster): Promise<string[]> {
     return [...names];
   });
   return unlisted.length === 0 ? [] : forbiddenTopics(cluster, unlisted);
+}
+
+/**
+ * The hidden topics that a copy of a whole cluster would lack. Brokers are asked for their logs only if the ACLs can hide
+ * a topic, so that a slow disk does not delay other copies. Rejects if the user may not describe the cluster.
+ */
+export async function hiddenDataTopics(cluster: Cluster, schemasTopic: string | null): Promise<string[]> {
+  if (await cluster.retrying(() => mayDescribeAllTopics(cluster))) return [];
+
+  const system = new SystemTopics(SCHEMAS_TOPIC);
+  return (await hiddenTopics(cluster)).filter((name) => name === schemasTopic || !system.has(name)).sort();
 }
 
 /** Tries each name and prefix that has an ACL. The wildcard stands for all other names. */

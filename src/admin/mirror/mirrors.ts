@@ -8,6 +8,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { PromotionSummary } from '../../../protocol/samsa/broker-reports.ts';
 import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { requestError } from '../../client/errors.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -17,6 +18,7 @@ import { randomUuid } from '../../common/platform/random.ts';
 import { shellCommand, someOf } from '../../common/text/wording.ts';
 import { type CopyOutcome, CopySummary } from '../copy/copy-summary.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
+import { hiddenDataTopics } from '../copy/hidden-topics.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
   checkUnprivileged,
@@ -101,6 +103,8 @@ export async function startMirror(
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
   const summary = new CopySummary();
   const topics = canCheck ? await checkSource(cluster, name, definition, source, summary) : null;
+
+  if (canCheck && definition.topics.length === 0) await checkSeesEverything(source, definition, summary);
 
   const selects = selectsTopic(definition);
   const kept = (topics ?? []).map((topic) => topic.name).filter((topic) => !selects(topic));
@@ -291,6 +295,25 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
     known.push('the final summary is unavailable; see the log of the broker that coordinated the mirror');
   }
   return { topics: [...topics].sort(), copied: null, notCopied: [...known, ...neverMirrored()] };
+}
+
+/** Rejects if ACLs are known to hide topics from a mirror of the whole source. */
+async function checkSeesEverything(
+  source: Cluster,
+  definition: MirrorDefinition,
+  { warn }: CopySummary,
+): Promise<void> {
+  const found = await hiddenDataTopics(source, definition.schemasTopic).catch(requestError);
+  // Hosted services often do not let a client describe their cluster.
+  if (!Array.isArray(found)) return warn(`cannot check whether ACLs hide topics from the mirror: ${found.message}`);
+
+  const hidden = found.filter(selectsTopic(definition));
+  if (hidden.length === 0) return;
+  throw new KafkaError(
+    'TOPIC_AUTHORIZATION_FAILED',
+    `the mirror's user may not describe ${someOf(hidden)} in the source. Grant it Read and DescribeConfigs on these topics, ` +
+      "or add --topics '*' to mirror only what it can see",
+  );
 }
 
 /** Describes what a mirror is known to lack at present. */

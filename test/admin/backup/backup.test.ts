@@ -378,10 +378,50 @@ test('a backup and a restore work over TLS and SASL, and a backup needs only the
   await as('admin', 'acl', 'add', '--principal', 'backup', '--topic', 'orders', '-o', 'all', '--deny');
   await as('admin', 'topic', 'create', 'audit');
   expect((await as('backup', 'backup', '--to', directory)).stderr).toContain('may not describe orders, which backup');
+  const partial = ['backup', '--to', temporaryDirectory()];
+  expect(await as('backup', ...partial)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/may not describe orders\. .* add --topics '\*'/),
+  });
+  expect(await as('backup', ...partial, '--topics', '*')).toMatchObject({ code: 0 });
+  expect(await as('backup', 'backup', '--to', directory, '--full', '--topics', '*', '--dry-run')).toMatchObject({
+    code: 0,
+  });
+  await as('admin', 'acl', 'remove', '--principal', 'backup', '--cluster', '--yes');
+  expect(await as('backup', ...partial)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('Describe on the cluster'),
+  });
   const restoring = ['restore', '--from', directory, '--rename', 'orders=copy'];
   expect(await as('backup', ...restoring)).toMatchObject({ code: 1 });
   expect(await as('admin', ...restoring)).toMatchObject({ code: 0 });
   expect(await read('copy')).toEqual(['0:0:a']);
+});
+
+test('a restore of records that retention would delete changes nothing until the operator chooses', async () => {
+  const old = await startNode();
+  const directory = temporaryDirectory();
+  await old.broker.produce('orders', { value: 'tea', timestamp: Date.now() - 8 * 86_400_000 });
+  await old.broker.produce('recent', { value: 'tea', timestamp: Date.now() - 6 * 86_400_000 });
+  await old.json('backup', '--to', directory);
+  const { broker, run, json } = await startNode();
+  const restoring = ['restore', '--from', directory];
+
+  for (const more of [[], ['--dry-run'], ['-c', 'retention.ms=180h']]) {
+    expect(await run(...restoring, ...more)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/records of orders are older .* -c retention.ms=-1.* --allow-expired/),
+    });
+  }
+  expect(await broker.topics()).toEqual([]);
+
+  await json(...restoring, '--topics', 'recent');
+  await json(...restoring, '--topics', 'orders', '--rename', 'orders=expiring', '--allow-expired');
+  await json(...restoring, '--topics', 'orders', '-c', 'retention.ms=-1');
+  await broker.clock.advance(3_600_000);
+  await eventually(async () => expect(await broker.records('expiring')).toEqual([]));
+  expect(await broker.records('orders')).toHaveLength(1);
+  expect(await broker.records('recent')).toHaveLength(1);
 });
 
 test('samsa cluster, the console and the metrics show the age of the last complete backup', async () => {
@@ -613,4 +653,24 @@ test('a backup leaves out a share group whose ID is too long to describe, and na
   expect(code, stderr).toBe(0);
   expect(stdout + stderr).toMatch(/offsets of share group q+… are not copied/);
   expect(await readGroupOffsets(cluster, new Set(['orders']))).toMatchObject([{ group: 'emails', offset: 1 }]);
+});
+
+test('a mirror of all topics does not start if ACLs hide one', async () => {
+  const { broker, json } = await startNode({
+    configs: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': true,
+    },
+    topics: { orders: 1, payments: 1 },
+  });
+  await json('acl', 'add', '--principal', 'accounting', '--topic', 'payments', '-o', 'read');
+  const { run } = await startNode();
+  const starting = ['mirror', 'start', 'old', '--from', broker.bootstrapServers, '--dry-run'];
+
+  expect(await run(...starting)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/may not describe payments .* --topics '\*'/),
+  });
+  expect(await run(...starting, '--topics', '*')).toMatchObject({ code: 0 });
+  expect(await run(...starting, '--exclude-topics', 'payments')).toMatchObject({ code: 0 });
 });
