@@ -1,3 +1,4 @@
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { BrokerReports, ReportName } from '../../../protocol/samsa/broker-reports.ts';
 import type { ScramMechanism } from '../../../protocol/sasl/scram.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
@@ -100,6 +101,11 @@ export class Broker {
 
   scramCredential({ type }: ScramMechanism, user: string): ScramCredential | undefined {
     return this.credentials.image().scramCredentials.get(scramKey(type, user));
+  }
+
+  /** The stored value of a cluster-wide config. */
+  clusterConfig(name: string): string | undefined {
+    return this.credentials.image().configs(ConfigResourceType.BROKER, '').get(name);
   }
 
   /** A logger for code outside the broker, with a level that can be changed at runtime. */

@@ -5,6 +5,7 @@ export const SAFEGUARDS = [
   'deleted-users',
   'duplicate-records',
   'first-sequence',
+  'init-once',
   'last-copies',
   'queue-acls',
   'replaced-connections',

@@ -42,6 +42,8 @@ export interface DeclaredTopic extends InitDeclaration, NewTopic, SchemaChoices 
   readonly records: DeclaredRecords;
   /** Whether the records are CSV rows. */
   readonly hasCells: boolean;
+  /** Whether every start creates the topic if it is missing, even if an operator has deleted it. */
+  readonly isRecreated?: boolean;
 }
 
 export interface DeclaredSchema extends InitDeclaration, SchemaContent {

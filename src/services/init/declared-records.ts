@@ -8,9 +8,15 @@ import type { Message } from '../../client/messages.ts';
 export class DeclaredRecords {
   readonly #groups: Buffer[] = [];
   #length = 0;
+  #oldestTimestamp = Number.POSITIVE_INFINITY;
 
   get length(): number {
     return this.#length;
+  }
+
+  /** Infinity if no record declares its timestamp. */
+  get oldestTimestamp(): number {
+    return this.#oldestTimestamp;
   }
 
   add(records: readonly Message[]): void {
@@ -19,6 +25,9 @@ export class DeclaredRecords {
     // The serializer's buffer has spare capacity, which the copy does not keep.
     this.#groups.push(Buffer.from(serialize(records)));
     this.#length += records.length;
+    for (const { timestamp = -1 } of records) {
+      if (Number(timestamp) >= 0) this.#oldestTimestamp = Math.min(this.#oldestTimestamp, Number(timestamp));
+    }
   }
 
   /** Yields each group with the index of its first record. */

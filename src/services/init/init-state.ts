@@ -8,8 +8,8 @@ type SubjectChoice = Omit<SchemaChoice, 'id'> & { readonly subject: string };
 type Bytes = string | null | { readonly base64: string } | { readonly json: unknown };
 
 /**
- * Declared state, as in an init file (docs/guides/testing/init.md). Whatever is missing is created; nothing is changed
- * or deleted.
+ * Declared state, as in an init file (docs/guides/testing/init.md). Whatever is missing is created, once; nothing is
+ * changed or deleted.
  * @example const init: InitState = { topics: [{ name: 'orders', partitions: 3, records: [{ value: 'tea' }] }] };
  */
 export interface InitState {

@@ -1,7 +1,8 @@
-import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { type ScramMechanism, saltPasswordAsync, scramMechanisms, serverKeysOf } from '../../../protocol/sasl/scram.ts';
 import { createAcls } from '../../admin/acls.ts';
+import { aclKey, readAcls } from '../../admin/copy/acls.ts';
 import { setPassword } from '../../admin/users.ts';
 import type { BrokerFacade } from '../../broker/node/facade.ts';
 import { isTransientFailure, TROUBLE_AFTER_MS } from '../../client/cluster.ts';
@@ -9,18 +10,23 @@ import { throwIfFailed } from '../../client/errors.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Message } from '../../client/messages.ts';
 import { alterConfigs, describeConfigs } from '../../client/resources/configs.ts';
+import { maxRecordAgeMs } from '../../client/resources/retention.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
 import { nextIteration } from '../../common/async/sleep.ts';
 import { InitError } from '../../common/config/config-error.ts';
+import { hasSafeguard, offSwitch } from '../../common/config/safeguards.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { superUsersOf } from '../../common/config/super-users.ts';
 import { SystemTopics } from '../../common/config/system-topics.ts';
 import { SAFE_MIN_ISR } from '../../common/config/topic-keys.ts';
+import { splitList } from '../../common/config/value.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
+import { shellCommand } from '../../common/text/wording.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
 import type { SchemaValues } from '../schema-registry/values.ts';
+import { AppliedDeclarations, INIT_APPLIED } from './applied-declarations.ts';
 import { type Declarations, type DeclaredTopic, declarationsOf, type InitDeclaration } from './declarations.ts';
 import type { InitState } from './init-state.ts';
 import { seedRecords } from './seed-records.ts';
@@ -29,6 +35,7 @@ import { environmentSource, fileSource, objectSource } from './source.ts';
 /** The running broker through which the state is applied. */
 export interface InitBroker extends Pick<BrokerFacade, 'localClient' | 'timeBudget' | 'sandbox'> {
   readonly settings: Settings;
+  clusterConfig(name: string): string | undefined;
   loggerNamed(name: string): Logger;
   scramCredential(mechanism: ScramMechanism, user: string): StoredPassword | undefined;
 }
@@ -55,13 +62,14 @@ export interface ApplyOptions {
 const BROKERS_TIMEOUT_MS = 300_000;
 const LEADERS_TIMEOUT_MS = 30_000;
 const MAX_BACKOFF_MS = 500;
+const RETENTION = 'retention.ms';
 const MIN_ISR = 'min.insync.replicas';
 const SUPER_USER_ADVICE =
   'declared state is applied as the first user listed in super.users, so set super.users=User:admin';
 
 /**
- * Implements `--init FILE`: creates the declared resources that are missing, and never changes existing ones (ADR
- * 0105).
+ * Implements `--init FILE`: creates the declared resources that are missing, unless an operator has removed them, and
+ * never changes existing ones (ADR 0105).
  */
 export class Init {
   readonly #declared: Declarations;
@@ -85,7 +93,10 @@ export class Init {
       acls: [...first.acls, ...second.acls],
     };
     const { topics } = await declarationsOf(environmentSource(env));
-    const more = topics.filter(({ name }) => !declared.topics.some((each) => each.name === name));
+    const more = topics
+      .filter(({ name }) => !declared.topics.some((each) => each.name === name))
+      // The images that define this variable create its topics at every start.
+      .map((topic) => ({ ...topic, isRecreated: true }));
     return new Init({ ...declared, topics: [...declared.topics, ...more] });
   }
 
@@ -101,9 +112,9 @@ export class Init {
     return this.#run(broker, options, (run) => run.all());
   }
 
-  /** Creates only the topics. The first request is sent synchronously. */
+  /** Creates only the topics, during a reset. The first request is sent synchronously. */
   createTopics(broker: InitBroker, options: ApplyOptions): Promise<void> {
-    return this.#run(broker, options, (run) => run.createTopics());
+    return this.#run(broker, options, (run) => run.createTopics(this.#declared.topics));
   }
 
   async #run(broker: InitBroker, options: ApplyOptions, work: (run: InitRun) => Promise<void>): Promise<void> {
@@ -162,6 +173,7 @@ class InitRun {
   readonly #options: ApplyOptions;
   readonly #logger: Logger;
   readonly #createdTopics: Set<string>;
+  readonly #applied: AppliedDeclarations;
   #registry: Promise<SchemaRegistry> | undefined;
 
   constructor(
@@ -177,6 +189,9 @@ class InitRun {
     this.#client = client;
     this.#options = options;
     this.#logger = broker.loggerNamed('samsa.broker');
+    const samsaDisabledSafeguards = splitList(broker.settings.text('samsa.disabled.safeguards') ?? '');
+    const remembers = hasSafeguard({ samsaDisabledSafeguards }, 'init-once');
+    this.#applied = new AppliedDeclarations(remembers ? broker.clusterConfig(INIT_APPLIED) : undefined);
   }
 
   /**
@@ -184,24 +199,55 @@ class InitRun {
    * readable without access control.
    */
   async all(): Promise<void> {
-    const { topics, acls } = this.#declared;
-    await this.createTopics();
+    const topics = await this.#withoutRemoved(this.#declared.topics);
+    await this.createTopics(topics);
     await this.#setConfigs();
     await this.#createUsers();
-    for (const acl of acls) await this.#step(acl, () => createAcls(this.#client.cluster, acl.creations));
+    await this.#createAcls();
     await this.#registerSchemas();
     await Promise.all(topics.map((topic) => this.#seed(topic)));
     await Promise.all(topics.map((topic) => this.#warnIfDifferent(topic)));
+    await this.#saveApplied();
   }
 
-  async createTopics(): Promise<void> {
+  /** A cluster that cannot store the list must not keep a broker from starting. */
+  async #saveApplied(): Promise<void> {
+    const list = { place: () => 'cannot record what the init file has created, so it returns if you remove it' };
+    try {
+      await this.#step(list, () => this.#applied.save(this.#client.cluster));
+    } catch (failure) {
+      this.#options.signal?.throwIfAborted();
+      if (!(failure instanceof Error && failure.cause !== undefined)) throw failure;
+      this.#logger.warn({}, failure.message);
+    }
+  }
+
+  async #withoutRemoved(topics: readonly DeclaredTopic[]): Promise<DeclaredTopic[]> {
+    const kept: DeclaredTopic[] = [];
+    for (const topic of topics) {
+      const identity = ['topic', topic.name];
+      if (topic.isRecreated !== true) this.#applied.add(identity);
+
+      if (topic.isRecreated !== true && this.#applied.has(identity) && (await this.#isMissing(topic))) {
+        this.#warnRemoved(topic, `topic ${topic.name}`);
+      } else kept.push(topic);
+    }
+    return kept;
+  }
+
+  async #isMissing(topic: DeclaredTopic): Promise<boolean> {
+    const { topics } = await this.#step(topic, () => this.#client.cluster.metadata([topic.name]));
+    return topics[0]!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  }
+
+  async createTopics(topics: readonly DeclaredTopic[]): Promise<void> {
     const create = async (topic: DeclaredTopic): Promise<void> => {
       const [created] = await this.#client.createTopics([topic]);
       if (created!.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
       throwIfFailed(created!, `topic ${topic.name}`);
       this.#createdTopics.add(topic.name);
     };
-    await Promise.all(this.#declared.topics.map((topic) => this.#step(topic, () => create(topic))));
+    await Promise.all(topics.map((topic) => this.#step(topic, () => create(topic))));
   }
 
   async #warnIfDifferent(topic: DeclaredTopic): Promise<void> {
@@ -230,6 +276,9 @@ class InitRun {
     const initialMinIsr = this.#broker.settings.originals.get(MIN_ISR) ?? '1';
     for (const config of this.#declared.configs) {
       const { name, value } = config;
+      // The minimum ISR is always stored, so only its value shows that the file asks for something new.
+      const identity = name === MIN_ISR ? ['config', name, value] : ['config', name];
+      this.#applied.add(identity);
       await this.#step(config, async () => {
         const stored = await describeConfigs(cluster, resource);
         const found = stored.find((each) => each.name === name);
@@ -237,6 +286,7 @@ class InitRun {
         const isUnchosen = name === MIN_ISR && value === '1' && !stored.some((each) => each.name === SAFE_MIN_ISR);
         if (found !== undefined && !isUnchosen && (found.isSensitive || isSameValue(found.value, value))) return;
         if (found === undefined || (name === MIN_ISR && found.value === initialMinIsr)) {
+          if (this.#applied.has(identity)) return this.#warnRemoved(config, `the config ${name}`);
           await alterConfigs(cluster, resource, [{ name, value, configOperation: AlterConfigOp.SET }]);
         } else this.#warnKept(config, `the cluster already has ${name}=${found.value}`);
       });
@@ -246,18 +296,54 @@ class InitRun {
   async #createUsers(): Promise<void> {
     const { cluster } = this.#client;
     for (const user of this.#declared.users) {
+      for (const { name } of user.mechanisms) this.#applied.add(['user', user.name, name]);
+      const wasApplied = ({ name }: ScramMechanism): boolean => this.#applied.has(['user', user.name, name]);
+
       await this.#step(user, async () => {
         const stored = new Map(scramMechanisms.map((each) => [each, this.#broker.scramCredential(each, user.name)]));
+        const isMissing = [...stored.values()].every((credential) => credential === undefined);
+        if (isMissing && scramMechanisms.some(wasApplied)) return this.#warnRemoved(user, `user ${user.name}`);
+
         // Leave the user unchanged if the password has been changed. Adding a SCRAM mechanism with the declared
         // password would make that old password valid again.
         for (const [mechanism, credential] of stored) {
           if (credential === undefined || (await isPassword(user.password, mechanism, credential))) continue;
           return this.#warnKept(user, `${user.name} already has another password`);
         }
-        for (const mechanism of user.mechanisms) {
-          if (stored.get(mechanism) === undefined) await setPassword(cluster, user.name, user.password, mechanism);
+        for (const mechanism of user.mechanisms.filter((each) => stored.get(each) === undefined)) {
+          if (wasApplied(mechanism)) this.#warnRemoved(user, `the ${mechanism.name} password of ${user.name}`);
+          else await setPassword(cluster, user.name, user.password, mechanism);
         }
       });
+    }
+  }
+
+  async #createAcls(): Promise<void> {
+    const { cluster } = this.#client;
+    const { acls } = this.#declared;
+    if (acls.length === 0) return;
+
+    const existing = new Set((await this.#step(acls[0]!, () => readAcls(cluster)))?.map(aclKey));
+    for (const acl of acls) {
+      const missing: (typeof acl.creations)[number][] = [];
+      for (const each of acl.creations) {
+        const {
+          resourceType,
+          resourceName,
+          resourcePatternType: patternType,
+          principal,
+          host,
+          operation,
+          permissionType,
+        } = each;
+        const identity = ['acl', resourceType, resourceName, patternType, principal, host, operation, permissionType];
+        this.#applied.add(identity);
+        if (existing.has(aclKey({ ...each, patternType }))) continue;
+
+        if (this.#applied.has(identity)) this.#warnRemoved(acl, `an ACL of ${principal} on ${resourceName}`);
+        else missing.push(each);
+      }
+      if (missing.length > 0) await this.#step(acl, () => createAcls(cluster, missing));
     }
   }
 
@@ -283,8 +369,16 @@ class InitRun {
       for (const schema of schemas) {
         const version = (versions.get(schema.subject) ?? 0) + 1;
         versions.set(schema.subject, version);
-        const isSame = await this.#step(schema, () => registerIfMissing(registry, cluster, schema, version));
-        if (!isSame) this.#warnKept(schema, `version ${version} of ${schema.subject} is a different schema`);
+        const identity = ['schema', schema.subject, version];
+        const wasApplied = this.#applied.has(identity);
+        const outcome = await this.#step(schema, () =>
+          registerIfMissing(registry, cluster, schema, version, wasApplied),
+        );
+        this.#applied.add(identity);
+
+        const name = `version ${version} of ${schema.subject}`;
+        if (outcome === 'different') this.#warnKept(schema, `${name} is a different schema`);
+        if (outcome === 'removed') this.#warnRemoved(schema, name);
       }
     });
   }
@@ -299,17 +393,54 @@ class InitRun {
 
   async #seed(topic: DeclaredTopic): Promise<void> {
     if (topic.records.length === 0) return;
+    // An empty topic that someone has created in place of the seeded one stays empty.
+    const identity = ['records', topic.name, topic.records.length];
+    if (this.#applied.has(identity) && !this.#createdTopics.has(topic.name)) return this.#applied.add(identity);
+
     const records = { place: () => topic.place('records') };
-    try {
-      await this.#unlessOffline(topic.name, () =>
-        this.#step(records, () => seedRecords(this.#client.cluster, topic, () => this.#encode(topic))),
+    const seed = () =>
+      seedRecords(
+        this.#client.cluster,
+        topic,
+        () => this.#encode(topic),
+        () => this.#keepOldRecords(topic),
       );
+    try {
+      await this.#unlessOffline(topic.name, async () => {
+        await this.#step(records, seed);
+        this.#applied.add(identity);
+      });
     } catch (failure) {
       // A topic that already existed may reject the records, for example because it is a read-only mirror or is
       // configured differently. Only log a warning, so that the broker can still restart.
       if (!(failure instanceof InitError) || this.#createdTopics.has(topic.name)) throw failure;
       this.#logger.warn({}, `${failure.message}; skipped, since ${topic.name} already existed`);
     }
+  }
+
+  /** Turns off a default retention that would delete the seed records at once. A declared retention keeps its meaning. */
+  async #keepOldRecords({ name, records, configs = {} }: DeclaredTopic): Promise<void> {
+    const { cluster } = this.#client;
+    const ageMs = cluster.ports.clock.now() - records.oldestTimestamp;
+    if (ageMs <= 0 || Number(configs[RETENTION] ?? -1) >= 0 || ageMs <= (await maxRecordAgeMs(cluster, name))) return;
+
+    const resource = { type: ConfigResourceType.TOPIC, name };
+    const [retention] = await describeConfigs(cluster, resource, { keys: [RETENTION] });
+    if (retention?.configSource === ConfigSource.TOPIC_CONFIG) {
+      // Another broker may just have turned it off.
+      if (retention.value === '-1') return;
+      const fix = shellCommand`samsa config set topic ${name} retention.ms=-1`;
+      throw new KafkaError(
+        'INVALID_TIMESTAMP',
+        `the retention of ${name} would delete them; run \`${fix}\` and restart`,
+      );
+    }
+
+    await alterConfigs(cluster, resource, [{ name: RETENTION, value: '-1', configOperation: AlterConfigOp.SET }]);
+    this.#logger.info(
+      {},
+      `set retention.ms=-1 for ${name}, because the default retention would delete its seed records`,
+    );
   }
 
   async *#encode(topic: DeclaredTopic): AsyncGenerator<readonly Message[]> {
@@ -369,6 +500,13 @@ class InitRun {
       return exponentialBackoff(5, MAX_BACKOFF_MS, retries);
     };
     return retry(clock, work, backoffMs, signal);
+  }
+
+  #warnRemoved({ place }: InitDeclaration, what: string): void {
+    this.#logger.warn(
+      {},
+      `${place()}: ${what} has been removed since an earlier start, and stays removed. Take it out of the file, or create it yourself; ${offSwitch('init-once')}`,
+    );
   }
 
   #warnKept({ place }: InitDeclaration, difference: string): void {

@@ -1,4 +1,4 @@
-/** Writes a topic's seed records exactly once, without keeping any state outside the topic (ADR 0105). */
+/** Writes a topic's seed records exactly once, even if several brokers try at the same time (ADR 0105). */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { NewRecord } from '../../../protocol/records/batch.ts';
@@ -22,11 +22,13 @@ const COMPARED_RECORDS = 1000;
  * left unchanged.
  * @param encode yields the records in groups, encoded with the topic's schemas. It is called twice, so that they never
  * have to be in memory all at once.
+ * @param beforeWriting called if there are records to write, so the topic holds no others
  */
 export async function seedRecords(
   cluster: Cluster,
   { name: topic, records }: DeclaredTopic,
   encode: () => AsyncIterable<readonly Message[]>,
+  beforeWriting: () => Promise<void>,
 ): Promise<void> {
   const metadata = (await cluster.metadata([topic])).topics[0]!;
   throwIfFailed(metadata, `topic ${topic}`);
@@ -49,6 +51,7 @@ export async function seedRecords(
     }
   }
   if (unmatched.size > 0) return;
+  await beforeWriting();
 
   const appendMissing = async (ofPartition: readonly Batch[]): Promise<void> => {
     for (const { partition, offset, records: batch } of ofPartition) {

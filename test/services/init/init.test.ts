@@ -233,6 +233,111 @@ describe('a broker', () => {
     expect(broker.warnings[0]).toContain(warning);
   });
 
+  test('keeps removed what an operator has removed, and still creates what is new in the file', async () => {
+    const storage = { directory: directory() };
+    const configs = { ...AUTHORIZER, 'super.users': 'User:ANONYMOUS' };
+    const initWith = (more: boolean): InitState => ({
+      topics: [ORDERS, { name: 'emptied', records: [{ value: 'tea' }] }, ...(more ? [{ name: 'added' }] : [])],
+      configs: { 'log.retention.ms': 5e9, 'min.insync.replicas': 1 },
+      schemas: [{ subject: 'prices-value', schema: PRICE }],
+      users: [
+        { name: 'intern', password: 'secret', mechanisms: ['SCRAM-SHA-512', ...(more ? ['SCRAM-SHA-256'] : [])] },
+        ...(more ? [{ name: 'ada', password: 'secret' }] : []),
+      ],
+      acls: [
+        {
+          principal: 'User:intern',
+          operations: ['READ', ...(more ? ['DESCRIBE'] : [])],
+          resourceType: 'TOPIC',
+          resourceName: 'payroll',
+        },
+      ],
+    });
+    const stateOf = async ({ port }: EmbeddedBroker) => {
+      const lists = ['topic list', 'user list', 'acl list', 'schema list', 'config get broker default'];
+      return (await Promise.all(lists.map((words) => cli(port, words.split(' '))))).map(({ stdout }) => stdout).join();
+    };
+    const removed = [/orders/, /intern +SCRAM/, /read/i, /prices-value/, /log\.retention\.ms/];
+
+    const first = await start({ storage, configs, init: initWith(false) });
+    for (const words of [
+      'topic delete orders emptied --yes',
+      'topic create emptied',
+      'user remove intern',
+      'acl remove --principal intern --yes',
+      'schema delete prices-value --permanent --yes',
+      'config unset broker default log.retention.ms',
+    ]) {
+      expect(await cli(first.port, words.split(' ')), words).toMatchObject({ code: 0 });
+    }
+    await first.close();
+
+    const second = await start({ storage, configs, init: initWith(true) });
+    const state = await stateOf(second);
+    for (const each of removed) expect(state).not.toMatch(each);
+    for (const each of [/added/, /ada +SCRAM/, /describe/i]) expect(state).toMatch(each);
+    expect(await contentOf(second, 'emptied')).toEqual([]);
+    expect(second.warnings).toEqual(removed.map(() => expect.stringContaining('safeguards=init-once')));
+    await second.close();
+
+    const third = await start({
+      storage,
+      configs: { ...configs, 'samsa.disabled.safeguards': 'init-once' },
+      init: initWith(true),
+    });
+    const restored = await stateOf(third);
+    for (const each of removed) expect(restored).toMatch(each);
+    expect(await contentOf(third)).toEqual(SEEDED);
+  });
+
+  test('remembers a resource that it has found instead of creating it, as after an upgrade', async () => {
+    const storage = { directory: directory() };
+    const init = { topics: [{ name: 'orders' }] };
+    await (await start({ storage, topics: { orders: 1 } })).close();
+    const upgraded = await start({ storage, init });
+    await cli(upgraded.port, ['topic', 'delete', 'orders', '--yes']);
+    await upgraded.close();
+
+    const broker = await start({ storage, init });
+    expect(await broker.topics()).toEqual([]);
+    await broker.reset();
+    expect(await broker.topics()).toEqual(['orders']);
+  });
+
+  test('starts with more declarations than it can remember, and reports that', async () => {
+    const operations = ['READ', 'WRITE', 'CREATE', 'DELETE', 'ALTER', 'DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'];
+    const acls = Array.from({ length: 456 }, (_, at) => ({
+      principal: `User:u${at}`,
+      operations,
+      resourceType: 'TOPIC',
+      resourceName: 'orders',
+    }));
+    const broker = await start({ configs: { ...AUTHORIZER, 'super.users': 'User:ANONYMOUS' }, init: { acls } });
+    expect(broker.warnings).toEqual([expect.stringContaining('holds only 3640 of 3648')]);
+  });
+
+  test.each([
+    ['older than the default retention', 8, {}, '-1'],
+    ['within the default retention', 6, {}, '604800000'],
+    ['older than a declared retention', 8, { 'retention.ms': 1000 }, '1000'],
+  ])('chooses the retention for seed records that are %s', async (_, days, configs, expected) => {
+    const records = [{ value: 'tea', timestamp: Date.now() - days * 86_400_000 }];
+    const broker = await start({ init: { topics: [{ name: 'orders', configs, records }] } });
+    expect(await configOf(broker, 2, 'orders', 'retention.ms')).toBe(expected);
+  });
+
+  test("writes old seed records to an existing topic only once the topic's own retention keeps them", async () => {
+    const storage = { directory: directory() };
+    const init = { topics: [{ name: 'orders', records: [{ value: 'tea', timestamp: 1000 }] }] };
+    await (await start({ storage, topics: { orders: { configs: { 'retention.ms': 60_000 } } } })).close();
+    const second = await start({ storage, init });
+    expect(await contentOf(second)).toEqual([]);
+    await cli(second.port, /`samsa (.*?)`/.exec(second.warnings[0]!)![1]!.split(' '));
+    await second.close();
+
+    expect(await contentOf(await start({ storage, init }))).toEqual(['0:0 tea']);
+  });
+
   test('can abort its startup while it is waiting for more brokers', async () => {
     const { config } = loadBrokerConfig({ set: [`log.dirs=${directory()}`, 'listeners=PLAINTEXT://127.0.0.1:0'] });
     const stopping = new AbortController();

@@ -211,6 +211,14 @@ export const samsaKeys = {
     description:
       'The long operation that was started over HTTP and has not ended. The broker updates this value itself.',
   },
+  'samsa.init.applied': {
+    type: 'LIST',
+    default: '',
+    importance: 'LOW',
+    update: 'cluster-wide',
+    description:
+      'Hashes of what init files have created, so that it stays removed once you remove it. The broker updates this value itself.',
+  },
   'samsa.backup.last.timestamp': {
     type: 'LONG',
     default: '-1',
