@@ -96,7 +96,7 @@ describe('samsa produce and consume', () => {
   });
 
   test('JSON messages consumed from one topic can be produced to another topic, including binary values and tombstones', async () => {
-    const { port } = await startTestBroker();
+    const { port } = await startTestBroker({ 'log.retention.ms': '-1' });
     const messages = [
       { key: 'a', value: 'text', headers: { h: ['1', '2'] }, timestamp: 1_700_000_000_123 },
       { key: null, value: { base64: '/wD+' }, headers: {}, timestamp: 1_700_000_000_124 },

@@ -130,7 +130,7 @@ test('produce and recordsFile take the output of kcat -J, with its raw bytes', a
     Buffer.from(`${head},"key":null,"payload":"\\u0000\xff\xfe"}\n${head},"key":"k","payload":null}\n`, 'latin1'),
   ]);
   const { samsa } = await start({ topics: [{ name: 'file', recordsFile: file('dump.json', dump) }] });
-  await samsa('produce cli --json', dump);
+  await samsa('produce cli --json --allow-expired', dump);
   for (const topic of ['file', 'cli']) {
     const lines = (await samsa(`consume ${topic} -e --json`)).stdout.trim().split('\n');
     expect(lines.map((line) => JSON.parse(line))).toMatchObject([
