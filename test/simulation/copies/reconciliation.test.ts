@@ -343,8 +343,11 @@ it('a backup and a promotion report a registry that their user may not see', asy
   await register(world, old, [schema('orders-value', 1)]);
   await world.finish(addAcls(old.cluster, [mayRead('registry', ResourceType.TOPIC, '_schemas')]));
   const sentence = expect.stringMatching(/^schemas are not .* _schemas$/);
-  expect((await world.backUp(old)).notCopied).toContainEqual(sentence);
-  await world.mirror(old, fresh);
+  await expect(world.backUp(old)).rejects.toThrow('may not describe _schemas');
+  await expect(world.mirror(old, fresh)).rejects.toThrow('may not describe _schemas');
+
+  expect((await world.backUp(old, { topics: ['*'] })).notCopied).toContainEqual(sentence);
+  await world.mirror(old, fresh, { topics: ['*'] });
   expect((await world.promote(fresh)).notCopied).toContainEqual(sentence);
 });
 
