@@ -7,6 +7,8 @@ export const TAGS = {
   isLeaderDurable: 10_000,
   // OffsetFetch
   renewsOffsets: 10_000,
+  // DeleteTopics
+  isForced: 10_000,
   // Envelope
   clientListener: 10_000,
   metadataOffset: 10_000,

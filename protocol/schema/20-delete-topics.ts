@@ -1,4 +1,5 @@
-import { api, array, int16, int32, string, uuid } from './table.ts';
+import { TAGS } from '../samsa/tags.ts';
+import { api, array, bool, int16, int32, string, uuid } from './table.ts';
 
 export const DELETE_TOPICS = api({
   name: 'DeleteTopics',
@@ -13,6 +14,8 @@ export const DELETE_TOPICS = api({
     }),
     topicNames: array('0-5', 'string', { ignorable: true, entityType: 'topicName' }),
     timeoutMs: int32('0+'),
+    /** Samsa extension. If true, system topics are deleted too. */
+    isForced: bool('4+', { tagged: '4+', tag: TAGS.isForced, default: false, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('1+', { ignorable: true }),

@@ -28,6 +28,7 @@ import {
   type MetaProperties,
   readMetaProperties,
 } from '../broker/metadata/directories/meta-properties.ts';
+import { refuseUnmounted } from '../broker/metadata/directories/unmounted.ts';
 import { voterAt } from '../broker/metadata/directories/write-metadata.ts';
 import {
   FeatureLevelError,
@@ -153,6 +154,7 @@ function systemPorts() {
 async function withLockedDirectories<T>(config: StorageConfig, work: () => Promise<T>): Promise<T> {
   const fs = new NodeFileSystem();
   const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
+  refuseUnmounted(fs, paths, config);
   refuseForeignContent(fs, paths);
 
   const isThere = await Promise.all(paths.map((path) => fs.exists(path)));

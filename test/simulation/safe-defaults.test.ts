@@ -32,7 +32,7 @@ class World extends BrokerCluster {
   async write(topic: string, count: number) {
     const producer = new Producer(this.client, { acks: -1 });
     for (let at = 0; at < count; at++) {
-      const [outcome] = await this.finish(producer.send(topic, [{ partition: 0, value: `${at}` }]));
+      const [outcome] = await this.finish(producer.send(topic, [{ partition: 0, key: `${at}`, value: `${at}` }]));
       expect(outcome!.error).toBeNull();
     }
   }

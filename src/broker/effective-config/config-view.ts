@@ -5,6 +5,7 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hasSafeguard } from '../../common/config/safeguards.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
+import { holdsBrokerState, systemTopicNames } from '../../common/config/system-topics.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
@@ -27,6 +28,7 @@ import { validateBrokerConfigs } from '../config/dynamic-config.ts';
 import { validateGroupConfigs } from '../config/group-config.ts';
 import { AUTHORIZER_KEYS } from '../config/security/authorizer-config.ts';
 import type { CheckedConfigs, UnusableConfig } from '../config/stored-configs.ts';
+import { configCorrections, isProtectedTopic } from '../config/system-topic-configs.ts';
 import { REMOTE_STORAGE_ENABLE, staysLocal } from '../config/tiered-storage.ts';
 import {
   brokerDefault,
@@ -50,7 +52,7 @@ import {
   type Replicas,
 } from '../metadata/min-isr.ts';
 import { cleanerConfig } from './component-options.ts';
-import { growingTopics } from './coordinator-topics.ts';
+import { growingTopics, systemTopicConfigs } from './coordinator-topics.ts';
 
 /** Apache Kafka applies the listener configs at runtime. It accepts the authorizer configs, and ignores them. */
 const RESTART_REQUIRED = ['listeners', 'listener.security.protocol.map', ...AUTHORIZER_KEYS];
@@ -132,7 +134,9 @@ export class ConfigView {
       growingTopics: growingTopics(this.#config),
       validateConfigs: (resourceType, name, configs, before) =>
         this.#validate(resourceType, name, this.#dialect?.check(resourceType, configs) ?? configs, before),
-      newTopicConfigs: (name, wanted) => newTopicOverrides(this.current(), name, wanted),
+      newTopicConfigs: (name, wanted) => this.#newTopicOverrides(name, wanted),
+      // A schema registry needs its records in one order.
+      hasOnePartition: (name) => isProtectedTopic(this.#config, name) && !holdsBrokerState(name),
       storedTopicDefault: (name, key, change) => storedTopicDefault(this.current(), name, key, change),
       isListConfig: (resourceType, key) => catalogueKey(resourceType, key)?.type === 'LIST',
       defaultConfig: (resourceType, key) => {
@@ -150,7 +154,9 @@ export class ConfigView {
   logConfig(topic: string): LogConfig {
     const current = this.current();
     if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
-    const overrides = this.#image()?.configs(ConfigResourceType.TOPIC, topic) ?? NO_OVERRIDES;
+    const stored = this.#configsOf(ConfigResourceType.TOPIC, topic);
+    const corrections = configCorrections(current, topic, stored);
+    const overrides = corrections.size === 0 ? stored : new Map([...stored, ...corrections]);
     const { byOverrides } = this.#logConfigs;
     // Clients cache a schema ID forever, so a power failure must not make the registry issue it again.
     const own = topic === current.schemaRegistryTopic ? new Map([['flush.messages', '1'], ...overrides]) : overrides;
@@ -158,6 +164,27 @@ export class ConfigView {
     // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
     if (config.tiering === null || !staysLocal(topic)) return config;
     return logConfigFor(current, new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]), this.#derivesMinIsr());
+  }
+
+  /** The system topics whose stored configs would delete their contents, with the values that apply instead. */
+  correctedTopics(): { readonly topic: string; readonly corrections: Configs }[] {
+    const current = this.current();
+    return [...new Set([...systemTopicNames(), current.schemaRegistryTopic])]
+      .filter((topic) => this.#image()?.topicsByName.has(topic))
+      .map((topic) => {
+        const stored = this.#configsOf(ConfigResourceType.TOPIC, topic);
+        return { topic, corrections: configCorrections(current, topic, stored) };
+      })
+      .filter(({ corrections }) => corrections.size > 0);
+  }
+
+  #newTopicOverrides(topic: string, wanted: Configs): Configs {
+    const current = this.current();
+    if (!isProtectedTopic(current, topic)) return newTopicOverrides(current, topic, wanted);
+    const configs = new Map([...systemTopicConfigs(current, topic), ...wanted]);
+    // An invalid value gets its usual error, instead of being replaced.
+    validateTopicConfigs(current, this.#dialect?.check(ConfigResourceType.TOPIC, configs) ?? configs, { topic });
+    return new Map([...configs, ...configCorrections(current, topic, configs)]);
   }
 
   /** Whether this broker derives the minimum ISR of topics that do not set their own. */
@@ -279,7 +306,7 @@ export class ConfigView {
   ): ConfigEntry[] {
     const named = new Map<string, string>(this.#image()?.configs(ConfigResourceType.TOPIC, name) ?? []);
     for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
-    const overrides = newTopicOverrides(this.current(), name, named);
+    const overrides = this.#newTopicOverrides(name, named);
     const partition = { replicas: Array.from({ length: replicationFactor }, (_, id) => id), addingReplicas: [] };
     const brokerIds = this.#image()?.brokers.keys() ?? [];
     const entries = this.#withDerivedMinIsr(this.#describeOverrides(overrides), [partition], brokerIds);

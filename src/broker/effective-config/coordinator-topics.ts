@@ -46,6 +46,19 @@ export function growingTopics(config: BrokerConfig): GrowingTopic[] {
     });
 }
 
+/** The configs that a broker gives a system topic when it creates that topic itself. */
+export function systemTopicConfigs(config: BrokerConfig, topic: string): Map<string, string> {
+  const internal = [offsetsTopic, transactionTopic, shareStateTopic, scheduledMessagesTopic, idempotencyKeysTopic];
+  const definition =
+    topic === REMOTE_METADATA_TOPIC
+      ? remoteMetadataTopic(config)
+      : internal.map((define) => define(config)).find(({ name }) => name === topic);
+  if (definition === undefined) return new Map([['cleanup.policy', 'compact']]);
+  // The minimum ISR suits the broker's replication factor, and the topic's creator may choose another.
+  const configs = definition.configs.filter(({ name }) => name !== 'min.insync.replicas');
+  return new Map(configs.map(({ name, value }) => [name, value!]));
+}
+
 export function offsetsTopic(config: BrokerConfig): CoordinatorTopic {
   return {
     name: GROUP_METADATA_TOPIC,

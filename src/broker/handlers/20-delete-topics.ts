@@ -6,6 +6,8 @@ import { DELETE_TOPICS, type deleteTopicsRequest } from '../../../protocol/schem
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
+import { hasSafeguard, offSwitch } from '../../common/config/safeguards.ts';
+import { SystemTopics } from '../../common/config/system-topics.ts';
 import { abridged } from '../../common/text/wording.ts';
 import { deleteTopics as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
@@ -58,6 +60,15 @@ function rejection(
   );
 }
 
+/** A pattern such as `_.*` easily matches a system topic by accident (ADR 0069). */
+function systemTopicRefusal(reference: Reference, broker: BrokerContext): KafkaError | undefined {
+  const name = nameOf(reference, broker);
+  if (name === undefined || !broker.image().topicsByName.has(name)) return undefined;
+  if (!hasSafeguard(broker.config, 'system-topics')) return undefined;
+  const advice = `If you are sure, use \`samsa topic delete --force\`; ${offSwitch('system-topics')}`;
+  return new SystemTopics(broker.config.schemaRegistryTopic, advice).refusal(name, 'deleting it');
+}
+
 /**
  * If a client specifies a topic by ID, the response includes the topic's name only if the client is authorized to
  * describe the topic.
@@ -99,7 +110,9 @@ export const deleteTopics = handler({
     const refused = new Map<string, ReturnType<typeof topicResult>>();
     const allowed: Reference[] = [];
     for (const reference of wanted) {
-      const error = rejection(reference, context, broker, mayDeleteAll);
+      const error =
+        rejection(reference, context, broker, mayDeleteAll) ??
+        (request.isForced ? undefined : systemTopicRefusal(reference, broker));
       if (error === undefined) {
         allowed.push(reference);
       } else {

@@ -4,6 +4,7 @@ import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { truncated } from '../../../protocol/samsa/schema/define.ts';
 import { withoutOverlong } from '../../../protocol/samsa/schema/suggested-commands.ts';
+import { offSwitch } from '../../common/config/safeguards.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count, shellCommand } from '../../common/text/wording.ts';
 import { checkStoredConfigs, type UnusableConfig } from '../config/stored-configs.ts';
@@ -13,7 +14,10 @@ import { configResource, type MetadataImage } from '../metadata/image/image.ts';
 interface Sources {
   readonly config: { readonly nodeId: number };
   readonly metadata: { image(): MetadataImage };
-  readonly view: { conflicts(resourceName: string): readonly UnusableConfig[] };
+  readonly view: {
+    conflicts(resourceName: string): readonly UnusableConfig[];
+    correctedTopics(): readonly { readonly topic: string; readonly corrections: ReadonlyMap<string, string> }[];
+  };
 }
 
 const MAX_FINDINGS = 20;
@@ -27,7 +31,7 @@ const TYPE_NAMES: Readonly<Record<number, string>> = {
 };
 
 export function unusableConfigFindings(sources: Sources): Finding[] {
-  const findings = [...configFindings(sources), ...quotaFindings(sources)];
+  const findings = allFindings(sources);
   const shown = findings.slice(0, MAX_FINDINGS).map((finding) => ({ ...finding, text: truncated(finding.text) }));
   if (shown.length === findings.length) return shown;
   const text = `${count(findings.length - shown.length, 'more stored config')} cannot be used`;
@@ -36,8 +40,25 @@ export function unusableConfigFindings(sources: Sources): Finding[] {
 
 /** The message omits names and values, because `/health` is unauthenticated. */
 export function unusableConfigProblems(sources: Sources): string[] {
-  const { length } = [...configFindings(sources), ...quotaFindings(sources)];
+  const { length } = allFindings(sources);
   return length === 0 ? [] : [`${count(length, 'stored config')} cannot be used: run samsa cluster for details`];
+}
+
+function allFindings(sources: Sources): Finding[] {
+  return [...systemTopicFindings(sources), ...configFindings(sources), ...quotaFindings(sources)];
+}
+
+function systemTopicFindings({ view }: Sources): Finding[] {
+  return view.correctedTopics().map(({ topic, corrections }) => {
+    const settings = Array.from(corrections, ([key, value]) => `${key}=${value}`);
+    return {
+      status: 'problem',
+      text: `the configs of the system topic ${topic} would delete its contents, so Samsa applies ${settings.join(' and ')} instead`,
+      advice: `Correct them, because Apache Kafka would apply them; ${offSwitch('system-topics')}.`,
+      commands: [suggest('Store the right values', shellCommand`samsa config set topic ${topic} ${settings}`)],
+      topics: [topic],
+    };
+  });
 }
 
 function* configFindings({ config: { nodeId }, metadata, view }: Sources): Iterable<Finding> {

@@ -57,6 +57,8 @@ export interface LocalStart {
 export interface RemotePart {
   /** The highest offset in remote storage; −1 if there is none, or if it is not known yet. */
   readonly highestOffset: number;
+  /** Whether the store lacks the segments that were copied to it, as when its volume is not mounted. */
+  readonly isAway: boolean;
   /** Returns the first offset at or after `from` that has not been copied to remote storage. */
   copiedUntil(from: number): number;
   /**

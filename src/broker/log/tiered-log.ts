@@ -240,7 +240,7 @@ export class TieredLog {
         if (isUnchanged() && due.at(-1) === state.active) await state.roll(state.logEndOffset);
       });
     }
-    const copiedUntil = this.copiedUntil();
+    const copiedUntil = this.#remote?.isAway === true ? logStartOffset : this.copiedUntil();
     const endOf = ({ baseOffset }: Segment): number =>
       state.segments.higher(baseOffset)?.[0] ?? Number.POSITIVE_INFINITY;
     const deletable = due.filter((segment) => endOf(segment) <= copiedUntil);

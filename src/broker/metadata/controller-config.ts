@@ -62,6 +62,8 @@ export interface ControllerConfig {
    * requested configs are stored unchanged.
    */
   newTopicConfigs?(name: string, wanted: ReadonlyMap<string, string>): ReadonlyMap<string, string>;
+  /** Whether a new topic gets one partition instead of `numPartitions`, unless its creator chooses a count. */
+  hasOnePartition?(name: string): boolean;
   /**
    * Returns the value to store when a config change removes `key` from a topic. By default this is null, which means
    * that nothing is stored.

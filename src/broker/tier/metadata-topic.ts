@@ -101,6 +101,16 @@ export class MetadataTopic {
     await this.#catchUp(this.#indexOf(partition));
   }
 
+  /** Like `catchUp`, for all tiered partitions of the cluster. */
+  async catchUpWithAll(): Promise<void> {
+    for (const index of this.#requireTopic().partitions.keys()) await this.#catchUp(index);
+  }
+
+  /** The tiered partitions whose remote metadata is loaded. */
+  loadedPartitions(): TopicIdPartition[] {
+    return Array.from(this.#state.partitions(), ({ partition }) => partition).filter((each) => this.isLoaded(each));
+  }
+
   /**
    * Reads any new records from the metadata partitions that this broker leads or has read before, skipping those that
    * are unavailable. Returns the tiered partitions whose metadata is stored in a partition that this broker leads.

@@ -8,6 +8,7 @@ import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
 import type { RemoteReads } from './remote-reads.ts';
 import type { SegmentDeletion } from './segment-deletion.ts';
+import type { StorePresence } from './store-presence.ts';
 
 /** The dependencies shared by a broker's tiered partitions. */
 export interface TierPorts {
@@ -21,6 +22,7 @@ export interface TierPorts {
   readonly config: () => BrokerConfig;
   readonly storage: SegmentStorage;
   readonly metadata: MetadataTopic;
+  readonly presence: StorePresence;
   readonly reads: RemoteReads;
   readonly deletion: SegmentDeletion;
   readonly repair: SegmentRepair;

@@ -27,6 +27,7 @@ import type { TierPorts } from './ports.ts';
 import { RemoteReads } from './remote-reads.ts';
 import { Rounds } from './rounds.ts';
 import { SegmentDeletion } from './segment-deletion.ts';
+import { StorePresence } from './store-presence.ts';
 
 export interface TierOptions
   extends MetadataTopicPorts,
@@ -89,6 +90,7 @@ export class Tier {
       config,
       storage,
       metadata,
+      presence: new StorePresence({ config, metadata, storage }),
       repair: options.repair,
       reads: new RemoteReads(options),
       deletion: new SegmentDeletion({ clock, logger, metadata, storage, slots }),

@@ -219,7 +219,7 @@ export async function deleteTopics(
   const action = `the deletion of ${names.join(', ')}`;
   if (!dryRun && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
 
-  const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs };
+  const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs, isForced: flags.force === true };
   const deletion = async () =>
     (await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION })).responses;
   const responses = dryRun ? (await cluster.metadata(names)).topics : await withRetriesDeleted(cluster, deletion);

@@ -1,11 +1,13 @@
 /**
  * Manages the data directories of several nodes, which are named `node1`, `node2` and so on under one parent directory.
  */
+
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { refuseForeignContent } from '../../broker/metadata/directories/foreign-content.ts';
 import { type FormatOptions, formatDirectories } from '../../broker/metadata/directories/format.ts';
 import { DirectoryError, readMetaProperties } from '../../broker/metadata/directories/meta-properties.ts';
+import { refuseUnmounted } from '../../broker/metadata/directories/unmounted.ts';
 import { voterAt } from '../../broker/metadata/directories/write-metadata.ts';
 import { NEW_CLUSTER_VERSION } from '../../broker/metadata/releases.ts';
 import { controllerCount } from '../../common/config/cluster-size.ts';
@@ -41,11 +43,13 @@ export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): 
   }
 }
 
-/** Throws a `DirectoryError` if a new cluster would be created in a directory that contains another program's files. */
+/** Throws a `DirectoryError` if a new cluster would be created among another program's files, or without its volume. */
 export function checkNoForeignContent(fs: FileSystem, config: BrokerConfig): void {
   if (storedNodes(fs, config).length > 0) return;
   const isOwn = (name: string): boolean => nodeIdOf(name) !== undefined || (replacedBy(name) ?? name) === MACHINE_FILE;
-  refuseForeignContent(fs, [...config.logDirs, config.metadataLogDir], isOwn);
+  const paths = [...config.logDirs, config.metadataLogDir];
+  refuseUnmounted(fs, paths, config);
+  refuseForeignContent(fs, paths, isOwn);
 }
 
 /**
@@ -153,7 +157,12 @@ export async function formatNodes(
   const known = nodes.flatMap(({ metadataLogDir }) => readMetaProperties(ports.fs, metadataLogDir) ?? []);
   if (known.length === nodes.length) return ['Nothing to do: every log directory is already formatted.'];
 
-  for (const { logDirs, metadataLogDir } of nodes) refuseForeignContent(ports.fs, [...logDirs, metadataLogDir]);
+  for (const { logDirs, metadataLogDir } of nodes) {
+    const paths = [...logDirs, metadataLogDir];
+    refuseUnmounted(ports.fs, paths, config);
+    refuseForeignContent(ports.fs, paths);
+  }
+
   const isBootstrapping = known.length === 0 && (machine?.controllers ?? []).length === 0;
   if (isBootstrapping && bootstrap.scram.length === 0) refuseScramWithoutUsers(config, nodes.length);
 

@@ -7,8 +7,10 @@ export const SAFEGUARDS = [
   'first-sequence',
   'init-once',
   'last-copies',
+  'missing-volumes',
   'queue-acls',
   'replaced-connections',
+  'system-topics',
 ] as const;
 
 export type Safeguard = (typeof SAFEGUARDS)[number];

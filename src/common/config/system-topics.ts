@@ -1,7 +1,7 @@
 /**
- * The topics in which brokers keep their own state. The Kafka protocol lets an administrator delete them, truncate them
- * or add partitions, none of which can be undone. The console, HTTP API, CLI and embedded API hide these topics and
- * reject such changes (ADR 0069).
+ * The topics in which brokers keep their own state. Deleting them, truncating them or adding partitions cannot be
+ * undone. The console, HTTP API, CLI and embedded API hide these topics and reject such changes. The broker itself
+ * refuses to delete them, and applies the configs that they require (ADR 0069).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 
@@ -31,7 +31,7 @@ interface SystemTopic {
 }
 
 const COMPACTED = { 'cleanup.policy': 'compact' };
-const RETAINED = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' };
+export const RETAINED = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' };
 
 const SYSTEM_TOPICS: ReadonlyMap<string, SystemTopic> = new Map<string, SystemTopic>([
   [GROUP_METADATA_TOPIC, { content: 'consumer groups and offsets', requiredConfigs: COMPACTED, isInternal: true }],
@@ -87,12 +87,23 @@ export class SystemTopics {
     return this.#find(name) !== undefined;
   }
 
+  /** The configs that the topic must have to keep its contents. Empty for an ordinary topic. */
+  requiredConfigs(name: string): Readonly<Record<string, string>> {
+    return this.#find(name)?.requiredConfigs ?? {};
+  }
+
   /**
    * Throws INVALID_REQUEST if `name` is a system topic. `change` describes the refused operation in the error message.
    */
   refuse(name: string, change: 'deleting it' | 'deleting its records' | 'adding partitions'): void {
+    const refusal = this.refusal(name, change);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** The error that `refuse` throws, if any. */
+  refusal(name: string, change: string): KafkaError | undefined {
     const topic = this.#find(name);
-    if (topic !== undefined) throw this.#refusal(name, topic, change);
+    return topic && this.#refusal(name, topic, change);
   }
 
   /** Throws INVALID_REQUEST for a change that could delete the content of a system topic. A null value resets a config. */

@@ -274,6 +274,7 @@ describe('a fetcher whose next records are only in remote storage (KIP-405)', ()
     });
     bench.follower.log.tiered.remote = {
       highestOffset: 4,
+      isAway: false,
       copiedUntil: () => 5,
       segments: () => [],
       read: vi.fn(),

@@ -84,7 +84,8 @@ async function start(grants: readonly Grant[], allowsEveryone = false) {
       .errorCode;
   };
   const remove = async (name: string) =>
-    (await client.request(api.deleteTopics, 5, { topicNames: [name], timeoutMs })).responses[0]!.errorCode;
+    (await client.request(api.deleteTopics, 5, { topicNames: [name], timeoutMs, isForced: true })).responses[0]!
+      .errorCode;
   const read = async (topic: string) => {
     const topics = [{ topic, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }] }];
     return (await client.request(api.fetch, 10, { maxWaitMs: 0, minBytes: 0, topics })).responses[0]!.partitions[0]!

@@ -7,6 +7,7 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import { InlineSandbox, type Sandbox } from '../../../src/common/platform/workers/sandbox.ts';
 import { startBroker, startCluster } from '../../../src/index.ts';
 import { SchemaRegistry } from '../../../src/services/schema-registry/registry.ts';
+import { cli } from '../../cli/commands/support.ts';
 import { seeds } from '../../support/long.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type Ask, avro, optional, registryAt, sharedRegistry } from './support.ts';
@@ -138,10 +139,12 @@ describe('the _schemas topic', () => {
   );
 
   test.each([
-    [{ numPartitions: 2, ...COMPACT }, /2 partitions/],
-    [{}, /cleanup.policy=delete/],
-  ])('is rejected if created with %j', async (options, message) => {
-    await broker.createTopic('_schemas', options);
+    [2, 'compact', /2 partitions/],
+    [1, 'delete', /cleanup.policy=delete/],
+  ])('is rejected with %i partitions and cleanup.policy=%s', async (numPartitions, policy, message) => {
+    await broker.createTopic('_schemas', { numPartitions });
+    const port = Number(broker.bootstrapServers.split(':')[1]);
+    await cli(port, ['config', 'set', 'topic', '_schemas', `cleanup.policy=${policy}`, '--force']);
     expect((await ask('POST /subjects/a/versions', V1)).body).toEqual({
       error_code: 50_001,
       message: expect.stringMatching(message),

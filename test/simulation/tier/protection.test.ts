@@ -43,13 +43,13 @@ it('partitions cannot be added to the remote log metadata topic, because its exi
   expect(results[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
 });
 
-it('the remote log metadata topic cannot be deleted while any topic is tiered', async () => {
+it('the remote log metadata topic cannot be deleted while any topic is tiered, even by force', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
   const link = await world.within(world.client.any());
   const remove = async (name: string): Promise<number> => {
-    const request = { topics: [{ name }], timeoutMs: 1000 };
+    const request = { topics: [{ name }], timeoutMs: 1000, isForced: true };
     return (await world.within(link.send(api.deleteTopics, request))).responses[0]!.errorCode;
   };
   expect(await remove('__remote_log_metadata')).toBe(ErrorCode.INVALID_REQUEST);

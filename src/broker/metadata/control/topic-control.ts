@@ -211,7 +211,8 @@ function placedReplicas(
     );
   }
 
-  const count = numPartitions === -1 ? config.numPartitions : numPartitions;
+  const byDefault = config.hasOnePartition?.(topic.name) === true ? 1 : config.numPartitions;
+  const count = numPartitions === -1 ? byDefault : numPartitions;
   const factor =
     replicationFactor === -1
       ? (config.defaultReplicationFactor ?? replicasByDefault(state.brokers.values()))

@@ -195,6 +195,19 @@ export class SegmentStorage {
     return new CorruptObject(this.#store, keyOf(segment, 'log'), fault);
   }
 
+  /** Whether the store has the segment's manifest or its log. Bypasses the caches. */
+  async has(segment: SegmentName): Promise<boolean> {
+    for (const suffix of ['rsm-manifest', 'log'] as const) {
+      try {
+        await this.#store.read(keyOf(segment, suffix), { position: 0, length: 1 }, this.#closing.signal);
+        return true;
+      } catch (error) {
+        if (!(error instanceof StoreError && error.kind === 'missing')) throw error;
+      }
+    }
+    return false;
+  }
+
   /** Lists a partition's complete segments. A manifest is the last object to be uploaded, and the first to be deleted. */
   async list(partition: TopicIdPartition): Promise<SegmentName[]> {
     const found: SegmentName[] = [];

@@ -98,7 +98,9 @@ export class Copier {
   }
 
   async #copy(log: Log, local: SealedSegment, signal: AbortSignal): Promise<void> {
-    const { metadata, storage, paceUpload, logger, repair } = this.#ports;
+    const { metadata, storage, paceUpload, logger, repair, presence } = this.#ports;
+    await presence.check(this.#remote.id);
+
     // On a retry, verify the segment after the upload rather than before it, so that a remote storage outage does not
     // cause the segment to be scanned on every attempt.
     const isRetry = this.#current?.local.segment === local.segment;
@@ -119,6 +121,8 @@ export class Copier {
       if (repair.repairs !== repairs) throw new Error('a repair may have changed the segment after its upload');
     }
 
+    // The volume may have been unmounted since the first check.
+    await presence.check(this.#remote.id);
     check();
     await metadata.record({ ...remote, customMetadata }, 'copyFinished');
     this.#current = undefined;

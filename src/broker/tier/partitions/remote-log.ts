@@ -62,6 +62,10 @@ export class RemoteLog implements RemotePart, ReadSource {
     return this.#isLoaded ? (this.lineage.spans.at(-1)?.end ?? 0) - 1 : -1;
   }
 
+  get isAway(): boolean {
+    return this.#ports.presence.state === 'away';
+  }
+
   copiedUntil(from: number): number {
     // Do not trust the remote metadata until it has been fully loaded. Partway through the load, it can include
     // segments that were deleted long ago.

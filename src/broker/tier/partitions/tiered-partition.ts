@@ -97,7 +97,7 @@ export class TieredPartition {
    */
   async #round(): Promise<void> {
     const { signal } = this.#term;
-    const { metadata, clock, warn } = this.#ports;
+    const { metadata, presence, clock, warn } = this.#ports;
     const failures: unknown[] = [];
     const step = async (what: string, run: () => Promise<unknown>): Promise<void> => {
       if (signal.aborted || this.#partition.log.isClosed) return;
@@ -117,6 +117,9 @@ export class TieredPartition {
       await step('copying a segment to remote storage', async () => {
         if (await this.#copier.copyNext(signal)) this.#rounds.wake();
       });
+    }
+    if (failures.length === 0 && presence.state !== 'present' && this.remote.highestOffset >= 0) {
+      await step('looking for the remote segments', () => presence.check(this.remote.id));
     }
     await step('deleting local segments', () => this.#partition.log.tiered.deleteOldSegments(false));
     const [error] = failures;
@@ -141,6 +144,8 @@ export class TieredPartition {
     if (start > partition.log.logStartOffset) partition.moveLogStart(start, 'remote retention');
     const { counts } = this.remote;
     const segments = this.#deletable();
+    // In the wrong store, a deletion would succeed, and the real objects would stay forever.
+    if (segments.length > 0) await this.#ports.presence.check(this.remote.id);
     for (const segment of segments.slice(0, DELETIONS_PER_ROUND)) {
       counts.deleteRequests++;
       await this.#ports.deletion.delete(segment, signal).catch((error) => {

@@ -108,6 +108,10 @@ export abstract class FileSystemLayer implements FileSystem {
     return this.below.session(directory);
   }
 
+  missingMount(path: string): string | undefined {
+    return this.below.missingMount(path);
+  }
+
   detectsRemount(directory: string): boolean {
     return this.below.detectsRemount(directory);
   }

@@ -81,6 +81,11 @@ export interface FileSystem {
    * its page cache.
    */
   detectsRemount(directory: string): boolean;
+  /**
+   * Returns the mount point at or above `path` that `/etc/fstab` lists, but that is not mounted. Returns undefined if
+   * there is none, or if the platform cannot tell. Blocks the event loop, so it is for startup only.
+   */
+  missingMount(path: string): string | undefined;
   /** How many files and sockets this process may open; `Infinity` if unknown. */
   readonly maxDescriptors: number;
   /**

@@ -267,6 +267,10 @@ export class MemoryFileSystem implements FileSystem {
     return true;
   }
 
+  missingMount(): string | undefined {
+    return undefined;
+  }
+
   async lock(path: string): Promise<FileLock> {
     if (this.#locks.has(path)) throw new LockHeldError(path, undefined);
     if (!this.#names.has(path)) await this.writeFile(path, '');

@@ -21,6 +21,7 @@ import type {
   StartupReads,
 } from './file-system.ts';
 import { loadMapFile, type MapFile } from './mapped-memory.ts';
+import { missingMount } from './mounts.ts';
 import { type Device, PageCache } from './page-cache.ts';
 import { PortableFileSystem, type SharingWaits } from './portable-file-system.ts';
 import { type Flush, plainFlush, sharedFlush } from './shared-flush.ts';
@@ -233,6 +234,10 @@ class SystemCalls implements FileSystem {
     } catch {
       return undefined;
     }
+  }
+
+  missingMount(path: string): string | undefined {
+    return missingMount(path);
   }
 
   detectsRemount(directory: string): boolean {
