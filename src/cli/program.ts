@@ -130,7 +130,7 @@ function addStartCommand(program: CommandType): void {
     .option('-s, --set <key=value>', SET_HELP, collect)
     .option('--default <key=value>', DEFAULT_HELP, collect)
     .option(...FROM_ENV)
-    .option('--init <file>', 'create the topics, schemas, users, ACLs and records of a YAML or JSON file, if missing')
+    .option('--init <file>', 'create the topics, schemas, users, ACLs and records of a YAML or JSON file, once')
     .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
     .option('--durable', `flush records before acknowledging them, which is the default (${DURABLE})`)
     .option('--no-durable', `acknowledge records before they are flushed, as Apache Kafka does (${NOT_DURABLE})`)

@@ -171,11 +171,13 @@ export class ConfigView {
     const current = this.current();
     return [...new Set([...systemTopicNames(), current.schemaRegistryTopic])]
       .filter((topic) => this.#image()?.topicsByName.has(topic))
-      .map((topic) => {
+      .flatMap((topic) => {
         const stored = this.#configsOf(ConfigResourceType.TOPIC, topic);
-        return { topic, corrections: configCorrections(current, topic, stored) };
-      })
-      .filter(({ corrections }) => corrections.size > 0);
+        const corrections = configCorrections(current, topic, stored);
+        // Brokers create `__share_group_state` without a size limit of its own, so inheriting one is nobody's mistake.
+        const isWrong = [...corrections.keys()].some((key) => key !== 'retention.bytes' || stored.has(key));
+        return isWrong ? { topic, corrections } : [];
+      });
   }
 
   #newTopicOverrides(topic: string, wanted: Configs): Configs {

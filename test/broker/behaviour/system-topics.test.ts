@@ -89,6 +89,18 @@ test('a _schemas that already has a retention keeps its records, and fails healt
   expect(samsa.broker.problems()).toEqual([]);
 });
 
+test("the brokers' size limit does not apply to a system topic, and only one of its own fails health", async () => {
+  const topic = '__share_group_state';
+  let samsa = await startTestBroker();
+  await create(samsa, [topic]);
+  samsa = await samsa.restart({ 'log.retention.bytes': '1000000' });
+  expect(samsa.broker.replicas.get({ topic, partition: 0 }).log.config).toMatchObject({ retentionBytes: -1 });
+  expect(samsa.broker.problems()).toEqual([]);
+
+  await cli(samsa.port, ['config', 'set', 'topic', topic, 'retention.bytes=1000000', '--force']);
+  expect(samsa.broker.problems()).toHaveLength(1);
+});
+
 test('a _schemas that is already tiered stays tiered, and unlimited retention repairs it', async () => {
   const first = await startTestBroker();
   const store = { 'samsa.remote.storage': pathToFileURL(join(first.directory, '.tier')).href };
