@@ -177,8 +177,8 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * A promise that resolves with the error if the broker's metadata disk fails. After that, every call fails until the
-   * broker is reset. A reset also replaces this promise with a new one.
+   * Resolves with the error if the broker's metadata disk fails. Every call then fails until a reset, which also
+   * replaces this promise.
    */
   get failed(): Promise<BrokerFailedError> {
     return this.#launched.failed;
