@@ -69,6 +69,15 @@ export class LogShortener {
     }
   }
 
+  /** Where the log is to end after a truncation to `offset`. See `Log.truncateTo`. */
+  async endAfterCut(offset: number, minEnd: number): Promise<number> {
+    const { segments, logStartOffset, logEndOffset } = this.#log;
+    const segment = segments.floor(offset)?.[1];
+    const lowest = Math.max(minEnd, logStartOffset);
+    if (segment === undefined || offset >= logEndOffset || offset <= lowest) return offset;
+    return offset === segment.baseOffset ? offset : Math.max(lowest, await segment.endBefore(offset));
+  }
+
   async truncateTo(offset: number): Promise<void> {
     const log = this.#log;
     if (offset >= log.logEndOffset) {

@@ -475,12 +475,14 @@ export class Log {
   /**
    * Removes all records at or above `offset`, including the whole batch that contains it.
    * @param discard if given, the records are first saved to a file (see `DiscardedRecords.save`)
+   * @param minEnd if the remaining batches end below `offset`, the log ends with them, but not below this offset
    */
-  truncateTo(offset: number, discard?: Discard): Promise<void> {
+  truncateTo(offset: number, discard?: Discard, minEnd = offset): Promise<void> {
     return this.#alone('truncate', async () => {
       await this.#shortener.verifyCut(offset);
-      if (discard !== undefined) await this.discarded.save(offset, discard);
-      await this.#shortener.truncateTo(offset);
+      const end = await this.#shortener.endAfterCut(offset, minEnd);
+      if (discard !== undefined) await this.discarded.save(end, discard);
+      await this.#shortener.truncateTo(end);
     });
   }
 

@@ -197,13 +197,16 @@ export class Follower {
    * was committed, because a follower learns it one fetch late and a restart restores it from a periodic checkpoint.
    * Any truncated records that were written before an unclean election are therefore also treated as lost, unless
    * it re-elected a durable leader. What that one lacks was copied during a flush that never completed.
+   *
+   * A gap before `offset` is fetched again, because it may be the place of a batch whose base offset is corrupt. A
+   * replica that may be elected keeps the committed part, or it could assign those offsets a second time.
    */
   #truncate(offset: number, reason: string, isLeaderDurable = false): Promise<void> {
-    const { log, leaderId, uncleanElection } = this.#replica;
+    const { log, leaderId, uncleanElection, mayBeElected } = this.#replica;
     const first = Math.max(offset, log.logStartOffset);
     const isLeaderComplete = isLeaderDurable && uncleanElection?.reelected === leaderId;
     const isLoss = first < log.highWatermark || (this.#precedesUncleanElection(first) && !isLeaderComplete);
-    return log.truncateTo(offset, { reason, isLoss });
+    return log.truncateTo(offset, { reason, isLoss }, mayBeElected ? log.highWatermark : 0);
   }
 
   #precedesUncleanElection(offset: number): boolean {
