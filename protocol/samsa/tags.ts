@@ -5,6 +5,7 @@
 export const TAGS = {
   // Fetch
   isLeaderDurable: 10_000,
+  previousLeaderEpoch: 10_001,
   // OffsetFetch
   renewsOffsets: 10_000,
   // DeleteTopics

@@ -68,6 +68,13 @@ export const FETCH = api({
              * log is undamaged (ADR 0085).
              */
             isLeaderDurable: bool('12+', { tagged: '12+', tag: TAGS.isLeaderDurable, default: false, ignorable: true }),
+            /** Samsa's extension: the last earlier epoch in the leader's log, if that log is undamaged (ADR 0085). */
+            previousLeaderEpoch: int32('12+', {
+              tagged: '12+',
+              tag: TAGS.previousLeaderEpoch,
+              default: -1,
+              ignorable: true,
+            }),
           },
           { tagged: '12+', tag: 0 },
         ),

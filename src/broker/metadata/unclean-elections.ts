@@ -10,6 +10,8 @@ export interface UncleanElection {
    * still has. Committed records are then missing only if this broker's own disk has lost them.
    */
   readonly reelected: number | undefined;
+  /** The epoch of the last leader before the election, unless an earlier election may have cost it records. */
+  readonly cleanEpoch: number | undefined;
 }
 
 export interface PastElection {
@@ -89,11 +91,13 @@ export class UncleanElections {
       return;
     }
 
-    const hasEarlierLoss =
-      earlier !== undefined && earlier.reelected !== leader && !replicas.every((id) => earlier.rejoined.has(id));
+    const isEarlierOpen = earlier !== undefined && !replicas.every((id) => earlier.rejoined.has(id));
+    const hasEarlierLoss = isEarlierOpen && earlier.reelected !== leader;
+    // Losing the leader has started an epoch too.
+    const cleanEpoch = isEarlierOpen ? undefined : before.leaderEpoch - (before.leader === NO_LEADER ? 1 : 0);
     const reelected = before.lastKnownElr[0] === leader && !hasEarlierLoss ? leader : undefined;
     const history = [...(earlier?.history ?? []), { topicId, partition, leaderEpoch, atMs }].slice(-MAX_HISTORY);
-    const election = { epoch: leaderEpoch, reelected, rejoined: new Set<number>(), history };
+    const election = { epoch: leaderEpoch, reelected, cleanEpoch, rejoined: new Set<number>(), history };
     getOrInsert(this.#elections, topicId, () => new Map()).set(partition, election);
   }
 

@@ -481,7 +481,11 @@ export class Fetch extends SyncPromise<FetchReads> {
   #divergingEpoch(partition: Partition, wanted: FetchPartition): DivergingEpoch | undefined {
     const diverging = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
     if (diverging === undefined || this.#options.follower?.isSamsa !== true) return diverging;
-    return { ...diverging, isLeaderDurable: partition.isDurableUpTo(diverging.endOffset) };
+    return {
+      ...diverging,
+      isLeaderDurable: partition.isDurableUpTo(diverging.endOffset),
+      previousLeaderEpoch: partition.previousLeaderEpoch,
+    };
   }
 
   #readLocal(

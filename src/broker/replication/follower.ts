@@ -9,6 +9,8 @@ export interface DivergingEpoch {
   readonly endOffset: number;
   /** See `Partition.isDurableUpTo`. Only Samsa's leaders report it. */
   readonly isLeaderDurable?: boolean;
+  /** See `Partition.previousLeaderEpoch`. Only Samsa's leaders report it. */
+  readonly previousLeaderEpoch?: number;
 }
 
 /** The leader's response for the partition. */
@@ -146,9 +148,9 @@ export class Follower {
       if (isOutdated) return;
       // Truncate to the lower of the two logs' end offsets for the diverging epoch. If the epoch is unknown locally,
       // the end of the previous epoch is used, and the next fetch may require further truncation (KIP-279).
-      const { epoch, endOffset, isLeaderDurable } = divergingEpoch;
+      const { epoch, endOffset } = divergingEpoch;
       const offset = Math.min(endOffset, log.endOffsetForEpoch(epoch)?.endOffset ?? endOffset);
-      await this.#truncate(offset, `it diverges from the leader of epoch ${this.leaderEpoch}`, isLeaderDurable);
+      await this.#truncate(offset, `it diverges from the leader of epoch ${this.leaderEpoch}`, divergingEpoch);
       return;
     }
     try {
@@ -196,17 +198,26 @@ export class Follower {
    * Truncates the log, and checks whether committed records may be lost. The local high watermark can understate what
    * was committed, because a follower learns it one fetch late and a restart restores it from a periodic checkpoint.
    * Any truncated records that were written before an unclean election are therefore also treated as lost, unless
-   * it re-elected a durable leader. What that one lacks was copied during a flush that never completed.
+   * the leader shows that they were never committed.
    *
    * A gap before `offset` is fetched again, because it may be the place of a batch whose base offset is corrupt. A
    * replica that may be elected keeps the committed part, or it could assign those offsets a second time.
    */
-  #truncate(offset: number, reason: string, isLeaderDurable = false): Promise<void> {
-    const { log, leaderId, uncleanElection, mayBeElected } = this.#replica;
+  #truncate(offset: number, reason: string, diverging?: DivergingEpoch): Promise<void> {
+    const { log, mayBeElected } = this.#replica;
     const first = Math.max(offset, log.logStartOffset);
-    const isLeaderComplete = isLeaderDurable && uncleanElection?.reelected === leaderId;
-    const isLoss = first < log.highWatermark || (this.#precedesUncleanElection(first) && !isLeaderComplete);
+    const isUncommitted = diverging !== undefined && this.#showsUncommitted(diverging);
+    const isLoss = first < log.highWatermark || (this.#precedesUncleanElection(first) && !isUncommitted);
     return log.truncateTo(offset, { reason, isLoss }, mayBeElected ? log.highWatermark : 0);
+  }
+
+  /** Whether the leader has every committed record that this log has, despite the unclean election. */
+  #showsUncommitted({ isLeaderDurable, previousLeaderEpoch = -1 }: DivergingEpoch): boolean {
+    const { log, leaderId, uncleanElection } = this.#replica;
+    // What a re-elected durable leader lacks was copied during a flush that never completed.
+    if (isLeaderDurable && uncleanElection?.reelected === leaderId) return true;
+    // A log that reaches into the last clean epoch has all committed records of the epochs before it.
+    return previousLeaderEpoch === uncleanElection?.cleanEpoch && (log.latestEpoch() ?? -1) < previousLeaderEpoch;
   }
 
   #precedesUncleanElection(offset: number): boolean {

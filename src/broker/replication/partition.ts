@@ -343,6 +343,13 @@ export class Partition {
     return config.flushMessages === 1 && !hasLostRecords && damagedFrom === undefined && endOffset > 0;
   }
 
+  /** The last epoch in the log before the current one, or −1 if there is none or the log is damaged. */
+  get previousLeaderEpoch(): number {
+    const { leaderEpochs, hasLostRecords, damagedFrom } = this.log;
+    if (hasLostRecords || damagedFrom !== undefined) return -1;
+    return leaderEpochs.findLast(({ epoch }) => epoch < this.#registration.leaderEpoch)?.epoch ?? -1;
+  }
+
   /**
    * Rejects requests meant for another leader or epoch.
    * @param currentLeaderEpoch the epoch that the client knows, or −1

@@ -164,7 +164,12 @@ describe('the controller quorum', () => {
     };
     const { highWatermark } = await described();
     const diverged = await asked({ fetchOffset: highWatermark + 100 });
-    expect(diverged.divergingEpoch).toEqual({ epoch, endOffset: highWatermark, isLeaderDurable: false });
+    expect(diverged.divergingEpoch).toEqual({
+      epoch,
+      endOffset: highWatermark,
+      isLeaderDurable: false,
+      previousLeaderEpoch: -1,
+    });
     expect((await asked({ currentLeaderEpoch: epoch + 1 })).errorCode).toBe(ErrorCode.UNKNOWN_LEADER_EPOCH);
     const older = await asked({ currentLeaderEpoch: epoch - 1, lastFetchedEpoch: 0 });
     expect(older).toMatchObject({ errorCode: ErrorCode.FENCED_LEADER_EPOCH, currentLeader: { leaderId: 1 } });

@@ -185,6 +185,18 @@ describe('an unclean election', () => {
     expect(loading.uncleanElection(UUID, 0, 3)).toMatchObject({ reelected });
   });
 
+  it('names the epoch of the last leader, unless a replica has yet to rejoin after an earlier election', () => {
+    const cleanEpochBefore = (changes: ReturnType<typeof electAfter>) => {
+      const loading = loader();
+      loading.replay(batch(0, ...created, ...changes));
+      const { epoch, cleanEpoch } = loading.uncleanElection(UUID, 0, 3)!;
+      return cleanEpoch === undefined ? undefined : epoch - cleanEpoch;
+    };
+    expect(cleanEpochBefore(electAfter(1, 2))).toBe(2);
+    expect(cleanEpochBefore([...electAfter(1, 1), ...electAfter(1, 1)])).toBeUndefined();
+    expect(cleanEpochBefore([...electAfter(1, 2), rejoined, ...electAfter(2, 2)])).toBe(2);
+  });
+
   it('is forgotten when its topic is deleted', () => {
     const loading = elected();
     loading.replay(batch(3, metadataRecord('RemoveTopicRecord', 0, { topicId: UUID })));

@@ -18,7 +18,7 @@ type PartitionResponse = Partial<FetchOutcome['responses'][number]['partitions']
 
 const SESSION = 7;
 const MAX_BACKOFF_MS = 1000;
-const NO_DIVERGENCE = { epoch: -1, endOffset: -1, isLeaderDurable: false };
+const NO_DIVERGENCE = { epoch: -1, endOffset: -1, isLeaderDurable: false, previousLeaderEpoch: -1 };
 
 /** A test fixture for the fetcher that broker 2 uses to replicate the partitions led by broker 1. */
 class Bench {

@@ -29,6 +29,35 @@ describe('a follower', () => {
     expect(replicas.get(2).log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
   });
 
+  it.each([
+    ['a clean failover had already dropped them', 5, 5, 0, false],
+    ['they are below the high watermark', 5, 5, 2, true],
+    ['the leader has nothing of the last clean epoch', 5, 6, 0, true],
+    ['they are of the last clean epoch', 4, 4, 0, true],
+    ['an earlier unclean election may have dropped them', 5, undefined, 0, true],
+    ['the leader is damaged', -1, 5, 0, true],
+  ])(
+    'decides whether truncated records are a loss after an unclean election if %s',
+    async (_, previousLeaderEpoch, cleanEpoch, highWatermark, isLoss) => {
+      const { log } = await openLog();
+      for (const baseOffset of [0, 1]) {
+        await log.appendAsFollower(batch(['a'], { baseOffset, partitionLeaderEpoch: 4 }));
+      }
+      log.updateHighWatermark(highWatermark);
+      const uncleanElection = { epoch: 8, reelected: 2, cleanEpoch };
+      const follower = new Follower({ log, leaderId: 2, mayBeElected: false, uncleanElection }, 8, () => {});
+      const divergingEpoch = { epoch: 4, endOffset: 1, previousLeaderEpoch };
+      await follower.take({
+        fetchOffset: 2,
+        records: Buffer.alloc(0),
+        highWatermark,
+        logStartOffset: 0,
+        divergingEpoch,
+      });
+      expect([log.logEndOffset, log.discarded.isEmpty, log.discarded.lostFiles.length > 0]).toEqual([1, false, isLoss]);
+    },
+  );
+
   it('advances its log start offset to match the leader’s', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
