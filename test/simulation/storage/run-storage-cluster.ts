@@ -36,6 +36,13 @@ class StorageCluster extends BrokerCluster {
   readonly #reported = new Set<unknown>();
   protected override readonly logger: Logger = {
     ...this.#story,
+    info: (fields, message) => {
+      // The controller does not warn of an election that has compared all replicas, but followers cannot tell it apart.
+      if (/after an unclean election/.test(message) && 'partition' in fields) {
+        this.#electedUncleanly.add(fields.partition);
+      }
+      this.#story.info(fields, message);
+    },
     warn: (fields, message) => {
       if (/unclean (leader )?election/.test(message) && 'partition' in fields) {
         this.#electedUncleanly.add(fields.partition);
