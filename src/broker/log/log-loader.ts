@@ -215,10 +215,22 @@ class LogLoader {
       missingBytes: this.#missingBytes,
       rewrittenBytes: this.#rewrittenBytes,
       fileNames: names,
-      holes: await Holes.load(this.#storage, names, this.#segments, (offset) => this.#undecidedAt(offset)),
+      holes: await this.#loadHoles(names, start),
       manifest: this.#manifest,
       mayHaveGaps: this.#mayHaveGaps || this.#options.config.cleanupPolicy.has('compact'),
     };
+  }
+
+  /**
+   * A hole below the log start offset stays until its segment expires. If the operator deletes that segment instead, the
+   * hole would seem to reach up to the first remaining one, so it is removed.
+   */
+  async #loadHoles(names: readonly string[], logStartOffset: number): Promise<Holes> {
+    const holes = await Holes.load(this.#storage, names, this.#segments, (offset) => this.#undecidedAt(offset));
+    if (this.#options.config.tiering !== null) return holes;
+    const limit = Math.min(logStartOffset, this.#segments.first()![0]);
+    await holes.remove(holes.from(0).filter(({ from }) => from < limit));
+    return holes;
   }
 
   /** Validates as much of the segments as the last shutdown requires, and returns the log end offset. */

@@ -87,6 +87,17 @@ describe('a lost segment', () => {
     expect([log.damagedFrom, await offsetsOf(log)]).toEqual([undefined, [2, 3, 4, 5]]);
   });
 
+  it('at the start is not taken for part of a hole that lay below the start offset', async () => {
+    const { fs, logs, log, open } = await threeSegments();
+    log.updateHighWatermark(log.logEndOffset);
+    log.incrementLogStartOffset(1);
+    await logs.close();
+    await fs.writeFile(`${segment(0)}.damaged`, '');
+    await fs.remove(segment(0));
+    const again = (await open()).get(ORDERS)!;
+    expect([again.missingHead?.from, again.holeFrom]).toEqual([1, undefined]);
+  });
+
   it('between others becomes a hole, at which consumers fail until the operator accepts the loss', async () => {
     const lost = 2;
     const left = [0, 1, 4, 5];
