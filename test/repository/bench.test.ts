@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { checkGuards } from '../../bench/support/check.ts';
-import { chart, checkPublishable, withResults } from '../../bench/support/report.ts';
+import { chart, checkPublishable, DEFAULT_SCENARIOS, withResults } from '../../bench/support/report.ts';
 import type { Results } from '../../bench/support/results.ts';
 import type { Figures } from '../../bench/support/table.ts';
 
@@ -45,8 +45,7 @@ test('the chart shows the published results', () => {
 
 test('the published results are one complete run', () => {
   expect(() => checkPublishable(published())).not.toThrow();
-  const defaults = withDefaults();
-  expect(() => checkPublishable(defaults, Object.keys(defaults.scenarios))).not.toThrow();
+  expect(() => checkPublishable(withDefaults(), DEFAULT_SCENARIOS)).not.toThrow();
 });
 
 test.each<[string, (results: Results) => unknown]>([
