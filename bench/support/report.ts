@@ -237,8 +237,13 @@ const SUMMARY: SummaryRow[] = [
   ['End-to-end latency at 1,000 records per second', 'latency-1000', 'p50Ms', 'ms'],
 ];
 
-/** The scenarios of a plain `npm run bench`. */
-export const DEFAULT_SCENARIOS = [...new Set(SUMMARY.map(([, scenario]) => scenario)), 'interfaces'];
+/** The scenarios of a plain `npm run bench`: the README's, and two that show what flushing costs in bulk and in a cluster. */
+export const DEFAULT_SCENARIOS = [
+  ...new Set(SUMMARY.map(([, scenario]) => scenario)),
+  'produce-12p-1k',
+  'replicas-3',
+  'interfaces',
+];
 
 /** With fewer rounds, a median and a range mean little. */
 const MIN_ROUNDS = 3;
