@@ -4,5 +4,5 @@ import { serveTasks } from './common/platform/workers/sandbox-host.ts';
 serveTasks({
   schemas: () => import('./services/schema-registry/tasks.ts'),
   patterns: () => import('./common/patterns/pattern-tasks.ts'),
-  search: () => import('./services/http/search/search-task.ts'),
+  search: () => import('./services/records/search/search-task.ts'),
 });

@@ -3,7 +3,7 @@
 import { trimZstd } from '../protocol/records/compression/zstd.ts';
 import { jobErrors, jobs } from './broker/log/jobs.ts';
 import { serveJobs } from './common/platform/workers/worker-host.ts';
-import { messageText } from './services/http/messages/message-texts.ts';
+import { messageText } from './services/records/messages/message-texts.ts';
 import { recordText } from './services/http/rest-proxy/v2/formats.ts';
 
 serveJobs([...jobs, messageText.job, recordText.job], jobErrors, trimZstd);

@@ -1,6 +1,6 @@
 import type { aclList, identity, quotaChanges, quotaList, userList } from '../../src/services/http/open-api/access.ts';
 import type { throttledList } from '../../src/services/http/open-api/cluster.ts';
-import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { get, patch, post, put, remove, withQuery } from './request.ts';
 
 export type User = FromSchema<typeof userList>['users'][number];

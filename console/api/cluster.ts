@@ -1,6 +1,6 @@
 import type { broker, history } from '../../src/services/http/open-api/broker.ts';
 import type { cluster, clusterHistory, mirrorList } from '../../src/services/http/open-api/cluster.ts';
-import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { elected, election } from '../../src/services/http/open-api/operations.ts';
 import { get, post } from './request.ts';
 

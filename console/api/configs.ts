@@ -1,5 +1,5 @@
 import type { changedConfigs, configChanges, configList } from '../../src/services/http/open-api/configs.ts';
-import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { get, patch } from './request.ts';
 
 export type Config = FromSchema<typeof configList>['configs'][number];

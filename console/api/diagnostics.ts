@@ -1,5 +1,5 @@
 import type { clientList, findingList, tracePage, traceQuery } from '../../src/services/http/open-api/diagnostics.ts';
-import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { get } from './request.ts';
 
 export type ApplicationFinding = FromSchema<typeof findingList>['findings'][number];

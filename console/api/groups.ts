@@ -1,4 +1,4 @@
-import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { groupDetails, groupList, movedOffsets, offsetReset } from '../../src/services/http/open-api/groups.ts';
 import { get, post, remove } from './request.ts';
 

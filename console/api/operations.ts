@@ -1,4 +1,4 @@
-import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type * as schemas from '../../src/services/http/open-api/operations.ts';
 import { get, remove } from './request.ts';
 

@@ -1,4 +1,4 @@
-import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { newTopic, topicDetails, topicList } from '../../src/services/http/open-api/topics.ts';
 import { get, patch, post, remove } from './request.ts';
 

@@ -1,5 +1,5 @@
 /** Extracts a one-line excerpt of a long text, showing the part that matches the search. */
-import { parseTerms } from '../../src/services/http/search/terms.ts';
+import { parseTerms } from '../../src/services/records/search/terms.ts';
 
 const LENGTH = 300;
 const BEFORE = 10;

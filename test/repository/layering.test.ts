@@ -71,7 +71,7 @@ const topLevelRules: ImportRules = {
   // `samsa chaos` reaches the broker only through the control interface.
   chaos: [...shared, 'services/init'],
   'cli/chaos': [...shared, 'chaos', 'cli', 'services/init'],
-  'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http'],
+  'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http', 'services/records'],
   'sandbox-worker.ts': [...configured, 'services'],
 };
 
@@ -138,9 +138,9 @@ const folderRules: ImportRules = {
   'broker/node': [...shared, 'client', 'admin', 'broker'],
 
   'services/schema-registry': [...configured, 'common/metrics', 'client'],
-  'services/record-files': [...runtime, 'services/schema-registry'],
+  'services/records': [...configured, 'client', 'services/schema-registry'],
   'services/init': [...shared, 'client', 'admin', 'broker', 'services'],
-  'services/http': [...shared, 'client', 'admin', 'broker', 'services/schema-registry'],
+  'services/http': [...shared, 'client', 'admin', 'broker', 'services/records', 'services/schema-registry'],
 
   ...Object.fromEntries(
     chaosLayers.map((layer, index) => [layer, [...shared, 'services/init', ...chaosLayers.slice(0, index)]]),
@@ -263,10 +263,10 @@ const fetchers = [
 const jsonParsers = [
   'common/json/untrusted-json.ts',
   // Worker threads and sandboxes, or small messages.
-  'services/http/search/searched-message.ts',
+  'services/records/search/searched-message.ts',
   'services/schema-registry/formats',
   // Requests, which have limits of their own.
-  ...['json/json-skeleton.ts', 'json/request-json.ts'].map((file) => `services/http/${file}`),
+  ...['json/json-skeleton.ts', 'json/request-json.ts'].map((file) => `services/records/${file}`),
   // What brokers, administrators or an identity provider wrote.
   'protocol/samsa/schema/read-trace.ts',
   'admin/mirror/definition.ts',

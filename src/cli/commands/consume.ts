@@ -12,8 +12,8 @@ import { PartitionReader, type ReadBatch } from '../../client/consume/partition-
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { count } from '../../common/text/wording.ts';
-import type { ValueFormat } from '../../services/http/json/json-values.ts';
-import { toExportedLines } from '../../services/http/messages/messages.ts';
+import type { ValueFormat } from '../../services/records/json/json-values.ts';
+import { toExportedLines } from '../../services/records/messages/messages.ts';
 import { ExitCode } from '../exit-code.ts';
 import { parseOffset, UsageError } from './arguments.ts';
 import { type ClientFlags, clientProperties } from './client-properties.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import type { NumberedLines } from '../../services/record-files/lines.ts';
+import type { NumberedLines } from '../../services/records/files/lines.ts';
 import { readText, UsageError } from './arguments.ts';
 
 interface State {

@@ -7,7 +7,7 @@ import { joinedChunks } from '../../common/async/joined-chunks.ts';
 import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { utf8Chunks } from '../../common/platform/decode-text.ts';
-import { MAX_LINE_BYTES, type NumberedLines, splitLines } from '../../services/record-files/lines.ts';
+import { MAX_LINE_BYTES, type NumberedLines, splitLines } from '../../services/records/files/lines.ts';
 import { UsageError } from './arguments.ts';
 import { unescaped } from './message-format.ts';
 import type { SchemaFlags } from './schemas.ts';
@@ -87,7 +87,7 @@ export class ProduceInput {
     const delimiter = this.#delimiter;
     const chunks = chunksOf(this.#session.stdin, this.#session.cluster.ports.clock, signal);
     if (csv === true) {
-      const { csvRows } = await import('../../services/record-files/csv.ts');
+      const { csvRows } = await import('../../services/records/files/csv.ts');
       return csvRows(chunks, INPUT, { delimiter: delimiter?.toString(), headerLine });
     }
 

@@ -12,9 +12,9 @@ import { isRejection } from '../../client/produce/rejections.ts';
 import { cancelScheduled } from '../../client/samsa/scheduling.ts';
 import { withoutUnit } from '../../common/config/units.ts';
 import { count } from '../../common/text/wording.ts';
-import { toMessage } from '../../services/http/messages/messages.ts';
-import { keyFromField } from '../../services/record-files/key-field.ts';
-import { type NumberedLines, needleOf, TOO_LONG } from '../../services/record-files/lines.ts';
+import { toMessage } from '../../services/records/messages/messages.ts';
+import { keyFromField } from '../../services/records/files/key-field.ts';
+import { type NumberedLines, needleOf, TOO_LONG } from '../../services/records/files/lines.ts';
 import { ExitCode } from '../exit-code.ts';
 import { parseAssignment, UsageError } from './arguments.ts';
 import { type ClientFlags, clientProperties } from './client-properties.ts';
@@ -372,7 +372,7 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
   }
 
   // It imports Ajv, which would slow down the start of every command.
-  const { parseJsonLine } = await import('../../services/http/messages/json-lines.ts');
+  const { parseJsonLine } = await import('../../services/records/messages/json-lines.ts');
   let needsNote = target.numPartitions > 1;
   const originalPartition = originalPartitions({ stderr }, target);
   return (line, number) => {

@@ -6,7 +6,7 @@ import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../
 import { countAllJobs, topicsOfQueue } from '../../client/share/job-counts.ts';
 import { declaredQueues } from '../../client/share/queue-settings.ts';
 import { abridged, count } from '../../common/text/wording.ts';
-import { fromBytes } from '../../services/http/json/json-values.ts';
+import { fromBytes } from '../../services/records/json/json-values.ts';
 import { ExitCode } from '../exit-code.ts';
 import { UsageError } from './arguments.ts';
 import { byText } from './output.ts';

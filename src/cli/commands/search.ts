@@ -1,9 +1,9 @@
 /** Implements `--search`. As in the console, messages with a schema are searched as JSON. */
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { count } from '../../common/text/wording.ts';
-import { filterOf, messageFilterOf } from '../../services/http/search/filter.ts';
-import { fieldsIn, operatorHints, ResultHints } from '../../services/http/search/hints.ts';
-import { contentOf } from '../../services/http/search/searched-message.ts';
+import { filterOf, messageFilterOf } from '../../services/records/search/filter.ts';
+import { fieldsIn, operatorHints, ResultHints } from '../../services/records/search/hints.ts';
+import { contentOf } from '../../services/records/search/searched-message.ts';
 import { isUndecoded } from '../../services/schema-registry/wire.ts';
 import type { Schemas } from './schemas.ts';
 import type { Session } from './session.ts';

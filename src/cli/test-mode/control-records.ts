@@ -3,9 +3,9 @@
 import type { ConsumedMessage } from '../../client/consume/consumed-message.ts';
 import { headerEntries, type Message } from '../../client/messages.ts';
 import type { EmbeddedClient } from '../../embedded/embedded-client.ts';
-import { JsonText } from '../../services/http/json/json-text.ts';
-import type { JsonHeaders, JsonValue } from '../../services/http/json/json-values.ts';
-import { toJsonMessage, toMessage } from '../../services/http/messages/messages.ts';
+import { JsonText } from '../../services/records/json/json-text.ts';
+import type { JsonHeaders, JsonValue } from '../../services/records/json/json-values.ts';
+import { toJsonMessage, toMessage } from '../../services/records/messages/messages.ts';
 import type { Fields } from './fields.ts';
 
 export const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'];

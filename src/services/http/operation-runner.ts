@@ -11,7 +11,7 @@ import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Login } from '../../common/security/sasl-mechanism.ts';
-import type { FromSchema } from './open-api/from-schema.ts';
+import type { FromSchema } from '../records/json/from-schema.ts';
 import type { operation } from './open-api/operations.ts';
 import { problemOf } from './problem.ts';
 import { interruptionFinding, storeUnfinished, unfinishedIn } from './unfinished-operation.ts';

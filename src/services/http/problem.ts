@@ -3,7 +3,7 @@ import type { FastifyError } from 'fastify';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { requestError } from '../../client/errors.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import type { FromSchema } from './open-api/from-schema.ts';
+import type { FromSchema } from '../records/json/from-schema.ts';
 import type { problemSchema, writtenOffsets } from './open-api/schemas.ts';
 import type { deletedMessages } from './open-api/topics.ts';
 

@@ -7,7 +7,7 @@ import type { Settings } from '../../common/config/settings.ts';
 import { parseUntrustedJson } from '../../common/json/untrusted-json.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { abridged, shellCommand } from '../../common/text/wording.ts';
-import type { FromSchema } from './open-api/from-schema.ts';
+import type { FromSchema } from '../records/json/from-schema.ts';
 import type { operation } from './open-api/operations.ts';
 
 const KEY = 'samsa.unfinished.operation';

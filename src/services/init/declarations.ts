@@ -24,8 +24,8 @@ import { findBrokerKey, findThrottleKey } from '../../common/config/settings.ts'
 import { rejectUnknownTopicConfigs } from '../../common/config/topic-keys.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
-import { invalid } from '../http/json/invalid.ts';
-import { toBytes, toHeaders } from '../http/json/json-values.ts';
+import { invalid } from '../records/json/invalid.ts';
+import { toBytes, toHeaders } from '../records/json/json-values.ts';
 import type { SchemaChoices } from '../schema-registry/wire.ts';
 import { DeclaredRecords } from './declared-records.ts';
 import initSchema from './init.schema.json' with { type: 'json' };

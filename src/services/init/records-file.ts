@@ -2,11 +2,11 @@
 import { resolve } from 'node:path';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { readUtf8Chunks } from '../../common/platform/files/read-text-file.ts';
-import { fromBytes } from '../http/json/json-values.ts';
-import { parseJsonLine } from '../http/messages/json-lines.ts';
-import { toMessage } from '../http/messages/messages.ts';
-import { keyFromField } from '../record-files/key-field.ts';
-import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../record-files/lines.ts';
+import { fromBytes } from '../records/json/json-values.ts';
+import { parseJsonLine } from '../records/messages/json-lines.ts';
+import { toMessage } from '../records/messages/messages.ts';
+import { keyFromField } from '../records/files/key-field.ts';
+import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../records/files/lines.ts';
 import type { InitRecord, InitTopic } from './init-state.ts';
 
 const CSV_EXTENSION = /\.[ct]sv$/i;
@@ -36,7 +36,7 @@ export async function* fileRecords(topic: InitTopic, directory: string): AsyncGe
   const groups: AsyncIterable<NumberedLines> =
     csv === undefined
       ? splitLines(chunks, { skipsBlank: true, maxBytes: () => MAX_LINE_BYTES })
-      : (await import('../record-files/csv.ts')).csvRows(chunks, 'the file', csv);
+      : (await import('../records/files/csv.ts')).csvRows(chunks, 'the file', csv);
   try {
     for await (const { lines, numbers } of groups) {
       yield lines.map((line, at) => recordOf(line, `line ${numbers[at]}`, topic, csv !== undefined, keepsTimestamps));

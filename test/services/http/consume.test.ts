@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { filterOf } from '../../../src/services/http/search/filter.ts';
+import { filterOf } from '../../../src/services/records/search/filter.ts';
 import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
 import { LONG_WAITS, sharedHttp, startHttp as startOwnHttp, type TestHttp } from './support.ts';
 

@@ -7,11 +7,11 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
-import { stringify } from '../../../src/services/http/json/json-bytes.ts';
-import { parseKeepingText } from '../../../src/services/http/json/json-skeleton.ts';
-import { JsonText } from '../../../src/services/http/json/json-text.ts';
-import { isJsonValue } from '../../../src/services/http/json/json-values.ts';
-import { parseInSlices, parseRequestJson } from '../../../src/services/http/json/request-json.ts';
+import { stringify } from '../../../src/services/records/json/json-bytes.ts';
+import { parseKeepingText } from '../../../src/services/records/json/json-skeleton.ts';
+import { JsonText } from '../../../src/services/records/json/json-text.ts';
+import { isJsonValue } from '../../../src/services/records/json/json-values.ts';
+import { parseInSlices, parseRequestJson } from '../../../src/services/records/json/request-json.ts';
 import { JSON_SHAPES } from '../../fuzz/corpus/hostile.ts';
 
 const SHAPES = ['many keys', 'many objects', 'white space', 'deep nesting'] as const;

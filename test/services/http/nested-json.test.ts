@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
-import { stringify } from '../../../src/services/http/json/json-bytes.ts';
-import { JsonText } from '../../../src/services/http/json/json-text.ts';
-import { fromBytes } from '../../../src/services/http/json/json-values.ts';
+import { stringify } from '../../../src/services/records/json/json-bytes.ts';
+import { JsonText } from '../../../src/services/records/json/json-text.ts';
+import { fromBytes } from '../../../src/services/records/json/json-values.ts';
 import { EventReader } from './event-reader.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';

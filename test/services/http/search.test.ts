@@ -4,7 +4,7 @@ import { type Slices, TimeBudget } from '../../../src/common/async/time-budget.t
 import { InlineSandbox, SandboxError } from '../../../src/common/platform/workers/sandbox.ts';
 import { TimeRangeReader } from '../../../src/services/http/consume/time-range-reader.ts';
 import type { MessageReader } from '../../../src/services/http/consume/topic-reader.ts';
-import { search } from '../../../src/services/http/search/search.ts';
+import { search } from '../../../src/services/http/messages/search.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const memory = { grow: () => true, shrink() {} };

@@ -7,7 +7,7 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import { messageBytes } from '../messages/messages.ts';
+import { messageBytes } from '../../records/messages/messages.ts';
 import type { Reservation } from '../server/admission.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 

@@ -6,7 +6,7 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { consumeQuery } from '../open-api/consume.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import type { Reservation } from '../server/admission.ts';
 import { NewestReader } from './newest-reader.ts';
 import { type TimeRange, TimeRangeReader } from './time-range-reader.ts';

@@ -9,7 +9,7 @@ import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { Reservation } from '../server/admission.ts';
-import { messageBytes } from './messages.ts';
+import { messageBytes } from '../../records/messages/messages.ts';
 
 /** The minimum size of the pool, so that a low `http.max.in.flight.bytes` does not stall streams. */
 const MIN_POOL_BYTES = 64 * 1024 ** 2;

@@ -3,7 +3,7 @@
 import Fastify, { type FastifyInstance, type RouteOptions } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
 import type { ServiceConfig } from '../../../broker/node/facade.ts';
-import { WITHOUT_COMPILERS } from '../json/schemas.ts';
+import { WITHOUT_COMPILERS } from '../../records/json/schemas.ts';
 import { apiPage, type Document } from './api-page.ts';
 
 const LOGIN = ' Requests require the username and password of a broker user: `curl -u alice:secret …`.';

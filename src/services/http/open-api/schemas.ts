@@ -2,22 +2,21 @@
  * JSON Schemas that validate requests, generate the OpenAPI document, and provide types for the routes and the console
  * (`FromSchema`). Schema modules may therefore import only each other.
  */
+import {
+  bytes,
+  closedObject,
+  headersByKey,
+  MAX_INT32,
+  MAX_OFFSET,
+  partition,
+  timestamp,
+} from '../../records/messages/record-schemas.ts';
 
-const MAX_OFFSET = Number.MAX_SAFE_INTEGER;
-const MAX_INT32 = 0x7fffffff;
+export { bytes, closedObject, headers, partition, record, valueFormat } from '../../records/messages/record-schemas.ts';
 
 /** An object schema in which every property is required. */
 export function objectOf<const Properties extends object>(properties: Properties) {
   return { type: 'object', properties, required: Object.keys(properties) } as const;
-}
-
-/** An object schema that rejects unknown properties. */
-export function closedObject<const Required extends readonly string[], const Properties extends object>(
-  required: Required,
-  properties: Properties,
-) {
-  const schema = { type: 'object', properties, ...(required.length > 0 && { required }), additionalProperties: false };
-  return schema as { readonly type: 'object'; readonly properties: Properties; readonly required: Required };
 }
 
 /** A `closedObject` with examples for the API page. */
@@ -44,14 +43,12 @@ export const topicName = {
 
 export const groupId = { type: 'string', minLength: 1, maxLength: 249, description: 'A consumer group' } as const;
 
-export const partition = { type: 'integer', minimum: 0, maximum: MAX_INT32, description: 'A partition' } as const;
 export const partitionList = {
   type: 'string',
   pattern: '^[0-9]{1,10}(,[0-9]{1,10})*$',
   description: 'A comma-separated list of the partitions to read',
 } as const;
 export const offset = { type: 'integer', minimum: 0, maximum: MAX_OFFSET } as const;
-const timestamp = { type: 'integer', description: 'Milliseconds since the epoch' } as const;
 
 /** The position at which a reader starts; see `startingOffsets`. */
 export const startOffset = {
@@ -69,13 +66,6 @@ export const isolation = {
   enum: ['read_uncommitted', 'read_committed'],
   default: 'read_committed',
   description: 'Whether to exclude messages from open and aborted transactions',
-} as const;
-
-export const valueFormat = {
-  type: 'string',
-  enum: ['text', 'json', 'base64'],
-  default: 'text',
-  description: 'How values are rendered: as text if valid UTF-8, as JSON if valid JSON, or always as base64',
 } as const;
 
 export const decode = {
@@ -107,47 +97,6 @@ const usedSchema = {
   properties: { ...schemaChoice.properties, type: { type: 'string', description: 'AVRO, JSON or PROTOBUF' } },
   required: ['id', 'type', 'subject', 'version'],
 } as const;
-
-export const bytes = {
-  description:
-    'A string for text, {"base64": …} for binary data, {"json": …} for a value that is stored as JSON text, or null for no value',
-  anyOf: [
-    { type: 'string' },
-    { type: 'null' },
-    closedObject(['base64'], { base64: { type: 'string' } }),
-    closedObject(['json'], { json: {} }),
-  ],
-} as const;
-
-const headersByKey = {
-  type: 'object',
-  additionalProperties: { anyOf: [...bytes.anyOf, { type: 'array', items: bytes }] },
-} as const;
-
-export const headers = {
-  description:
-    'The record headers: either an object that maps keys to values, or an ordered list of {key, value} objects. A key may have several values',
-  anyOf: [
-    headersByKey,
-    {
-      type: 'array',
-      items: closedObject(['key'], { key: { type: 'string' }, value: bytes }),
-    },
-  ],
-} as const;
-
-const schedule = { type: 'integer', minimum: 0, maximum: 10 ** 15 - 1 } as const;
-
-/** A record to produce, without its topic. */
-export const record = closedObject([], {
-  key: { ...bytes, description: 'The record key. Its murmur2 hash determines the partition, as in the Java client' },
-  value: bytes,
-  headers,
-  partition,
-  timestamp: { ...timestamp, minimum: 0, maximum: MAX_OFFSET },
-  delayMs: { ...schedule, description: 'Delivers the record after this many milliseconds' },
-  at: { ...schedule, description: 'Delivers the record at this time, in milliseconds since the epoch' },
-});
 
 export const scheduleId = {
   type: 'string',

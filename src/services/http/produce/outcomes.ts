@@ -3,7 +3,7 @@ import type { FastifyReply } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import { isRejection } from '../../../client/produce/rejections.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import type { written } from '../open-api/schemas.ts';
 import { ProblemError, problemOf } from '../problem.ts';
 

@@ -7,10 +7,10 @@ import { applyFailureDefaults } from '../../../client/share/failure-defaults.ts'
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
 import type { HttpContext } from '../context.ts';
-import { listAsJson } from '../json/sliced-json.ts';
+import { listAsJson } from '../../records/json/sliced-json.ts';
 import { NoMemory, reserve } from '../messages/message-memory.ts';
-import { converted, messageText } from '../messages/message-texts.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import { converted, messageText } from '../../records/messages/message-texts.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   deadLetterList,
   deadLetterQuery,

@@ -4,10 +4,10 @@ import type { Delivery, Outcome, SettleOptions } from '../../../client/share/loc
 import type { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
 import type { HttpContext } from '../context.ts';
-import type { ValueFormat } from '../json/json-values.ts';
-import { mapInSlices } from '../json/sliced-json.ts';
+import type { ValueFormat } from '../../records/json/json-values.ts';
+import { mapInSlices } from '../../records/json/sliced-json.ts';
 import type { MessageMemory } from '../messages/message-memory.ts';
-import { converted, messageText } from '../messages/message-texts.ts';
+import { converted, messageText } from '../../records/messages/message-texts.ts';
 import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
 import { endWith, frameReader, MAX_PERMITS, send } from '../websocket/frames.ts';

@@ -7,9 +7,9 @@ import type { Lock } from '../../../client/share/lock.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { principalName } from '../../../common/security/principal.ts';
 import type { HttpContext } from '../context.ts';
-import { listAsJson, mapInSlices } from '../json/sliced-json.ts';
-import { converted, messageText } from '../messages/message-texts.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import { listAsJson, mapInSlices } from '../../records/json/sliced-json.ts';
+import { converted, messageText } from '../../records/messages/message-texts.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   acknowledgement,
   extension,

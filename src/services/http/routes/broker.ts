@@ -11,7 +11,7 @@ import { hostAndPort, urlOf } from '../../../common/net/address.ts';
 import type { HttpContext } from '../context.ts';
 import type { History } from '../observability/history.ts';
 import { broker as brokerSchema, history as historySchema } from '../open-api/broker.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import { documented } from '../open-api/schemas.ts';
 
 export interface BrokerRouteOptions {

@@ -9,7 +9,7 @@ import { moveOffsets, type OffsetMove, planExactReset, planReset } from '../../.
 import { timeLags } from '../../../client/groups/time-lag.ts';
 import { summarizeQueues } from '../../../client/share/queue-state.ts';
 import type { HttpContext } from '../context.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   groupDetails,
   groupDetailsQuery,

@@ -8,9 +8,9 @@ import type { SchemaChoices } from '../../schema-registry/wire.ts';
 import type { HttpContext } from '../context.ts';
 import { type IdempotencyHeaders, idempotencyHeaders } from '../idempotency/idempotency.ts';
 import { KeyedProduce, type ProducePlan } from '../idempotency/keyed-produce.ts';
-import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../messages/messages.ts';
+import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../../records/messages/messages.ts';
 import { encoded, holdingShare } from '../messages/schema-messages.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   documented,
   failuresWith,

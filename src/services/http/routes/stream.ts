@@ -10,10 +10,10 @@ import type { ConsumedMessage } from '../../../client/messages.ts';
 import { formatOffsets } from '../consume/offset-vector.ts';
 import { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
-import { mapInSlices } from '../json/sliced-json.ts';
-import { converted, messageText } from '../messages/message-texts.ts';
+import { mapInSlices } from '../../records/json/sliced-json.ts';
+import { converted, messageText } from '../../records/messages/message-texts.ts';
 import { decoding } from '../messages/schema-messages.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   closedObject,
   decode,

@@ -14,8 +14,8 @@ import { parseOffsets } from '../consume/offset-vector.ts';
 import type { HttpContext } from '../context.ts';
 import { type IdempotencyHeaders, idempotencyHeaders } from '../idempotency/idempotency.ts';
 import { attemptTransaction, type TransactionPlan } from '../idempotency/keyed-transaction.ts';
-import { toMessages } from '../messages/messages.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import { toMessages } from '../../records/messages/messages.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   closedObject,
   documented,

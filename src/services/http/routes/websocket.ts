@@ -6,7 +6,7 @@ import type { FastifyInstance } from 'fastify';
 import { hasUnfinishedResponse } from '../../../common/platform/network/node-internals.ts';
 import { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import { topicParams } from '../open-api/topics.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
 import { WebSocketConsumer } from '../websocket/consumer.ts';

@@ -12,7 +12,7 @@ import {
   updateConfig,
   updateMode,
 } from '../../schema-registry/settings.ts';
-import { jsonParser } from '../json/json-bodies.ts';
+import { jsonParser } from '../server/json-bodies.ts';
 import { type RestCodes, RestError, respondToFailures, toRestError } from '../rest-proxy/rest-error.ts';
 import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
 import { Routes } from './call.ts';

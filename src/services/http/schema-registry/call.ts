@@ -14,9 +14,9 @@ import type { Decision } from '../../schema-registry/store/store.ts';
 import { qualified } from '../../schema-registry/subjects.ts';
 import { formatSchema } from '../../schema-registry/tasks.ts';
 import type { HttpContext } from '../context.ts';
-import { slicesOf } from '../json/json-bodies.ts';
-import { jsonText } from '../json/json-values.ts';
-import { listAsJson } from '../json/sliced-json.ts';
+import { slicesOf } from '../server/json-bodies.ts';
+import { jsonText } from '../../records/json/json-values.ts';
+import { listAsJson } from '../../records/json/sliced-json.ts';
 import { holdingShare } from '../messages/schema-messages.ts';
 
 type Request = FastifyRequest<{

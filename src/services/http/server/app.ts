@@ -5,7 +5,7 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
-import { registerJsonParser } from '../json/json-bodies.ts';
+import { registerJsonParser } from './json-bodies.ts';
 import { openApi } from '../open-api/open-api.ts';
 import { PROBLEM_TYPE, problem } from '../problem.ts';
 import { queueRoutes } from '../queues/queue-routes.ts';

@@ -4,8 +4,8 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
 import type { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
-import type { ValueFormat } from '../json/json-values.ts';
-import { mapInSlices } from '../json/sliced-json.ts';
+import type { ValueFormat } from '../../records/json/json-values.ts';
+import { mapInSlices } from '../../records/json/sliced-json.ts';
 import type { MessageMemory } from '../messages/message-memory.ts';
 import {
   type ConsumerFrame,

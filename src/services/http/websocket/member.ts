@@ -8,7 +8,7 @@ import { Mutex } from '../../../common/async/mutex.ts';
 import { formatMember } from '../consume/group-member-name.ts';
 import { groupOffsets } from '../consume/open-reader.ts';
 import { startingOffsets, TopicReader } from '../consume/topic-reader.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import { closedObject, groupId, isolation, partitionList, startOffset, valueFormat } from '../open-api/schemas.ts';
 import { type ConsumerOptions, WebSocketConsumer } from './consumer.ts';
 import { offsetsFrame } from './frames.ts';

@@ -4,7 +4,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
-import { mapInSlices } from '../json/sliced-json.ts';
+import { mapInSlices } from '../../records/json/sliced-json.ts';
 import { produceEach } from '../produce/produce-each.ts';
 import type { Reservation } from '../server/admission.ts';
 import { endWith, type ProducerFrame, readProducerFrame, resultFrame, send } from './frames.ts';

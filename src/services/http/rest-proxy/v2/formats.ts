@@ -3,9 +3,9 @@
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../../client/messages.ts';
 import { abridged } from '../../../../common/text/wording.ts';
-import type { IsKept } from '../../json/json-text.ts';
-import { type JsonValue, shownJson } from '../../json/json-values.ts';
-import { conversion } from '../../messages/message-texts.ts';
+import type { IsKept } from '../../../records/json/json-text.ts';
+import { type JsonValue, shownJson } from '../../../records/json/json-values.ts';
+import { conversion } from '../../../records/messages/message-texts.ts';
 import { RestError } from '../rest-error.ts';
 import { RestCode } from './rest-error.ts';
 

@@ -7,7 +7,7 @@ import { withRetriesDeleted } from '../../../../client/groups/groups.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
 import type { HttpContext } from '../../context.ts';
 import { describeCreated } from '../../created-topic.ts';
-import type { FromSchema } from '../../open-api/from-schema.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { objectOf } from '../../open-api/schemas.ts';
 import { RestError } from '../rest-error.ts';
 import type { Resource } from './resource.ts';

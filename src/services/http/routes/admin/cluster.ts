@@ -8,7 +8,7 @@ import { hostAndPort } from '../../../../common/net/address.ts';
 import { withRunnableCommands } from '../../../../common/text/advice.ts';
 import type { HttpContext } from '../../context.ts';
 import { clusterHistory, cluster as clusterSchema, mirrorList, throttledList } from '../../open-api/cluster.ts';
-import type { FromSchema } from '../../open-api/from-schema.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 

@@ -3,7 +3,7 @@ import type { FastifyInstance } from 'fastify';
 import { applicationFindings, connectedClients, readTrace } from '../../../../client/samsa/diagnostics.ts';
 import type { HttpContext } from '../../context.ts';
 import { clientList, findingList, findingsQuery, tracePage, traceQuery } from '../../open-api/diagnostics.ts';
-import type { FromSchema } from '../../open-api/from-schema.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 import { runnableFindings } from './runnable-findings.ts';
 

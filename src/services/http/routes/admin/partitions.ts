@@ -8,7 +8,7 @@ import { type Cluster, isTransientFailure, type TopicMetadata } from '../../../.
 import { requestError } from '../../../../client/errors.ts';
 import { someOf } from '../../../../common/text/wording.ts';
 import type { HttpContext } from '../../context.ts';
-import type { FromSchema } from '../../open-api/from-schema.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented, failuresWith } from '../../open-api/schemas.ts';
 import { deletedMessages, deletionProblem, messageDeletion, topicGrowth, topicParams } from '../../open-api/topics.ts';
 import { ProblemError, problemOf } from '../../problem.ts';

@@ -15,7 +15,7 @@ import {
   userList,
   userParams,
 } from '../../open-api/access.ts';
-import type { FromSchema } from '../../open-api/from-schema.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 
 type UserRoute = { Params: FromSchema<typeof userParams> };

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { jsonBytes, jsonLines } from '../../../src/services/http/json/json-bytes.ts';
-import { JsonText } from '../../../src/services/http/json/json-text.ts';
+import { jsonBytes, jsonLines } from '../../../src/services/records/json/json-bytes.ts';
+import { JsonText } from '../../../src/services/records/json/json-text.ts';
 
 const expectedBytes = fc.nat(400);
 

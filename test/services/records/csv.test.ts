@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { csvRows } from '../../../src/services/record-files/csv.ts';
-import type { CsvOptions } from '../../../src/services/record-files/csv-layout.ts';
+import { csvRows } from '../../../src/services/records/files/csv.ts';
+import type { CsvOptions } from '../../../src/services/records/files/csv-layout.ts';
 
 async function read(text: string, options: CsvOptions = {}) {
   const chunks = (text.match(/.{1,5000}/gs) ?? []).map((chunk) => Buffer.from(chunk));

@@ -6,13 +6,13 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
 import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
-import { detach, NoMemory } from '../messages/message-memory.ts';
-import { messageBytes } from '../messages/messages.ts';
+import { detach, NoMemory } from './message-memory.ts';
+import { messageBytes } from '../../records/messages/messages.ts';
 import type { Reservation } from '../server/admission.ts';
-import { batchFilterOf, messageFilterOf } from './filter.ts';
-import { operatorHints, ResultHints } from './hints.ts';
-import { type MatchResults, matchMessages } from './search-task.ts';
-import { type Content, contentOf } from './searched-message.ts';
+import { batchFilterOf, messageFilterOf } from '../../records/search/filter.ts';
+import { operatorHints, ResultHints } from '../../records/search/hints.ts';
+import { type MatchResults, matchMessages } from '../../records/search/search-task.ts';
+import { type Content, contentOf } from '../../records/search/searched-message.ts';
 
 /**
  * The maximum time and number of bytes that one request may scan. The client continues the search from the `next`

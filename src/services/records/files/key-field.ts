@@ -1,6 +1,6 @@
-import { decodeText } from '../../common/platform/decode-text.ts';
-import { abridged, someOf } from '../../common/text/wording.ts';
-import { type JsonTree, parseValue, printJson } from '../schema-registry/formats/json-tree.ts';
+import { decodeText } from '../../../common/platform/decode-text.ts';
+import { abridged, someOf } from '../../../common/text/wording.ts';
+import { type JsonTree, parseValue, printJson } from '../../schema-registry/formats/json-tree.ts';
 
 const MAX_LISTED_FIELDS = 20;
 

@@ -14,8 +14,8 @@ import {
   type ValueFormat,
 } from '../json/json-values.ts';
 import { mapInSlices } from '../json/sliced-json.ts';
-import type { FromSchema } from '../open-api/from-schema.ts';
-import type { record } from '../open-api/schemas.ts';
+import type { FromSchema } from '../json/from-schema.ts';
+import type { record } from './record-schemas.ts';
 
 const HEADER_BYTES = 32;
 /** The usual size of a message's JSON without its topic, key, value and headers. */

@@ -1,5 +1,5 @@
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
-import type { FromSchema } from '../open-api/from-schema.ts';
+import type { FromSchema } from './from-schema.ts';
 import { invalid } from './invalid.ts';
 
 /** A validation function. It returns the validation errors, or null if the value is valid. */

@@ -1,8 +1,8 @@
 /** Tests the search query language that is described in docs/guides/developing/http.md. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { batchFilterOf, filterOf } from '../../../src/services/http/search/filter.ts';
-import { contentOf } from '../../../src/services/http/search/searched-message.ts';
+import { batchFilterOf, filterOf } from '../../../src/services/records/search/filter.ts';
+import { contentOf } from '../../../src/services/records/search/searched-message.ts';
 
 const MESSAGES: Readonly<Record<string, readonly [key: string | null, value: string | null, source?: string]>> = {
   paid: ['customer-7', '{"status":"paid","amount":4.50,"customer":{"city":"Kraków"},"id":"ord_1234"}', 'web'],

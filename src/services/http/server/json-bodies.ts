@@ -7,9 +7,9 @@ import { errorCodes, type FastifyBodyParser, type FastifyInstance, type FastifyR
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Slices, TimeBudget } from '../../../common/async/time-budget.ts';
 import { type Problem, problem } from '../problem.ts';
-import type { IsKept } from './json-text.ts';
-import { isJsonValue } from './json-values.ts';
-import { bodyText, InvalidJsonRequest, parseInSlices } from './request-json.ts';
+import type { IsKept } from '../../records/json/json-text.ts';
+import { isJsonValue } from '../../records/json/json-values.ts';
+import { bodyText, InvalidJsonRequest, parseInSlices } from '../../records/json/request-json.ts';
 
 /** Fastify's error codes for unreadable bodies. */
 const BODY_ERRORS: Readonly<Record<string, string>> = {

@@ -1,8 +1,8 @@
 /** Reads CSV with a header row. Each row becomes a JSON object whose values are strings, so that `007` stays `007`. */
 import { finished } from 'node:stream/promises';
 import { CsvError, parse } from 'csv-parse';
-import { InputDecoder } from '../../common/platform/decode-text.ts';
-import { abridged, count } from '../../common/text/wording.ts';
+import { InputDecoder } from '../../../common/platform/decode-text.ts';
+import { abridged, count } from '../../../common/text/wording.ts';
 import { type CsvOptions, csvLayout, fromLine, HEADER_ADVICE, isFilled, LINE_BREAKS, linesOf } from './csv-layout.ts';
 import type { NumberedLines } from './lines.ts';
 

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type LineOptions, LONG_LINE_BYTES, splitLines, TOO_LONG } from '../../../src/services/record-files/lines.ts';
+import { type LineOptions, LONG_LINE_BYTES, splitLines, TOO_LONG } from '../../../src/services/records/files/lines.ts';
 
 async function split(chunks: readonly string[], options: Partial<LineOptions> = {}): Promise<string[]> {
   const all = { skipsBlank: false, maxBytes: () => LONG_LINE_BYTES + 10, ...options };
