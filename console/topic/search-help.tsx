@@ -5,6 +5,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   'customer.city:Kraków': 'a nested field',
   'key:customer-7': 'the key',
   'amount:>100': 'a numeric comparison',
+  'created:>=2026-01-31': 'a date or time in a field',
   '/ord_\\d{4}/': 'a regular expression',
   '-level:debug': 'exclude matches',
 };

@@ -8,6 +8,8 @@ const startHttp = sharedHttp();
 const RECORDS = [
   { key: '{"shop":3}', value: '{"customer":{"city":"Kraków"},"status":"paid"}', headers: { source: 'web' } },
   { value: 'see urn:order:7, level=error' },
+  { value: 'warning: disk full' },
+  { value: '{"payload":{"before":{"id":1},"after":{"id":2}},"ms":1799366400001,"day":"2027-01-09"}' },
 ];
 
 async function hintsAbout(search: string, offset = 'earliest') {
@@ -30,9 +32,18 @@ test.each<[search: string, hinted: string[]]>([
   ['paid|error', ['paid|error']],
   ['level=error', []],
   ['status:pa*', ['status:pa*']],
-  ['city:Kraków', ['city']],
-  ['-city:Kraków', ['city']],
-  ['Status:paid town:>1 town:<5', ['Status', 'town']],
+  ['city:Kraków', ['city', 'customer.city']],
+  ['-city:Kraków', ['city', 'customer.city']],
+  ['Status:paid town:>1 town:<5', ['Status', 'status', 'town']],
+  ['shop:3', ['shop', 'key.shop']],
+  ['status: paid', []],
+  ['warning: full', []],
+  ['status: /paid/', ['status:']],
+  ['day:>2027-01-08', []],
+  ['day:>2027-01-09', []],
+  ['day:>5', ['day']],
+  ['day:>yesterday', ['day:>yesterday']],
+  ['day:>2027-02-30', ['day:>2027-02-30']],
   // No message can match these, so the prefilters would skip the messages that have the fields.
   ['customer.city:Lisbon', []],
   ['nowhere header.source:mobile key.shop:9 key:absent', []],
@@ -41,6 +52,14 @@ test.each<[search: string, hinted: string[]]>([
   const { hints, stderr } = await hintsAbout(search);
   expect(hints.map((hint) => /"(.*?)"/.exec(hint)?.[1])).toEqual(hinted);
   expect(stderr).toBe(hints.map((hint) => `samsa: ${hint}\n`).join(''));
+});
+
+test.each([
+  ['after.id:2', 'Did you mean "payload.after.id"?'],
+  ['"id": 2,', 'Did you mean "payload.before.id" or "payload.after.id"?'],
+  ['ms:>2027-01-08', 'compare it with a number: 2027-01-08 is 1799366400000.'],
+])('the hint about %s says what to search for instead', async (search, advice) => {
+  expect((await hintsAbout(search)).hints.at(-1)).toContain(advice);
 });
 
 test('a search that has scanned nothing does not report missing fields', async () => {

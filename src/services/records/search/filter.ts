@@ -4,6 +4,7 @@ import { hasShortEscape, ignoresShortEscapes } from './escapes.ts';
 import { compareNumbers, isJsonNumber } from './numbers.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
 import { type Criterion, parseTerms, type Term } from './terms.ts';
+import { compareTimes, timeOf } from './times.ts';
 
 const MAX_TERMS = 20;
 /** The maximum number of regular expressions per search. Each one needs a cache of several megabytes. */
@@ -104,22 +105,25 @@ function clueOf({ isExcluded, field, wanted }: Term): string {
   return text.split(/[^ -~]|["\\/]/).reduce((longest, run) => (run.length > longest.length ? run : longest));
 }
 
-function testOf({ field, wanted, written }: Term): Test {
+function testOf({ field, wanted, written, words }: Term): Test {
   if (wanted.kind === 'pattern') {
     const pattern = compiled(wanted.source, wanted.ignoresCase);
     const isWanted = (found: Scalar): boolean => pattern.test(String(found));
     if (field === undefined) return patternTest(wanted.source, isWanted);
     return fieldTest(field, { isWanted, needsDigits: (found) => Math.abs(found) > Number.MAX_SAFE_INTEGER });
   }
-  if (field === undefined) {
-    const text = (wanted.kind === 'text' ? wanted.text : written).toLowerCase();
-    return EMAIL_ADDRESS.test(text) ? wordsTest(text) : textTest(text);
-  }
+  if (field === undefined) return plainTest(wanted.kind === 'text' ? wanted.text : written);
+
   const isInField = fieldTest(field, scalarTest(wanted));
   // Also match the whole term as plain text, because terms such as `urn:order:7` and `https://…` only look like field
   // filters, and messages are not always JSON.
-  const isInText = wordsTest(written.toLowerCase());
-  return (message) => isInField(message) || isInText(message);
+  const textTests = words.length > 0 ? words.map(plainTest) : [wordsTest(written.toLowerCase())];
+  return (message) => isInField(message) || textTests.every((test) => test(message));
+}
+
+function plainTest(written: string): Test {
+  const text = written.toLowerCase();
+  return EMAIL_ADDRESS.test(text) ? wordsTest(text) : textTest(text);
 }
 
 function patternTest(source: string, matches: (text: string) => boolean): Test {
@@ -162,33 +166,47 @@ function compiled(source: string, ignoresCase: boolean) {
 }
 
 function scalarTest(wanted: Exclude<Criterion, { kind: 'pattern' }>): ScalarTest {
-  const text = wanted.kind === 'text' ? wanted.text.toLowerCase() : wanted.number;
+  const text = wanted.kind === 'text' ? wanted.text.toLowerCase() : wanted.bound;
   const number = Number(text);
   const needsDigits = (found: number): boolean => found === number;
 
   if (wanted.kind === 'comparison') {
     const { operator } = wanted;
+    const compare = comparerOf(wanted.bound);
     const isWanted = (found: Scalar): boolean => {
-      if (typeof found !== 'number' && !(typeof found === 'string' && isNumeric(found))) return false;
-      const order = compareNumbers(found, text);
+      const order = compare(found);
+      if (order === undefined) return false;
       return order === 0 ? operator.endsWith('=') : order > 0 === operator.startsWith('>');
     };
     return { isWanted, needsDigits };
   }
 
   const wantsNumber = isJsonNumber(text);
+  const wantsDate = timeOf(text)?.hasTime === false;
   const isWanted = (found: Scalar): boolean => {
     // JSON represents decimals and 64-bit integers as strings. As text, `5` would be a word of `5.99` and of `-5`.
     if (typeof found === 'number' || (typeof found === 'string' && isJsonNumber(found))) {
       return wantsNumber && Number(found) === number && compareNumbers(found, text) === 0;
     }
+    if (wantsDate && String(found).startsWith(`${text}T`)) return true;
     return hasWords(String(found).toLowerCase(), text, FIELD_JOINERS);
   };
   return { isWanted, needsDigits };
 }
 
-function isNumeric(text: string): boolean {
-  return text.trim() !== '' && Number.isFinite(Number(text));
+/** Returns a function that compares a value with a number or a time. It gives undefined for a value of another kind. */
+export function comparerOf(bound: string): (found: Scalar) => number | undefined {
+  if (!Number.isNaN(Number(bound))) return (found) => (isNumeric(found) ? compareNumbers(found, bound) : undefined);
+
+  const wanted = timeOf(bound);
+  return (found) => {
+    const time = typeof found === 'string' ? timeOf(found) : undefined;
+    return time && wanted && compareTimes(time, wanted);
+  };
+}
+
+function isNumeric(value: Scalar): value is string | number {
+  return typeof value === 'string' ? value.trim() !== '' && Number.isFinite(Number(value)) : typeof value === 'number';
 }
 
 /** Whether the text contains `words` at word boundaries: `paid` matches `it was paid.`, but not `unpaid` or `not_paid`. */

@@ -1,14 +1,19 @@
 /** Explains why a search may not do what its author meant. The console, the HTTP API and the CLI show the same hints. */
-import { batchFilterOf, messageFilterOf } from './filter.ts';
+import { batchFilterOf, comparerOf, messageFilterOf } from './filter.ts';
 import { type Content, SearchedMessage } from './searched-message.ts';
 import { parseTerms, type Term } from './terms.ts';
+import { timeOf } from './times.ts';
 
 /** The maximum number of fields that can get a hint. Each adds a prefilter, which runs on the event loop. */
 const MAX_FIELDS = 4;
+const MAX_SUGGESTIONS = 3;
+/** A producer chooses the names of fields, so one with other characters is not shown. */
+const PLAIN_PATH = /^[\p{L}\p{N}_@$. -]+$/u;
 
 type Syntax = readonly [written: RegExp, advice: string];
 
 const INSTEAD_OF_OR = 'To match either of two words, use a regular expression: /one|other/i';
+const COMPARE_WITH = 'Compare with a number, a date or a time: field:>5, field:>=2026-01-31 or field:<2026-01-31T12:00Z';
 
 /** Operators of other query languages. They distort the results even if the search finds something. */
 const OPERATORS: readonly Syntax[] = [
@@ -20,6 +25,8 @@ const OPERATORS: readonly Syntax[] = [
 /** Syntax of other query languages that is also common in messages. It gets a hint only if nothing matches. */
 const LOOKALIKES: readonly Syntax[] = [
   [/^[\p{L}\p{N}_.-]+(?:[<>=]|!=)|^[<>=!]+$/u, 'To compare a field, use field:value, -field:value or field:>5'],
+  [/^[^\s:]+:\s*[<>]/, COMPARE_WITH],
+  [/^[^\s:]+:$/, 'To search a field, leave out the space after the colon'],
   [/.\|./, INSTEAD_OF_OR],
   [/\*/, 'Instead of a wildcard, use a regular expression: /ord.*7/'],
 ];
@@ -49,10 +56,10 @@ export class ResultHints {
       const name = JSON.stringify(term.field.split('.').at(-1));
       return { term, mayBeInBatches: batchFilterOf(name), mayBeInMessage: messageFilterOf(name) };
     });
-    this.markSeen(['key', 'value']);
+    this.#unseen = this.#unseen.filter(({ term }) => !['key', 'value'].includes(term.field));
   }
 
-  /** The terms whose field no message has had so far. */
+  /** The terms that no message has had a value for so far. */
   get unseen(): FieldTerm[] {
     return this.#unseen.map(({ term }) => term);
   }
@@ -66,25 +73,48 @@ export class ResultHints {
     return this.#unseen.some(({ mayBeInMessage }) => mayBeInMessage(content));
   }
 
-  markSeen(fields: readonly string[]): void {
-    this.#unseen = this.#unseen.filter(({ term }) => !fields.includes(term.field));
+  markSeen(sightings: readonly Sighting[]): void {
+    if (sightings.length === 0) return;
+    this.#unseen = this.#unseen.flatMap((each) => stillUnseen([each.term], sightings).map((term) => ({ ...each, term })));
   }
 
   list({ searched, found }: { readonly searched: number; readonly found: number }): string[] {
     if (searched === 0) return [];
-    const fields = new Set(this.unseen.map(({ field }) => field));
-    const missing = Array.from(
-      fields,
-      (field) =>
-        `No searched message has a field or header named "${field}". ` +
-        'Names are case-sensitive, and a nested field needs its full path, such as parent.child.',
-    );
-    return found === 0 ? [...syntaxHints(this.#search, LOOKALIKES), ...missing] : missing;
+    const missing = new Set(this.unseen.flatMap(hintsAbout));
+    return found === 0 ? [...syntaxHints(this.#search, LOOKALIKES), ...missing] : [...missing];
   }
 }
 
+function hintsAbout({ field, wanted, written, nearMiss }: FieldTerm): string[] {
+  if (nearMiss === 'type' && wanted.kind === 'comparison') {
+    if (!Number.isNaN(Number(wanted.bound))) return [`"${field}" is a number in no searched message. ${COMPARE_WITH}.`];
+    const time = timeOf(wanted.bound);
+    if (time === undefined) return [`"${written}" has no valid date. ${COMPARE_WITH}.`];
+    return [
+      `"${field}" is a date in no searched message. If it holds milliseconds since 1970, ` +
+        `compare it with a number: ${wanted.bound} is ${time.seconds * 1000}.`,
+    ];
+  }
+
+  const missing =
+    `No searched message has a field or header named "${field}". ` +
+    'Names are case-sensitive, and a nested field needs its full path, such as parent.child.';
+  // The suggestion is a hint of its own, because the console shows only the hints that all pages of a search have.
+  return Array.isArray(nearMiss) ? [missing, `Did you mean "${nearMiss.join('" or "')}"?`] : [missing];
+}
+
+/** The field exists, but its value cannot be compared; or it does not, but these similar paths do. */
+type NearMiss = 'type' | string[];
+
 export interface FieldTerm extends Term {
   readonly field: string;
+  readonly nearMiss?: NearMiss;
+}
+
+/** A message has a value for the term that is written like this, or else a near miss. */
+export interface Sighting {
+  readonly written: string;
+  readonly nearMiss?: NearMiss;
 }
 
 interface UnseenField {
@@ -93,14 +123,29 @@ interface UnseenField {
   readonly mayBeInMessage: (content: Content) => boolean;
 }
 
-/** Returns the fields of `terms` that the message has, or may have. A broker must call it in the sandbox. */
-export function fieldsIn(content: Content, terms: readonly FieldTerm[]): string[] {
+/** Returns what the message adds to the knowledge about the terms. A broker must call it in the sandbox. */
+export function fieldsIn(content: Content, terms: readonly FieldTerm[]): Sighting[] {
   const message = new SearchedMessage(content);
-  const isThere = ({ field, written }: FieldTerm): boolean => {
-    if (!message.field(field).next().done || message.isTooLarge) return true;
+  return terms.flatMap(({ field, wanted, written, words, nearMiss }): Sighting[] => {
+    const compare = wanted.kind === 'comparison' ? comparerOf(wanted.bound) : () => 0;
+    if (message.field(field).some((each) => compare(each) !== undefined) || message.isTooLarge) return [{ written }];
+
     // A term such as `urn:order:7` only looks like a field filter, and is found as plain text.
-    const literal = written.toLowerCase();
-    return message.lowerTexts.some((text) => text.includes(literal));
-  };
-  return terms.filter(isThere).map(({ field }) => field);
+    const literal = (words[0] ?? written).toLowerCase();
+    if (message.lowerTexts.some((text) => text.includes(literal))) return [{ written }];
+
+    if (nearMiss !== 'type' && !message.field(field).next().done) return [{ written, nearMiss: 'type' }];
+    if (nearMiss !== undefined) return [];
+    const paths = message.pathsEndingWith(field).filter((path) => PLAIN_PATH.test(path));
+    return paths.length === 0 ? [] : [{ written, nearMiss: paths.slice(0, MAX_SUGGESTIONS) }];
+  });
+}
+
+/** Drops the terms that have been seen, and gives the others their latest near miss. */
+export function stillUnseen(terms: readonly FieldTerm[], sightings: readonly Sighting[]): FieldTerm[] {
+  return terms.flatMap((term) => {
+    const latest = sightings.findLast(({ written }) => written === term.written);
+    if (latest === undefined) return [term];
+    return latest.nearMiss === undefined ? [] : [{ ...term, nearMiss: latest.nearMiss }];
+  });
 }

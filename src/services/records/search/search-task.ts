@@ -6,7 +6,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { SystemClock } from '../../../common/platform/clock.ts';
 import type { Task } from '../../../common/platform/workers/sandbox.ts';
 import { filterOf, messageFilterOf } from './filter.ts';
-import { type FieldTerm, fieldsIn } from './hints.ts';
+import { type FieldTerm, fieldsIn, type Sighting, stillUnseen } from './hints.ts';
 import type { Content } from './searched-message.ts';
 
 interface SearchInput {
@@ -24,8 +24,8 @@ export interface MatchResults {
   readonly matches: boolean[];
   /** The indexes of the messages whose fields were not searched, because their JSON is too large to parse. */
   readonly tooLarge: number[];
-  /** The fields of the `unseen` terms that an examined message has. */
-  readonly seen: string[];
+  /** What the examined messages have for the `unseen` terms. */
+  readonly seen: Sighting[];
 }
 
 /** Examines at least one message. Throws INVALID_REQUEST for an invalid search. */
@@ -38,7 +38,7 @@ export const matchMessages: Task<SearchInput, MatchResults> = {
     const isMatch = filterOf(search, () => tooLarge.push(matches.length));
     // Some messages cannot match, and were sent only because they may have an unseen field.
     const mayMatch = unseen.length > 0 ? messageFilterOf(search) : () => true;
-    const seen: string[] = [];
+    const seen: Sighting[] = [];
     let missing = unseen;
 
     const clock = new SystemClock();
@@ -47,7 +47,7 @@ export const matchMessages: Task<SearchInput, MatchResults> = {
       matches.push(message !== null && mayMatch(message) && isMatch(message));
       if (message !== null && missing.length > 0) {
         seen.push(...fieldsIn(message, missing));
-        missing = missing.filter(({ field }) => !seen.includes(field));
+        missing = stillUnseen(missing, seen);
       }
       if (message !== null && clock.monotonic() >= endMs) break;
     }

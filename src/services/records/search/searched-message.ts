@@ -22,6 +22,8 @@ export type Scalar = string | number | boolean | null;
  * searched as plain text only.
  */
 const MAX_JSON_LENGTH = 2 * 1024 * 1024;
+/** Longer paths are not suggested. This bounds the work for deeply nested JSON. */
+const MAX_PATH_LENGTH = 200;
 /** The index of the first header name in `Content`. */
 const FIRST_HEADER = 4;
 
@@ -138,6 +140,24 @@ export class SearchedMessage {
     for (let at = 0; at < headers.length; at += 2) {
       if (path === headers[at] || path === `header.${headers[at]}`) yield decodedText(headers[at + 1] ?? null);
     }
+  }
+
+  /** The paths in the value and the key that end with `path`, ignoring case. The shortest come first. */
+  pathsEndingWith(path: string): string[] {
+    const [key, value] = this.#content;
+    const end = `.${path.toLowerCase()}`;
+    const found = new Set<string>();
+    const open: [node: unknown, path: string][] = [
+      [this.#isParsed ? this.#json : this.#parse(value), ''],
+      [this.#parse(key), '.key'],
+    ];
+    for (const [node, at] of open) {
+      if (node === undefined || at.length > MAX_PATH_LENGTH) continue;
+      if (at.toLowerCase().endsWith(end)) found.add(at.slice(1));
+      if (typeof node !== 'object' || node === null) continue;
+      for (const [name, child] of Object.entries(node)) open.push([child, Array.isArray(node) ? at : `${at}.${name}`]);
+    }
+    return [...found];
   }
 
   /** Parses the text if it is a JSON object or array within the size limits. Otherwise returns undefined. */

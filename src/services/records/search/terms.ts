@@ -6,7 +6,7 @@
 export type Criterion =
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'pattern'; readonly source: string; readonly ignoresCase: boolean }
-  | { readonly kind: 'comparison'; readonly operator: string; readonly number: string };
+  | { readonly kind: 'comparison'; readonly operator: string; readonly bound: string };
 
 export interface Term {
   /** Whether the term is negated, so that matching messages are excluded. */
@@ -16,18 +16,26 @@ export interface Term {
   readonly wanted: Criterion;
   /** The term as it was written, without a leading minus. */
   readonly written: string;
+  /** For a term such as `error: timeout`, its two words, because it may be meant as plain text. */
+  readonly words: readonly string[];
 }
 
 const QUOTED = String.raw`"(?:\\.|[^"\\])*"`;
+const NAME = String.raw`[\p{L}_@$][\p{L}\p{N}_@$.-]*`;
+/** In `id: 7`, the colon may be followed by a space, but not by an exclusion, a pattern or another field. */
+const GAP = String.raw`\s+(?!\s|-[^\s\d-]|/|(?:${NAME}|${QUOTED}):)`;
 const TERM = new RegExp(
   // A minus sign before a digit starts a negative number; it does not negate the term.
   String.raw`(?<minus>-(?=[^\s\d-]))?(?<written>` +
     // Accept `"level": "error"`, so that terms can be pasted from JSON.
-    String.raw`(?:(?<name>[\p{L}_@$][\p{L}\p{N}_@$.-]*):|(?<quotedName>${QUOTED}):\s*)?` +
+    String.raw`(?:(?<name>${NAME}):(?<gap>${GAP})?|(?<quotedName>${QUOTED}):\s*)?` +
     String.raw`(?:(?<phrase>${QUOTED}),?|/(?<pattern>(?:\\.|[^/\\])+)/(?<flag>i)?|(?<word>\S+)))(?=\s|$)`,
   'gu',
 );
-const COMPARISON = /^([<>]=?)(-?\d+(?:\.\d+)?)$/;
+/** A number, or text that starts like a date. */
+const COMPARISON = /^([<>]=?)(-?\d+(?:\.\d+)?|\d{4}-\d\d-\d\d\S*)$/;
+/** The comma after a value that was pasted from JSON. */
+const PASTED_COMMA = /(?<=^(?:-?\d[\d.eE+-]*|true|false|null)),$/;
 
 /**
  * Parses a search query into terms, all of which a message must match. Parsing never fails, because any text that is
@@ -35,9 +43,10 @@ const COMPARISON = /^([<>]=?)(-?\d+(?:\.\d+)?)$/;
  */
 export function parseTerms(search: string): Term[] {
   return Array.from(search.matchAll(TERM), ({ groups = {} }): Term => {
-    const { minus, written = '', name, quotedName } = groups;
+    const { minus, written = '', name, gap, quotedName, phrase, word = '' } = groups;
     const field = quotedName === undefined ? name : unquoted(quotedName);
-    return { isExcluded: minus !== undefined, field, wanted: wantedOf(groups, field !== undefined), written };
+    const words = gap === undefined ? [] : [`${name}:`, phrase === undefined ? word : unquoted(phrase)];
+    return { isExcluded: minus !== undefined, field, wanted: wantedOf(groups, field !== undefined), written, words };
   });
 }
 
@@ -47,8 +56,11 @@ function wantedOf(
 ): Criterion {
   if (phrase !== undefined) return { kind: 'text', text: unquoted(phrase) };
   if (pattern !== undefined) return { kind: 'pattern', source: pattern, ignoresCase: flag !== undefined };
-  const [, operator, number = ''] = (isOfField && COMPARISON.exec(word)) || [];
-  return operator === undefined ? { kind: 'text', text: word } : { kind: 'comparison', operator, number };
+  if (!isOfField) return { kind: 'text', text: word };
+
+  const text = word.replace(PASTED_COMMA, '');
+  const [, operator, bound = ''] = COMPARISON.exec(text) ?? [];
+  return operator === undefined ? { kind: 'text', text } : { kind: 'comparison', operator, bound };
 }
 
 function unquoted(text: string): string {
