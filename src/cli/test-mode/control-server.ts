@@ -5,7 +5,7 @@ import { urlOf } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
-import { stringify } from '../../services/records/json/json-bytes.ts';
+import { stringify } from '../../common/json/json-bytes.ts';
 import { isJsonValue } from '../../services/records/json/json-values.ts';
 import { bodyText, parseRequestJson } from '../../services/records/json/request-json.ts';
 import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';

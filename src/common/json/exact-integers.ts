@@ -1,5 +1,5 @@
 /** JSON with 64-bit integers, which `JSON.stringify` rejects and `JSON.parse` rounds. */
-import { JsonScanner, Token } from './json-scanner.ts';
+import { TextScanner, Token } from './json-scanner.ts';
 import { parseRecordJson } from './untrusted-json.ts';
 
 /** 2^53 has this many digits. */
@@ -24,17 +24,26 @@ function stringifyBigints(value: unknown): string {
 
 /** Like `JSON.parse`, but returns an integer that a number cannot hold as a string of its digits. */
 export function parseExactly(json: string): unknown {
-  if (!LONG_NUMBER.test(json)) return parseRecordJson(json);
+  return parseRecordJson(LONG_NUMBER.test(json) ? quoteLongNumbers(json, isUnsafeInteger) : json);
+}
 
-  const scanner = new JsonScanner(json);
+function isUnsafeInteger(number: string): boolean {
+  return /^-?\d+$/.test(number) && !Number.isSafeInteger(Number(number));
+}
+
+/**
+ * Turns those numbers into strings that have enough characters to be rounded, and for which `isRounded` is true. A
+ * reviver could read their text too, but is several times slower.
+ */
+export function quoteLongNumbers(json: string, isRounded: (number: string) => boolean): string {
+  const scanner = new TextScanner(json);
   let quoted = '';
   let copied = 0;
   for (let token = scanner.next(); token !== Token.END; token = scanner.next()) {
-    if (token === Token.STRING || scanner.end - scanner.start < MIN_UNSAFE_DIGITS) continue;
-    const { text } = scanner;
-    if (!/^-?\d+$/.test(text) || Number.isSafeInteger(Number(text))) continue;
-    quoted += `${json.slice(copied, scanner.start)}"${text}"`;
-    copied = scanner.end;
+    const { start, end, isScalar } = scanner;
+    if (token === Token.STRING || !isScalar || end - start < MIN_UNSAFE_DIGITS || !isRounded(scanner.text)) continue;
+    quoted += `${json.slice(copied, start)}"${scanner.text}"`;
+    copied = end;
   }
-  return parseRecordJson(quoted + json.slice(copied));
+  return quoted + json.slice(copied);
 }

@@ -12,91 +12,135 @@ export const Token = {
   END_BRACE: 0x7d,
 } as const;
 
-const TAB = 0x09;
-const LINE_FEED = 0x0a;
-const RETURN = 0x0d;
-const SPACE = 0x20;
-const ZERO = 0x30;
-const NINE = 0x39;
-const BACKSLASH = 0x5c;
-const IS_IN_WORD = Uint8Array.from({ length: 128 }, (_, char) => Number(/[\w+.-]/.test(String.fromCharCode(char))));
-const WORD = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
-const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
-/** Skips the many escaped quotes of a string that holds JSON in one step. The count bounds the backtracking stack. */
-const UNTIL_LAST_ESCAPE = /(?:[^"\\]*\\.){0,256}/sy;
+const INVALID = -1;
+const IS_IN_WORD = tableOf(/[\w+.-]/);
+const IS_SHORT_ESCAPE = tableOf(/["\\/bfnrt]/);
+const IS_HEX_DIGIT = tableOf(/[\da-f]/i);
 
-/** Splits any text into tokens, in linear time. It validates nothing unless `isScalar` is called. */
+/**
+ * Splits any bytes into tokens, in linear time. It validates each token, but not their order, nor the encoding. Its
+ * loops compare with literals, because the bundler turns constants into variables, which is much slower.
+ */
 export class JsonScanner {
-  readonly json: string;
-  /** The bounds of the current token. The end of an unterminated string is beyond the end of the text. */
+  /**
+   * The bounds of the current token. An unterminated string ends one byte beyond the input, or two if its last backslash
+   * has not escaped anything yet.
+   */
   start = 0;
   end = 0;
+  /** Whether the current token is a valid string, number, boolean or null. */
+  isScalar = false;
+  /** Whether the latest string has a backslash. */
+  hasEscapes = false;
+  /** Whether all strings so far were ASCII. */
+  isAscii = true;
+  readonly #bytes: Uint8Array;
+  readonly #limit: number;
 
-  constructor(json: string) {
-    this.json = json;
-  }
-
-  get text(): string {
-    return this.json.slice(this.start, this.end);
+  constructor(bytes: Uint8Array, start = 0, limit = bytes.length) {
+    this.#bytes = bytes;
+    this.end = start;
+    this.#limit = limit;
   }
 
   /** Advances to the next token, and returns its first character. */
   next(): number {
-    const { json } = this;
-    for (let at = this.end; at < json.length; at++) {
-      const char = json.charCodeAt(at);
-      if (char <= SPACE && (char === SPACE || char === LINE_FEED || char === RETURN || char === TAB)) continue;
-      this.start = at++;
-      if (char === Token.STRING) at = this.#afterString(at);
-      else if (isInWord(char)) while (at < json.length && isInWord(json.charCodeAt(at))) at++;
-      this.end = at;
-      return char;
+    const bytes = this.#bytes;
+    for (let at = this.end; at < this.#limit; at++) {
+      const first = bytes[at]!;
+      if (first <= 0x20 && (first === 0x20 || first === 0x0a || first === 0x0d || first === 0x09)) continue;
+
+      this.start = at;
+      this.isScalar = false;
+      if (first === 0x22) this.end = this.#afterString(at + 1);
+      else this.end = IS_IN_WORD[first] === 1 ? this.#afterWord(at, first) : at + 1;
+      return first;
     }
-    this.start = this.end = json.length;
+    this.start = this.end = this.#limit;
+    this.isScalar = false;
     return Token.END;
   }
 
-  /** Advances to the next string, much faster than `next` would. Returns false if there is none. */
-  nextString(): boolean {
-    const start = this.json.indexOf('"', this.end);
-    if (start === -1) return false;
-    this.start = start;
-    this.end = this.#afterString(start + 1);
+  #afterString(from: number): number {
+    const bytes = this.#bytes;
+    const limit = this.#limit;
+    let isValid = true;
+    let hasEscapes = false;
+    let allBits = 0;
+    let at = from;
+    for (; at < limit; at++) {
+      const byte = bytes[at]!;
+      if (byte === 0x22) break;
+      allBits |= byte;
+      if (byte < 0x20) isValid = false;
+      else if (byte === 0x5c) {
+        hasEscapes = true;
+        if (!this.#isEscape(++at)) isValid = false;
+      }
+    }
+    this.isScalar = isValid && at < limit;
+    this.hasEscapes = hasEscapes;
+    if (allBits >= 0x80) this.isAscii = false;
+    return at + 1;
+  }
+
+  #isEscape(at: number): boolean {
+    const letter = this.#peek(at);
+    if (letter !== 0x75) return IS_SHORT_ESCAPE[letter] === 1;
+    for (let digit = 1; digit <= 4; digit++) if (IS_HEX_DIGIT[this.#peek(at + digit)] !== 1) return false;
     return true;
   }
 
-  /** Whether the current token is a valid string, number, boolean or null. */
-  isScalar(): boolean {
-    const { json, start, end } = this;
-    const first = json.charCodeAt(start);
-    if (first === Token.STRING) {
-      for (let at = start + 1; at < end - 1;) {
-        const char = json.charCodeAt(at);
-        at = char === BACKSLASH ? afterMatch(ESCAPE, json, at) : at + 1;
-        if (char < SPACE || at < 0) return false;
-      }
-      return end <= json.length;
-    }
-    // Integers are checked by hand, because the regular expression is several times slower.
+  #afterWord(start: number, first: number): number {
+    const valid =
+      first <= 0x39
+        ? this.#afterNumber(start)
+        : this.#afterLiteral(start, first === 0x74 ? 'true' : first === 0x66 ? 'false' : 'null');
+    let end = Math.max(start, valid);
+    while (IS_IN_WORD[this.#peek(end)] === 1) end++;
+    this.isScalar = end === valid;
+    return end;
+  }
+
+  /** Reads a minus sign, digits without a leading zero, a fraction and an exponent. */
+  #afterNumber(start: number): number {
+    let at = this.#peek(start) === 0x2d ? start + 1 : start;
+    at = this.#peek(at) === 0x30 ? at + 1 : this.#afterDigits(at);
+    if (at !== INVALID && this.#peek(at) === 0x2e) at = this.#afterDigits(at + 1);
+    if (at === INVALID || (this.#peek(at) | 0x20) !== 0x65) return at;
+
+    const sign = this.#peek(at + 1);
+    return this.#afterDigits(sign === 0x2b || sign === 0x2d ? at + 2 : at + 1);
+  }
+
+  #afterDigits(start: number): number {
     let at = start;
-    while (at < end && json.charCodeAt(at) >= ZERO && json.charCodeAt(at) <= NINE) at++;
-    if (at === end) return end === start + 1 || (end > start && first !== ZERO);
-    return afterMatch(WORD, json, start) === end;
+    for (let byte = this.#peek(at); byte >= 0x30 && byte <= 0x39;) byte = this.#peek(++at);
+    return at > start ? at : INVALID;
   }
 
-  /** Whether the character at a position in a string is preceded by an odd number of backslashes. */
-  isEscaped(position: number): boolean {
-    let before = position - 1;
-    while (this.json.charCodeAt(before) === BACKSLASH) before--;
-    return (position - before) % 2 === 0;
+  #afterLiteral(start: number, word: string): number {
+    for (let at = 0; at < word.length; at++) if (this.#peek(start + at) !== word.charCodeAt(at)) return INVALID;
+    return start + word.length;
   }
 
-  #afterString(from: number): number {
-    let quote = this.json.indexOf('"', from);
-    while (quote !== -1 && this.isEscaped(quote)) {
-      quote = this.json.indexOf('"', afterMatch(UNTIL_LAST_ESCAPE, this.json, quote + 1));
-    }
-    return (quote === -1 ? this.json.length : quote) + 1;
+  /** The bytes beyond the limit may belong to another value. */
+  #peek(at: number): number {
+    return at < this.#limit ? this.#bytes[at]! : 0;
+  }
+}
+
+/** Scans a string. Positions count its characters. */
+export class TextScanner extends JsonScanner {
+  readonly #json: string;
+
+  constructor(json: string) {
+    super(oneByteEach(json));
+    this.#json = json;
+  }
+
+  get text(): string {
+    return this.#json.slice(this.start, this.end);
   }
 }
 
@@ -106,11 +150,15 @@ export function depthChange(token: number): number {
   return token === Token.END_BRACE || token === Token.END_BRACKET ? -1 : 0;
 }
 
-function isInWord(char: number): boolean {
-  return char < IS_IN_WORD.length && IS_IN_WORD[char] === 1;
+/** JSON's syntax is all ASCII, so any other byte can stand for a character that does not fit into one. */
+function oneByteEach(text: string): Buffer {
+  const bytes = Buffer.from(text, 'latin1');
+  for (let at = text.search(/[^\0-\xff]/); at >= 0 && at < text.length; at++) {
+    if (text.charCodeAt(at) > 0xff) bytes[at] = 0xff;
+  }
+  return bytes;
 }
 
-function afterMatch(sticky: RegExp, json: string, at: number): number {
-  sticky.lastIndex = at;
-  return sticky.test(json) ? sticky.lastIndex : -1;
+function tableOf(characters: RegExp): Uint8Array {
+  return Uint8Array.from({ length: 256 }, (_, byte) => Number(characters.test(String.fromCharCode(byte))));
 }

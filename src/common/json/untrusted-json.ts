@@ -4,7 +4,7 @@
  */
 
 import { MAX_KEY_LENGTH } from '../collections/safe-keys.ts';
-import { JsonScanner, Token } from './json-scanner.ts';
+import { TextScanner, Token } from './json-scanner.ts';
 
 /** Thrown if a JSON property name exceeds the length limit. */
 export class PropertyNameTooLong extends SyntaxError {
@@ -33,7 +33,7 @@ export function parseRecordJson(text: string): unknown {
 
 /** Estimates the number of values in any text as half its tokens. Stops counting above `MAX_RECORD_VALUES`. */
 export function countValues(text: string): number {
-  const scanner = new JsonScanner(text);
+  const scanner = new TextScanner(text);
   let tokens = 0;
   while (tokens <= 2 * MAX_RECORD_VALUES && scanner.next() !== Token.END) tokens++;
   return Math.ceil(tokens / 2);
@@ -44,10 +44,14 @@ export function countValues(text: string): number {
  * @returns whether a string value is longer than `MAX_KEY_LENGTH`
  */
 export function checkPropertyNames(text: string): boolean {
+  if (!mayHaveLongString(text)) return false;
+
   let hasLongValue = false;
-  const scanner = new JsonScanner(text);
-  if (!mayHaveLongString(scanner)) return false;
-  while (text.length - scanner.end > MAX_KEY_LENGTH && scanner.nextString()) {
+  const scanner = new TextScanner(text);
+  // Jumping to each string is much faster than scanning the tokens in between.
+  for (let at = text.indexOf('"'); at >= 0; at = text.indexOf('"', scanner.end)) {
+    scanner.end = at;
+    scanner.next();
     const { start, end } = scanner;
     const length = end - start - 2;
     if (length <= MAX_KEY_LENGTH) continue;
@@ -61,13 +65,19 @@ export function checkPropertyNames(text: string): boolean {
 }
 
 /** A string has no unescaped quote inside, so a few probes show that a text of short strings has no long one. */
-function mayHaveLongString(scanner: JsonScanner): boolean {
-  const { json } = scanner;
+function mayHaveLongString(json: string): boolean {
   for (let at = 0; json.length - at > MAX_KEY_LENGTH;) {
     let quote = json.lastIndexOf('"', at + MAX_KEY_LENGTH);
-    while (quote > at && scanner.isEscaped(quote)) quote = json.lastIndexOf('"', quote - 1);
+    while (quote > at && isEscaped(json, quote)) quote = json.lastIndexOf('"', quote - 1);
     if (quote <= at) return true;
     at = quote;
   }
   return false;
+}
+
+/** Whether a character is preceded by an odd number of backslashes. */
+function isEscaped(json: string, position: number): boolean {
+  let before = position - 1;
+  while (json[before] === '\\') before--;
+  return (position - before) % 2 === 0;
 }

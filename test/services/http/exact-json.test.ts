@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseTime } from '../../../src/client/consume/offset-spec.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
-import { stringify } from '../../../src/services/records/json/json-bytes.ts';
+import { stringify } from '../../../src/common/json/json-bytes.ts';
 import { parseKeepingText } from '../../../src/services/records/json/json-skeleton.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { avro, sharedRegistry } from '../schema-registry/support.ts';

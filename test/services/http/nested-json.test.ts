@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { stringify } from '../../../src/services/records/json/json-bytes.ts';
+import { stringify } from '../../../src/common/json/json-bytes.ts';
 import { JsonText } from '../../../src/services/records/json/json-text.ts';
 import { fromBytes } from '../../../src/services/records/json/json-values.ts';
 import { EventReader } from './event-reader.ts';

@@ -2,7 +2,7 @@
  * Parses JSON without building its record data, which is kept as text. `JSON.parse` cannot pause, and blocks the event
  * loop for half a second on 4 MB of tiny values, so it gets only the skeleton: the JSON without that data.
  */
-import { depthChange, JsonScanner, Token } from '../../../common/json/json-scanner.ts';
+import { depthChange, TextScanner, Token } from '../../../common/json/json-scanner.ts';
 import { type IsKept, type JsonPath, JsonText } from './json-text.ts';
 
 /** A computation written as a generator, so that the caller can yield to the event loop between steps. */
@@ -57,17 +57,14 @@ function childOf(node: unknown, key: string | number): unknown {
   return typeof node === 'object' && node !== null && Object.hasOwn(node, key) ? Reflect.get(node, key) : undefined;
 }
 
-/**
- * Validates the structure, and the tokens of kept values. The other tokens are left to `JSON.parse`.
- * @param rootDepth 0 to keep the whole document
- */
+/** @param rootDepth 0 to keep the whole document */
 function* skeletonOf(
   json: string,
   isKept: IsKept,
   limits: JsonLimits | undefined,
   rootDepth = -1,
 ): Steps<Skeleton | undefined> {
-  const scanner = new JsonScanner(json);
+  const scanner = new TextScanner(json);
   /** The closing token of each open object or array. A typed array is compact, but slow to allocate. */
   const closers: Record<number, number> = json.length < CHARS_PER_STEP ? [] : new Uint8Array(json.length);
   /** The current path. Not tracked inside kept values. */
@@ -86,11 +83,11 @@ function* skeletonOf(
     if (!isValid) throw new SyntaxError(`invalid JSON at position ${scanner.start}`);
   };
   const afterName = (token: number): number => {
-    check(token === Token.STRING && (keptDepth < 0 || scanner.isScalar()));
+    check(token === Token.STRING && scanner.isScalar);
     if (keptDepth < 0) {
       const raw = json.slice(scanner.start + 1, scanner.end - 1);
       if (limits !== undefined) names.add(raw);
-      path[depth - 1] = raw.includes('\\') ? String(JSON.parse(scanner.text)) : raw;
+      path[depth - 1] = scanner.hasEscapes ? String(JSON.parse(scanner.text)) : raw;
     }
     check(scanner.next() === Token.COLON);
     return scanner.next();
@@ -120,7 +117,7 @@ function* skeletonOf(
         if (closer === Token.END_BRACE) token = afterName(token);
         continue;
       }
-    } else check((token === Token.STRING && keptDepth < 0) || scanner.isScalar());
+    } else check(scanner.isScalar);
 
     // The current token ends a value. Close all objects and arrays that end here.
     for (let isCloser = opens; ; isCloser = true) {

@@ -3,15 +3,14 @@
  * `JSON.stringify` would round numbers, turn 1e999 into null, reorder numeric property names and drop duplicate
  * properties (ADR 0074).
  */
-import { depthChange, JsonScanner, Token } from '../../../common/json/json-scanner.ts';
+import { RawJson } from '../../../common/json/json-bytes.ts';
+import { depthChange, JsonScanner, TextScanner, Token } from '../../../common/json/json-scanner.ts';
 
 /** Valid single-line JSON, without whitespace between tokens. */
-export class JsonText {
-  readonly text: string;
-
+export class JsonText extends RawJson {
   /** @param json the JSON text, which the caller must already have validated */
   constructor(json: string) {
-    this.text = withoutSpace(json);
+    super(withoutSpace(json));
   }
 
   /**
@@ -36,7 +35,7 @@ export interface IsKept {
 /** Whether valid JSON is nested more than `limit` levels deep. */
 export function isDeeperThan(json: string, limit: number): boolean {
   if (json.length < 2 * limit) return false;
-  const scanner = new JsonScanner(json);
+  const scanner = new TextScanner(json);
   for (let depth = 0, token = scanner.next(); token !== Token.END; token = scanner.next()) {
     depth += depthChange(token);
     if (depth > limit) return true;
@@ -51,7 +50,7 @@ export function isDeeperThan(json: string, limit: number): boolean {
 function withoutSpace(json: string): string {
   if (!/\s/.test(json)) return json;
   const bytes = Buffer.from(json);
-  const scanner = new JsonScanner(bytes.toString('latin1'));
+  const scanner = new JsonScanner(bytes);
   let length = 0;
   while (scanner.next() !== Token.END) {
     for (let at = scanner.start; at < scanner.end; at++) bytes[length++] = bytes[at]!;

@@ -3,7 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage, HeadersOf, Message } from '../../../client/messages.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
-import { jsonLines, stringify } from '../json/json-bytes.ts';
+import { jsonLines, stringify } from '../../../common/json/json-bytes.ts';
 import {
   fromHeaders,
   fromHeadersInOrder,

@@ -1,5 +1,5 @@
 /** Compares numbers exactly, including decimals and 64-bit integers that have more digits than a double. */
-import { JsonScanner, Token } from '../../../common/json/json-scanner.ts';
+import { quoteLongNumbers } from '../../../common/json/exact-integers.ts';
 
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 const PARTS = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i;
@@ -42,20 +42,8 @@ function scientific(text: string) {
 }
 
 /** Turns the numbers that `JSON.parse` could round into strings. */
-export function quoteLongNumbers(json: string): string {
-  if (!LONG_NUMBER.test(json)) return json;
-
-  const scanner = new JsonScanner(json);
-  let quoted = '';
-  let copied = 0;
-  for (let token = scanner.next(); token !== Token.END; token = scanner.next()) {
-    if (token === Token.STRING || scanner.end - scanner.start < 16) continue;
-    const { text, start, end } = scanner;
-    if (!isJsonNumber(text) || isPrintedDouble(text)) continue;
-    quoted += `${json.slice(copied, start)}"${text}"`;
-    copied = end;
-  }
-  return quoted + json.slice(copied);
+export function quoteRoundedNumbers(json: string): string {
+  return LONG_NUMBER.test(json) ? quoteLongNumbers(json, (number) => !isPrintedDouble(number)) : json;
 }
 
 /** Whether the text is a double printed with 17 digits. Some serializers write 4.99 as 4.9900000000000002. */

@@ -1,7 +1,7 @@
 import { countValues, MAX_RECORD_VALUES, parseUntrustedJson } from '../../../common/json/untrusted-json.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import { decodedText, isJsonWithStrings, unescaped } from './escapes.ts';
-import { quoteLongNumbers } from './numbers.ts';
+import { quoteRoundedNumbers } from './numbers.ts';
 
 /**
  * A message's key, value and headers as strings, which are cheap to copy to a worker thread. Header names and values
@@ -63,8 +63,8 @@ export class SearchedMessage {
   get exact(): SearchedMessage {
     if (this.#exact !== undefined) return this.#exact;
     const [key, value, ...others] = this.#content;
-    const exactKey = isJsonContainer(key) ? quoteLongNumbers(key) : key;
-    const exactValue = isJsonContainer(value) ? quoteLongNumbers(value) : value;
+    const exactKey = isJsonContainer(key) ? quoteRoundedNumbers(key) : key;
+    const exactValue = isJsonContainer(value) ? quoteRoundedNumbers(value) : value;
     const isSame = exactKey === key && exactValue === value;
     this.#exact = isSame ? this : new SearchedMessage([exactKey, exactValue, ...others]);
     return this.#exact;

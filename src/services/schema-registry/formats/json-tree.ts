@@ -1,17 +1,11 @@
 /** A lossless JSON tree for schemas and values. `JSON.parse` would round numbers and reorder numeric property names. */
-import { JsonScanner } from '../../../common/json/json-scanner.ts';
+import { RawJson, stringify } from '../../../common/json/json-bytes.ts';
+import { TextScanner } from '../../../common/json/json-scanner.ts';
 import { invalidSchema, invalidValue } from '../errors.ts';
 import { checkDepth } from './format.ts';
 
 /** A JSON number that is kept as text, so that it loses no precision. */
-export class JsonNumber {
-  /** The number exactly as it was written in the JSON text. */
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-}
+export class JsonNumber extends RawJson {}
 
 export type JsonTree = null | boolean | string | JsonNumber | JsonTree[] | JsonMap;
 export type JsonMap = Map<string, JsonTree>;
@@ -41,7 +35,7 @@ export function parseValue(text: string): JsonTree {
  * rejected; otherwise the last one wins.
  */
 export function parseJson(text: string, isValue = false): JsonTree {
-  const scanner = new JsonScanner(text);
+  const scanner = new TextScanner(text);
   const fail = ({ start } = scanner) =>
     invalidSchema(`invalid JSON at position ${start}: ${text.slice(start, start + 20) || 'unexpected end of input'}`);
 
@@ -52,8 +46,8 @@ export function parseJson(text: string, isValue = false): JsonTree {
   };
 
   const string = (token: string): string => {
-    if (!token.startsWith('"') || !scanner.isScalar()) throw fail();
-    return JSON.parse(token);
+    if (!token.startsWith('"') || !scanner.isScalar) throw fail();
+    return scanner.hasEscapes ? JSON.parse(token) : token.slice(1, -1);
   };
 
   function value(first: string, depth: number): JsonTree {
@@ -61,7 +55,7 @@ export function parseJson(text: string, isValue = false): JsonTree {
     if (first !== '[' && first !== '{') {
       const literal = LITERALS.get(first);
       if (literal !== undefined) return literal;
-      return !first.startsWith('"') && scanner.isScalar() ? new JsonNumber(first) : string(first);
+      return !first.startsWith('"') && scanner.isScalar ? new JsonNumber(first) : string(first);
     }
 
     const [parts, end] = first === '[' ? [[] as JsonTree[], ']'] : [new Map<string, JsonTree>(), '}'];
@@ -90,17 +84,13 @@ export function parseJson(text: string, isValue = false): JsonTree {
 
 /** Prints compact JSON, without whitespace. */
 export function printJson(tree: JsonTree, isSorted = false): string {
-  if (tree instanceof JsonNumber) return tree.text;
-  if (tree === null || typeof tree !== 'object') return JSON.stringify(tree);
-  const parts: string[] = [];
-  if (Array.isArray(tree)) {
-    for (const each of tree) parts.push(printJson(each, isSorted));
-    return `[${parts.join()}]`;
-  }
-  for (const key of isSorted ? [...tree.keys()].sort() : tree.keys()) {
-    parts.push(`${JSON.stringify(key)}:${printJson(tree.get(key) ?? null, isSorted)}`);
-  }
-  return `{${parts.join()}}`;
+  return stringify(isSorted ? sorted(tree) : tree);
+}
+
+function sorted(tree: JsonTree): JsonTree {
+  if (Array.isArray(tree)) return tree.map(sorted);
+  if (!(tree instanceof Map)) return tree;
+  return new Map([...tree.keys()].sort().map((name) => [name, sorted(tree.get(name) ?? null)]));
 }
 
 export function numberOf(tree: JsonTree | undefined): number | undefined {

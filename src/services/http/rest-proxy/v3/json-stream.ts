@@ -1,4 +1,4 @@
-import { depthChange, JsonScanner, Token } from '../../../../common/json/json-scanner.ts';
+import { depthChange, TextScanner, Token } from '../../../../common/json/json-scanner.ts';
 import { EncodingError, InputDecoder } from '../../../../common/platform/decode-text.ts';
 
 /** Thrown if an object is too large or the input is not a JSON object. */
@@ -36,7 +36,7 @@ export class JsonStream {
   /** Adds bytes to the stream, and returns the text of each object that is now complete. */
   push(bytes: Buffer): string[] {
     const text = this.#resumption + this.#decode(bytes);
-    const scanner = new JsonScanner(text);
+    const scanner = new TextScanner(text);
     const found: string[] = [];
     let start = this.#resumption.length;
     this.#resumption = '';
@@ -49,7 +49,7 @@ export class JsonStream {
       }
       this.#depth += depthChange(token);
       if (this.#depth === 0) found.push(this.#whole(text.slice(start, scanner.end)));
-      else if (scanner.end > text.length) this.#resumption = scanner.isEscaped(text.length) ? '"\\' : '"';
+      else if (scanner.end > text.length) this.#resumption = scanner.end > text.length + 1 ? '"\\' : '"';
     }
     if (this.#depth > 0) this.#keep(text.slice(start));
     return found;

@@ -3,7 +3,7 @@
  * several times faster than building a `JsonTree`, and just as exact.
  */
 import { isUtf8 } from 'node:buffer';
-import { Token } from '../../../../common/json/json-scanner.ts';
+import { JsonScanner, Token } from '../../../../common/json/json-scanner.ts';
 import { invalidValue } from '../../errors.ts';
 import { MAX_DEPTH } from '../format.ts';
 import { parseValue } from '../json-tree.ts';
@@ -25,29 +25,18 @@ export const ROOT: Node = 0;
 const SLOTS = 3;
 const KIND_BITS = 7;
 const HAS_ESCAPES = 8;
-const INVALID = -1;
-const LITERALS = ['null', 'false', 'true'];
 
-const SPACE = 0x20;
-const PLUS = 0x2b;
 const MINUS = 0x2d;
 const POINT = 0x2e;
 const ZERO = 0x30;
 const NINE = 0x39;
-const BACKSLASH = 0x5c;
-const LOWER_CASE = 0x20;
-const LETTER_E = 0x65;
-const LETTER_U = 0x75;
-const SHORT_ESCAPES = new Set(Buffer.from('"\\/bfnrt'));
-const HEX_DIGITS = new Set(Buffer.from('0123456789abcdefABCDEF'));
+const LETTER_F = 0x66;
+const LETTER_T = 0x74;
 
 export class JsonIndex {
   bytes: Buffer = Buffer.alloc(0);
-  #end = 0;
   #slots = new Int32Array(4 * SLOTS);
   #count = 0;
-  /** The bits of all bytes in strings, which show whether the text is ASCII. */
-  #allBits = 0;
 
   /** Indexes text that is known to be JSON. */
   static of(text: string): JsonIndex {
@@ -60,12 +49,10 @@ export class JsonIndex {
   /** Replaces the index. Returns false if the text is not UTF-8, not JSON, or nested more than `MAX_DEPTH` levels. */
   read(bytes: Buffer, start: number, end: number): boolean {
     this.bytes = bytes;
-    this.#end = end;
     this.#count = 0;
-    this.#allBits = 0;
-    const after = this.#value(this.#skipSpace(start), 0);
-    if (after === INVALID || this.#skipSpace(after) !== end) return false;
-    return this.#allBits < 0x80 || isUtf8(bytes.subarray(start, end));
+    const scanner = new JsonScanner(bytes, start, end);
+    if (!this.#value(scanner, scanner.next(), 0) || scanner.next() !== Token.END) return false;
+    return scanner.isAscii || isUtf8(bytes.subarray(start, end));
   }
 
   kind(node: Node): number {
@@ -149,110 +136,40 @@ export class JsonIndex {
     return kind === 'float' ? Math.fround(value) : value;
   }
 
-  /** Indexes the value at a position. Like the methods below, it returns the position after it, or `INVALID`. */
-  #value(at: number, depth: number): number {
-    if (depth > MAX_DEPTH) return INVALID;
-    const first = this.#peek(at);
-    if (first === Token.STRING) return this.#string(at + 1);
-    if (first === Token.BRACE || first === Token.BRACKET) return this.#container(at, first === Token.BRACE, depth);
-    return first <= NINE ? this.#number(at) : this.#literal(at);
+  /** Indexes the value that starts with the current token. Like the methods below, returns whether it is valid. */
+  #value(scanner: JsonScanner, token: number, depth: number): boolean {
+    if (depth > MAX_DEPTH) return false;
+    if (token === Token.STRING) return this.#string(scanner);
+    if (token === Token.BRACE || token === Token.BRACKET) return this.#container(scanner, token === Token.BRACE, depth);
+
+    const literal = token === LETTER_T ? Kind.TRUE : token === LETTER_F ? Kind.FALSE : Kind.NULL;
+    this.#add(token <= NINE ? Kind.NUMBER : literal, scanner.start, scanner.end);
+    return scanner.isScalar;
   }
 
-  #container(start: number, isObject: boolean, depth: number): number {
+  #container(scanner: JsonScanner, isObject: boolean, depth: number): boolean {
     const node = this.#count;
     const close = isObject ? Token.END_BRACE : Token.END_BRACKET;
     this.#add(isObject ? Kind.OBJECT : Kind.ARRAY, 0, 0);
 
     let size = 0;
-    let at = this.#skipSpace(start + 1);
-    for (; this.#peek(at) !== close; size++) {
-      if (size > 0) at = this.#afterMark(at, Token.COMMA);
-      if (isObject && at !== INVALID) at = this.#name(at);
-      if (at !== INVALID) at = this.#value(at, depth + 1);
-      if (at === INVALID) return INVALID;
-      at = this.#skipSpace(at);
+    for (let token = scanner.next(); token !== close; token = scanner.next()) {
+      if (size++ > 0) token = token === Token.COMMA ? scanner.next() : Token.END;
+      if (isObject) {
+        if (token !== Token.STRING || !this.#string(scanner) || scanner.next() !== Token.COLON) return false;
+        token = scanner.next();
+      }
+      if (token === Token.END || !this.#value(scanner, token, depth + 1)) return false;
     }
 
     this.#slots[node * SLOTS + 1] = size;
     this.#slots[node * SLOTS + 2] = this.#count;
-    return at + 1;
+    return true;
   }
 
-  #name(at: number): number {
-    const end = this.#peek(at) === Token.STRING ? this.#string(at + 1) : INVALID;
-    return end === INVALID ? INVALID : this.#afterMark(this.#skipSpace(end), Token.COLON);
-  }
-
-  #string(start: number): number {
-    const { bytes } = this;
-    const end = this.#end;
-    let kind: number = Kind.STRING;
-    let allBits = 0;
-    for (let at = start; at < end; at++) {
-      const byte = bytes[at]!;
-      if (byte === Token.STRING) {
-        this.#allBits |= allBits;
-        this.#add(kind, start, at);
-        return at + 1;
-      }
-
-      allBits |= byte;
-      if (byte < SPACE) return INVALID;
-      if (byte !== BACKSLASH) continue;
-      if (!this.#isEscape(++at)) return INVALID;
-      kind |= HAS_ESCAPES;
-    }
-    return INVALID;
-  }
-
-  #isEscape(at: number): boolean {
-    if (this.#peek(at) !== LETTER_U) return SHORT_ESCAPES.has(this.#peek(at));
-    return [1, 2, 3, 4].every((offset) => HEX_DIGITS.has(this.#peek(at + offset)));
-  }
-
-  #number(start: number): number {
-    let at = this.#peek(start) === MINUS ? start + 1 : start;
-    at = this.#peek(at) === ZERO ? at + 1 : this.#digits(at);
-    if (at !== INVALID && this.#peek(at) === POINT) at = this.#digits(at + 1);
-    if (at !== INVALID && (this.#peek(at) | LOWER_CASE) === LETTER_E) {
-      const sign = this.#peek(at + 1);
-      at = this.#digits(sign === PLUS || sign === MINUS ? at + 2 : at + 1);
-    }
-    this.#add(Kind.NUMBER, start, at);
-    return at;
-  }
-
-  #digits(start: number): number {
-    let at = start;
-    while (isDigit(this.#peek(at))) at++;
-    return at > start ? at : INVALID;
-  }
-
-  #literal(start: number): number {
-    for (let kind = 0; kind < LITERALS.length; kind++) {
-      const word = LITERALS[kind]!;
-      let length = 0;
-      while (length < word.length && this.#peek(start + length) === word.charCodeAt(length)) length++;
-      if (length < word.length) continue;
-      this.#add(kind, start, start + length);
-      return start + length;
-    }
-    return INVALID;
-  }
-
-  #afterMark(at: number, mark: number): number {
-    return this.#peek(at) === mark ? this.#skipSpace(at + 1) : INVALID;
-  }
-
-  #skipSpace(start: number): number {
-    let at = start;
-    while (isSpace(this.#peek(at))) at++;
-    return at;
-  }
-
-  /** The bytes after the end belong to the next value of the batch. */
-  #peek(at: number): number {
-    return at < this.#end ? this.bytes[at]! : Token.END;
+  #string({ start, end, hasEscapes, isScalar }: JsonScanner): boolean {
+    this.#add(hasEscapes ? Kind.STRING | HAS_ESCAPES : Kind.STRING, start + 1, end - 1);
+    return isScalar;
   }
 
   #add(kind: number, start: number, end: number): void {
@@ -288,8 +205,4 @@ export function indexing(encode: (json: JsonIndex) => void): (bytes: Buffer, sta
 
 function isDigit(byte: number): boolean {
   return byte >= ZERO && byte <= NINE;
-}
-
-function isSpace(byte: number): boolean {
-  return byte <= SPACE && (byte === SPACE || byte === 0x0a || byte === 0x0d || byte === 0x09);
 }

@@ -1,39 +1,32 @@
 /** Writes JSON as UTF-8, exactly as `JSON.stringify` and `toISOString` would, but without making strings. */
+import { writeEscaped } from '../../../../common/json/json-bytes.ts';
 import { Token } from '../../../../common/json/json-scanner.ts';
 import { checkUtf8, type FloatKind, floatText, POWERS_OF_TEN, SAFE_DIGITS } from '../scalars.ts';
-import type { Output } from './output.ts';
+import { type Output, ValueTooLargeError } from './output.ts';
 import { firstRepeat } from './repeats.ts';
 
 const MINUS = 0x2d;
 const POINT = 0x2e;
 const ZERO = 0x30;
 const TIME = 0x54;
-const BACKSLASH = 0x5c;
 const DAY_S = 86_400;
 /** JavaScript prints smaller numbers than 0.000001 with an exponent. */
 const MAX_PLACES = 6;
-const ESCAPES = Array.from({ length: 128 }, (_, char) => JSON.stringify(String.fromCharCode(char)).slice(1, -1));
 
 /** Writes text as a string. Throws if it is not UTF-8. */
 export function writeString(output: Output, source: Buffer, start: number, end: number): void {
-  let bytes = output.reserve(end - start + 2);
-  let to = output.length;
-  let allBits = 0;
-  bytes[to++] = Token.STRING;
-  for (let at = start; at < end; at++) {
-    const byte = source[at]!;
-    allBits |= byte;
-    if (byte >= 0x20 && byte !== Token.STRING && byte !== BACKSLASH) {
-      bytes[to++] = byte;
-      continue;
-    }
-    output.length = to;
-    output.ascii(ESCAPES[byte]!);
-    bytes = output.reserve(end - at);
-    to = output.length;
+  const bytes = output.reserve(end - start + 2);
+  const at = output.length;
+  const size = writeEscaped(bytes, at, source, start, end) - at;
+  if (at + size > bytes.length) {
+    // The escapes did not fit.
+    if (size > output.bytesLeft) throw new ValueTooLargeError('the value exceeds its size limit');
+    writeEscaped(output.reserve(size), at, source, start, end);
   }
-  bytes[to] = Token.STRING;
-  output.length = to + 1;
+  output.length = at + size;
+
+  let allBits = 0;
+  for (let index = start; index < end; index++) allBits |= source[index]!;
   if (allBits >= 0x80) checkUtf8(source.subarray(start, end));
 }
 

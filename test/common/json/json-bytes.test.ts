@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { jsonBytes, jsonLines } from '../../../src/services/records/json/json-bytes.ts';
-import { JsonText } from '../../../src/services/records/json/json-text.ts';
+import { jsonBytes, jsonLines, RawJson } from '../../../src/common/json/json-bytes.ts';
 
 const expectedBytes = fc.nat(400);
 
@@ -35,7 +34,12 @@ test.each([0, 100])('each value gets a line of its own, if %i bytes are expected
 });
 
 test('raw JSON is emitted unchanged', () => {
-  expect(jsonBytes({ json: new JsonText('[1e999,"€"]') }).toString()).toBe('{"json":[1e999,"€"]}');
+  expect(jsonBytes({ json: new RawJson('[1e999,"€"]') }).toString()).toBe('{"json":[1e999,"€"]}');
+});
+
+test('a map keeps the order of its names, even if they are numbers', () => {
+  const map = new Map<string, unknown>().set('b', new Map()).set('1', [null]);
+  expect(jsonBytes(map).toString()).toBe('{"b":{},"1":[null]}');
 });
 
 test('JSON that is larger than expected has memory of its own, of the exact size', () => {

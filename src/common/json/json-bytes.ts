@@ -1,22 +1,32 @@
 /**
- * Serializes responses to JSON in UTF-8. Record data goes from bytes to bytes: decoding it for `JSON.stringify` and
+ * Serializes JSON that `JSON.stringify` cannot write exactly, to UTF-8. Record data goes from bytes to bytes: decoding it for `JSON.stringify` and
  * encoding the result takes three times as long, and a string of control characters takes 12 bytes for each of them.
  */
-import { Token } from '../../../common/json/json-scanner.ts';
-import { JsonText } from './json-text.ts';
+import { Token } from './json-scanner.ts';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 /** A loop copies a string up to this length faster than a call of `Buffer.write`. */
 const SHORT_CHARS = 32;
+/** The expected size of a value whose size is not known. */
+const SMALL_BYTES = 2048;
 
 const CONTROL_ESCAPES = Array.from({ length: 0x20 }, (_, code) =>
   JSON.stringify(String.fromCharCode(code)).slice(1, -1),
 );
 
+/** Text that is JSON already. */
+export class RawJson {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
 /**
- * Like `JSON.stringify` for plain data, but emits `JsonText` verbatim, and a `Buffer`, which must be valid UTF-8, as a
- * string.
+ * Like `JSON.stringify` for plain data, but emits `RawJson` verbatim, a `Map` as an object whose properties keep their
+ * order, and a `Buffer`, which must be valid UTF-8, as a string.
  * @param expectedBytes if the JSON is larger, it is serialized again, into memory of its own that has the exact size
  */
 export function jsonBytes(value: unknown, expectedBytes = 0): Buffer {
@@ -32,7 +42,7 @@ export function jsonLines(values: readonly unknown[], expectedBytes: number): Bu
 
 /** Like `jsonBytes`, as a string. */
 export function stringify(value: unknown): string {
-  return jsonBytes(value).toString();
+  return jsonBytes(value, SMALL_BYTES).toString();
 }
 
 function written(expectedBytes: number, write: (target: Buffer) => number): Buffer {
@@ -50,8 +60,8 @@ function writeValue(target: Buffer, start: number, value: unknown): number {
   if (typeof value === 'string') return writeString(target, start, value);
   if (typeof value === 'number' && Number.isFinite(value)) return writeText(target, start, `${value}`);
   if (typeof value !== 'object' || value === null) return writeText(target, start, JSON.stringify(value ?? null));
-  if (value instanceof Uint8Array) return writeQuoted(target, start, value);
-  if (value instanceof JsonText) return writeText(target, start, value.text);
+  if (value instanceof Uint8Array) return writeEscaped(target, start, value, 0, value.length);
+  if (value instanceof RawJson) return writeText(target, start, value.text);
   return Array.isArray(value) ? writeArray(target, start, value) : writeObject(target, start, value);
 }
 
@@ -66,16 +76,22 @@ function writeArray(target: Buffer, start: number, items: readonly unknown[]): n
 
 function writeObject(target: Buffer, start: number, object: object): number {
   let at = writeByte(target, start, Token.BRACE);
-  // V8 reads the properties of a `for…in` loop without looking them up by name.
-  for (const name in object) {
-    const value = object[name as keyof object];
-    if (value === undefined || !Object.hasOwn(object, name)) continue;
-    if (at > start + 1) at = writeByte(target, at, Token.COMMA);
-    at = writeString(target, at, name);
-    at = writeByte(target, at, Token.COLON);
-    at = writeValue(target, at, value);
+  if (object instanceof Map) {
+    for (const [name, value] of object) at = writeProperty(target, at, at === start + 1, name, value);
+  } else {
+    // V8 reads the properties of a `for…in` loop without looking them up by name.
+    for (const name in object) {
+      const value = object[name as keyof object];
+      if (value === undefined || !Object.hasOwn(object, name)) continue;
+      at = writeProperty(target, at, at === start + 1, name, value);
+    }
   }
   return writeByte(target, at, Token.END_BRACE);
+}
+
+function writeProperty(target: Buffer, start: number, isFirst: boolean, name: string, value: unknown): number {
+  const at = writeString(target, isFirst ? start : writeByte(target, start, Token.COMMA), name);
+  return writeValue(target, writeByte(target, at, Token.COLON), value);
 }
 
 function writeString(target: Buffer, start: number, text: string): number {
@@ -94,10 +110,11 @@ function writeString(target: Buffer, start: number, text: string): number {
   return at;
 }
 
-function writeQuoted(target: Buffer, start: number, bytes: Uint8Array): number {
+/** Writes a range of UTF-8 bytes as a string, and returns the position after it, which may be beyond the target. */
+export function writeEscaped(target: Buffer, start: number, bytes: Uint8Array, from: number, to: number): number {
   let at = start;
   target[at++] = QUOTE;
-  for (let index = 0, { length } = bytes; index < length; index++) {
+  for (let index = from; index < to; index++) {
     const byte = bytes[index]!;
     // These are literals because the bundler turns constants into variables, which makes this loop much slower.
     if (byte < 0x20) at = writeText(target, at, CONTROL_ESCAPES[byte]!);
