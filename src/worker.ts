@@ -4,6 +4,6 @@ import { trimZstd } from '../protocol/records/compression/zstd.ts';
 import { jobErrors, jobs } from './broker/log/jobs.ts';
 import { serveJobs } from './common/platform/workers/worker-host.ts';
 import { messageText } from './services/records/messages/message-texts.ts';
-import { recordText } from './services/http/rest-proxy/v2/formats.ts';
+import { recordText } from './services/records/messages/rest-proxy-records.ts';
 
 serveJobs([...jobs, messageText.job, recordText.job], jobErrors, trimZstd);

@@ -29,7 +29,11 @@ const withHandlers = [
   ),
 ];
 const clusterClient = [...shared, ...withHandlers, 'client', 'broker/ports.ts', 'broker/peers'];
-const belowEntryPoints = [...shared, 'client', 'admin', 'broker', 'services'];
+const recordLayer = ['services/records', 'services/schema-registry'];
+/** Other interfaces start the HTTP server, but share only the record layer with it. */
+const httpServer = ['load.ts', 'http-server.ts', 'base-app.ts'].map((file) => `services/http/server/${file}`);
+const belowEntryPoints = [...shared, 'client', 'admin', 'broker', ...recordLayer, 'services/init', ...httpServer];
+const belowCli = [...belowEntryPoints, 'embedded', 'chaos', 'index.ts'];
 
 /** The parts of `chaos/`, from the lowest layer to the highest. */
 const chaosLayers = [
@@ -67,12 +71,14 @@ const topLevelRules: ImportRules = {
   services: [...shared, 'client', 'admin', 'broker/node/facade.ts'],
   embedded: belowEntryPoints,
   'index.ts': [...belowEntryPoints, 'embedded'],
-  cli: [...belowEntryPoints, 'embedded', 'chaos', 'index.ts'],
+  cli: belowCli,
+  // The control interface is an HTTP server too, with the same errors and host checks.
+  'cli/test-mode': [...belowCli, 'cli', 'services/http/problem.ts', 'services/http/server/local-names.ts'],
   // `samsa chaos` reaches the broker only through the control interface.
   chaos: [...shared, 'services/init'],
   'cli/chaos': [...shared, 'chaos', 'cli', 'services/init'],
-  'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http', 'services/records'],
-  'sandbox-worker.ts': [...configured, 'services'],
+  'worker.ts': [...configured, 'broker/config', 'broker/log', ...recordLayer],
+  'sandbox-worker.ts': [...configured, ...recordLayer],
 };
 
 /** Import rules within top-level folders. An import must satisfy both these and `topLevelRules`. */
@@ -139,8 +145,8 @@ const folderRules: ImportRules = {
 
   'services/schema-registry': [...configured, 'common/metrics', 'client'],
   'services/records': [...configured, 'client', 'services/schema-registry'],
-  'services/init': [...shared, 'client', 'admin', 'broker', 'services'],
-  'services/http': [...shared, 'client', 'admin', 'broker', 'services/records', 'services/schema-registry'],
+  'services/init': [...shared, 'client', 'admin', 'broker', ...recordLayer],
+  'services/http': [...shared, 'client', 'admin', 'broker', ...recordLayer],
 
   ...Object.fromEntries(
     chaosLayers.map((layer, index) => [layer, [...shared, 'services/init', ...chaosLayers.slice(0, index)]]),
@@ -508,6 +514,18 @@ describe('layering', () => {
       'src/broker/log/d.ts → src/broker/log/d.ts',
       'scripts/e.mjs → scripts/e.mjs',
     ]);
+  });
+
+  test('the check detects an interface that imports the insides of another', () => {
+    const planted = {
+      'src/cli/commands/consume.ts': "import '../../services/http/routes/consume.ts';",
+      'src/embedded/stream.ts': "import '../services/http/routes/stream.ts';",
+      'src/services/init/init.ts': "import '../http/problem.ts';",
+      'src/services/records/search/filter.ts': "import '../../http/problem.ts';",
+      'src/services/http/context.ts': "import '../init/init.ts';",
+      'src/worker.ts': "import './services/http/problem.ts';",
+    };
+    expect(forbiddenImports(graphOf(planted)).map((line) => line.split(' ')[0])).toEqual(Object.keys(planted));
   });
 
   test('the check detects file and socket access that bypasses the platform interfaces', () => {

@@ -11,7 +11,7 @@ import { type ConsumedMessage, keptBytes } from '../../../../client/messages.ts'
 import { Mutex } from '../../../../common/async/mutex.ts';
 import { type MessageMemory, NoMemory, reserve } from '../../messages/message-memory.ts';
 import { RestError } from '../rest-error.ts';
-import type { Format } from './formats.ts';
+import type { Format } from '../../../records/messages/rest-proxy-records.ts';
 import { RestCode } from './rest-error.ts';
 
 /** The fetch size, which also bounds the data that an instance buffers between requests. */

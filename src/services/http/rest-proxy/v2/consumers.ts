@@ -19,7 +19,8 @@ import { baseUrl } from '../base-url.ts';
 import { RestError } from '../rest-error.ts';
 import type { ConsumerInstance, TopicPartitionOffset } from './consumer-instance.ts';
 import type { ConsumerInstances, InstanceLookup } from './consumer-instances.ts';
-import { contentTypeOf, recordText, toFormat } from './formats.ts';
+import { recordText } from '../../../records/messages/rest-proxy-records.ts';
+import { contentTypeOf, toFormat } from './formats.ts';
 import { RestCode } from './rest-error.ts';
 
 const DEFAULT_REQUEST_TIMEOUT_MS = 1000;

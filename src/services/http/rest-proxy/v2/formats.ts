@@ -1,15 +1,11 @@
 /** The REST Proxy's embedded formats, which define how keys and values are represented in JSON. */
 
-import { isUtf8 } from 'node:buffer';
-import type { ConsumedMessage } from '../../../../client/messages.ts';
 import { abridged } from '../../../../common/text/wording.ts';
 import type { IsKept } from '../../../records/json/json-text.ts';
-import { type JsonValue, shownJson } from '../../../records/json/json-values.ts';
-import { conversion } from '../../../records/messages/message-texts.ts';
+import type { JsonValue } from '../../../records/json/json-values.ts';
+import type { Format } from '../../../records/messages/rest-proxy-records.ts';
 import { RestError } from '../rest-error.ts';
 import { RestCode } from './rest-error.ts';
-
-export type Format = 'binary' | 'json';
 
 /** The content type of responses that do not contain records. */
 export const V2_TYPE = 'application/vnd.kafka.v2+json';
@@ -50,26 +46,4 @@ export function toJsonValue(value: unknown, format: Format, what: string): JsonV
   if (format === 'json') return { json: value };
   if (typeof value === 'string') return { base64: value };
   throw new RestError(RestCode.UNPROCESSABLE, `${what} is not base64; use the json format to send JSON`);
-}
-
-/** Serializes a consumed record to JSON. If the key or value is not valid JSON, returns the name of that part. */
-export const recordText = conversion<{ readonly message: ConsumedMessage; readonly format: Format }, 'key' | 'value'>(
-  'rest-proxy-record',
-  ({ message, format }) => {
-    const { topic, partition, offset } = message;
-    const key = decode(message.key, format);
-    const value = decode(message.value, format);
-    if (key === undefined || value === undefined) return key === undefined ? 'key' : 'value';
-    return { topic, key, value, partition, offset };
-  },
-);
-
-/**
- * Converts a key or value to the given embedded format. Returns undefined if the format is JSON and the bytes are not
- * valid JSON.
- */
-function decode(bytes: Buffer | null, format: Format): unknown {
-  if (bytes === null) return null;
-  if (format === 'binary') return bytes.toString('base64');
-  return isUtf8(bytes) ? shownJson(bytes.toString()) : undefined;
 }
