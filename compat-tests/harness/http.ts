@@ -4,11 +4,11 @@ import type * as broker from '../../src/services/http/open-api/broker.ts';
 import type * as cluster from '../../src/services/http/open-api/cluster.ts';
 import type * as consume from '../../src/services/http/open-api/consume.ts';
 import type * as diagnostics from '../../src/services/http/open-api/diagnostics.ts';
-import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type * as groups from '../../src/services/http/open-api/groups.ts';
 import type * as operations from '../../src/services/http/open-api/operations.ts';
 import type * as queues from '../../src/services/http/open-api/queues.ts';
 import type * as topics from '../../src/services/http/open-api/topics.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 
 type Schemas = typeof access &
   typeof broker &

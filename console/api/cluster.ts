@@ -1,7 +1,7 @@
 import type { broker, history } from '../../src/services/http/open-api/broker.ts';
 import type { cluster, clusterHistory, mirrorList } from '../../src/services/http/open-api/cluster.ts';
-import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { elected, election } from '../../src/services/http/open-api/operations.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { get, post } from './request.ts';
 
 export type Cluster = FromSchema<typeof cluster>;

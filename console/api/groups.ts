@@ -1,5 +1,5 @@
-import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { groupDetails, groupList, movedOffsets, offsetReset } from '../../src/services/http/open-api/groups.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { get, post, remove } from './request.ts';
 
 type GroupList = FromSchema<typeof groupList>;

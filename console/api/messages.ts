@@ -1,7 +1,7 @@
 import { isOriginHeader, type Origin, originsOf } from '../../src/client/produce/dead-letter-origin.ts';
 import type { consumeQuery, page } from '../../src/services/http/open-api/consume.ts';
-import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { fromBase64 } from '../format/hex.ts';
 import { ApiError, apiErrorOf, get, mayHaveRun, newKey, postWithKey, propertiesOf } from './request.ts';
 import { describeTopic } from './topics.ts';

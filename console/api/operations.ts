@@ -1,5 +1,5 @@
-import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type * as schemas from '../../src/services/http/open-api/operations.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { get, remove } from './request.ts';
 
 /** The TypeScript type of the JSON that the named schema of the operations API describes. */

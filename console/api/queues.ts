@@ -1,5 +1,5 @@
-import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { queueDetails, queueSummary } from '../../src/services/http/open-api/queues.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { Message } from './messages.ts';
 import { get, post } from './request.ts';
 

@@ -1,5 +1,5 @@
-import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { newTopic, topicDetails, topicList } from '../../src/services/http/open-api/topics.ts';
+import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { get, patch, post, remove } from './request.ts';
 
 type TopicList = FromSchema<typeof topicList>;

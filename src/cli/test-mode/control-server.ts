@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { stringify } from '../../common/json/json-bytes.ts';
 import { urlOf } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
-import { stringify } from '../../common/json/json-bytes.ts';
+import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
 import { isJsonValue } from '../../services/records/json/json-values.ts';
 import { bodyText, parseRequestJson } from '../../services/records/json/request-json.ts';
-import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
 import { rejectBrowsers } from './browser-check.ts';
 import { Fields } from './fields.ts';
 

@@ -2,11 +2,11 @@
 import { resolve } from 'node:path';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { readUtf8Chunks } from '../../common/platform/files/read-text-file.ts';
+import { keyFromField } from '../records/files/key-field.ts';
+import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../records/files/lines.ts';
 import { fromBytes } from '../records/json/json-values.ts';
 import { parseJsonLine } from '../records/messages/json-lines.ts';
 import { toMessage } from '../records/messages/messages.ts';
-import { keyFromField } from '../records/files/key-field.ts';
-import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../records/files/lines.ts';
 import type { InitRecord, InitTopic } from './init-state.ts';
 
 const CSV_EXTENSION = /\.[ct]sv$/i;

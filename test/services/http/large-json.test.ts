@@ -5,9 +5,9 @@
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
+import { stringify } from '../../../src/common/json/json-bytes.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
-import { stringify } from '../../../src/common/json/json-bytes.ts';
 import { parseKeepingText } from '../../../src/services/records/json/json-skeleton.ts';
 import { JsonText } from '../../../src/services/records/json/json-text.ts';
 import { isJsonValue } from '../../../src/services/records/json/json-values.ts';

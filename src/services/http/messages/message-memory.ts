@@ -7,9 +7,9 @@ import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
+import { messageBytes } from '../../records/messages/messages.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { Reservation } from '../server/admission.ts';
-import { messageBytes } from '../../records/messages/messages.ts';
 
 /** The minimum size of the pool, so that a low `http.max.in.flight.bytes` does not stall streams. */
 const MIN_POOL_BYTES = 64 * 1024 ** 2;

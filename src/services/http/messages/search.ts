@@ -4,15 +4,15 @@ import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
-import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts';
-import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
-import { detach, NoMemory } from './message-memory.ts';
 import { messageBytes } from '../../records/messages/messages.ts';
-import type { Reservation } from '../server/admission.ts';
 import { batchFilterOf, messageFilterOf } from '../../records/search/filter.ts';
 import { operatorHints, ResultHints } from '../../records/search/hints.ts';
 import { type MatchResults, matchMessages } from '../../records/search/search-task.ts';
 import { type Content, contentOf } from '../../records/search/searched-message.ts';
+import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts';
+import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
+import type { Reservation } from '../server/admission.ts';
+import { detach, NoMemory } from './message-memory.ts';
 
 /**
  * The maximum time and number of bytes that one request may scan. The client continues the search from the `next`

@@ -1,8 +1,8 @@
 /** Broker activity over the last hour, for charts. */
 import type { Activity } from '../../../broker/node/facade.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
-import type { history as historySchema } from '../open-api/broker.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
+import type { history as historySchema } from '../open-api/broker.ts';
 
 const INTERVAL_MS = 10_000;
 const MAX_SAMPLES = 360;

@@ -1,6 +1,6 @@
 import type { QuotaUsage } from '../../../broker/node/facade.ts';
-import type { throttledClient } from '../open-api/cluster.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
+import type { throttledClient } from '../open-api/cluster.ts';
 
 /** The console polls this report, and clients can invent any number of long IDs. */
 const MAX_CLIENTS = 30;

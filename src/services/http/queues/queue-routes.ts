@@ -6,11 +6,11 @@ import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-l
 import { applyFailureDefaults } from '../../../client/share/failure-defaults.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
-import type { HttpContext } from '../context.ts';
-import { listAsJson } from '../../records/json/sliced-json.ts';
-import { NoMemory, reserve } from '../messages/message-memory.ts';
-import { converted, messageText } from '../../records/messages/message-texts.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
+import { listAsJson } from '../../records/json/sliced-json.ts';
+import { converted, messageText } from '../../records/messages/message-texts.ts';
+import type { HttpContext } from '../context.ts';
+import { NoMemory, reserve } from '../messages/message-memory.ts';
 import {
   deadLetterList,
   deadLetterQuery,

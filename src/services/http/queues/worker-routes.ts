@@ -6,10 +6,10 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Lock } from '../../../client/share/lock.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { principalName } from '../../../common/security/principal.ts';
-import type { HttpContext } from '../context.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import { listAsJson, mapInSlices } from '../../records/json/sliced-json.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
+import type { HttpContext } from '../context.ts';
 import {
   acknowledgement,
   extension,

@@ -8,10 +8,10 @@ import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/reso
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SECURITY_PROTOCOLS } from '../../../common/config/listeners.ts';
 import { hostAndPort, urlOf } from '../../../common/net/address.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import type { HttpContext } from '../context.ts';
 import type { History } from '../observability/history.ts';
 import { broker as brokerSchema, history as historySchema } from '../open-api/broker.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
 import { documented } from '../open-api/schemas.ts';
 
 export interface BrokerRouteOptions {

@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify';
+import { listAsJson } from '../../records/json/sliced-json.ts';
+import { groupsOf, groupText } from '../../records/messages/message-texts.ts';
 import { formatOffsets } from '../consume/offset-vector.ts';
 import { type ConsumeQuery, openReader, timeRangeOf } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
-import { listAsJson } from '../../records/json/sliced-json.ts';
 import { NoMemory, reserveTogether } from '../messages/message-memory.ts';
-import { groupsOf, groupText } from '../../records/messages/message-texts.ts';
 import { decoding } from '../messages/schema-messages.ts';
+import { type SearchResult, search } from '../messages/search.ts';
 import { consumeQuery, page } from '../open-api/consume.ts';
 import { documented } from '../open-api/schemas.ts';
-import { type SearchResult, search } from '../messages/search.ts';
 
 export function consumeRoutes(app: FastifyInstance, context: HttpContext): void {
   const { httpConsumeMaxRecords, httpConsumeMaxBytes, httpConsumeMaxWaitMs } = context.config;

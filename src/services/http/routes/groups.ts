@@ -8,8 +8,8 @@ import { deleteGroup, findGroup, lagsOf } from '../../../client/groups/groups.ts
 import { moveOffsets, type OffsetMove, planExactReset, planReset } from '../../../client/groups/reset-offsets.ts';
 import { timeLags } from '../../../client/groups/time-lag.ts';
 import { summarizeQueues } from '../../../client/share/queue-state.ts';
-import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
+import type { HttpContext } from '../context.ts';
 import {
   groupDetails,
   groupDetailsQuery,

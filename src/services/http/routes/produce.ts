@@ -4,13 +4,13 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
 import { PARTITIONER_NAMES } from '../../../client/produce/partitioner.ts';
 import { cancelScheduled } from '../../../client/samsa/scheduling.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
+import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../../records/messages/messages.ts';
 import type { SchemaChoices } from '../../schema-registry/wire.ts';
 import type { HttpContext } from '../context.ts';
 import { type IdempotencyHeaders, idempotencyHeaders } from '../idempotency/idempotency.ts';
 import { KeyedProduce, type ProducePlan } from '../idempotency/keyed-produce.ts';
-import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../../records/messages/messages.ts';
 import { encoded, holdingShare } from '../messages/schema-messages.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   documented,
   failuresWith,

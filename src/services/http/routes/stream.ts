@@ -7,13 +7,13 @@ import type { ServerResponse } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
+import { mapInSlices } from '../../records/json/sliced-json.ts';
+import { converted, messageText } from '../../records/messages/message-texts.ts';
 import { formatOffsets } from '../consume/offset-vector.ts';
 import { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
-import { mapInSlices } from '../../records/json/sliced-json.ts';
-import { converted, messageText } from '../../records/messages/message-texts.ts';
 import { decoding } from '../messages/schema-messages.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   closedObject,
   decode,

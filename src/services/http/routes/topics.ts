@@ -17,9 +17,9 @@ import { describeConfigs } from '../../../client/resources/configs.ts';
 import { leadersBytes, sumOf } from '../../../client/resources/log-dirs.ts';
 import { rejectUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
 import type { HttpContext } from '../context.ts';
 import { describeCreated } from '../created-topic.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
 import { closedObject, documented } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
 

@@ -9,13 +9,13 @@ import type { Transaction } from '../../../client/transactions/transaction.ts';
 import { Transactions } from '../../../client/transactions/transactions.ts';
 import { javaAddress } from '../../../common/platform/network/ip-address.ts';
 import { randomUuid, systemRandom } from '../../../common/platform/random.ts';
+import type { FromSchema } from '../../records/json/from-schema.ts';
+import { toMessages } from '../../records/messages/messages.ts';
 import { parseMember } from '../consume/group-member-name.ts';
 import { parseOffsets } from '../consume/offset-vector.ts';
 import type { HttpContext } from '../context.ts';
 import { type IdempotencyHeaders, idempotencyHeaders } from '../idempotency/idempotency.ts';
 import { attemptTransaction, type TransactionPlan } from '../idempotency/keyed-transaction.ts';
-import { toMessages } from '../../records/messages/messages.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
 import {
   closedObject,
   documented,

@@ -12,9 +12,9 @@ import {
   updateConfig,
   updateMode,
 } from '../../schema-registry/settings.ts';
-import { jsonParser } from '../server/json-bodies.ts';
 import { type RestCodes, RestError, respondToFailures, toRestError } from '../rest-proxy/rest-error.ts';
 import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
+import { jsonParser } from '../server/json-bodies.ts';
 import { Routes } from './call.ts';
 import { schemaRoutes } from './schemas.ts';
 import { subjectRoutes } from './subjects.ts';

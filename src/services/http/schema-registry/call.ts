@@ -3,6 +3,8 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { isGuid, isInteger, isReference } from '../../../client/schemas/schema-content.ts';
 import { isObject, type JsonObject } from '../../../common/json/json-objects.ts';
+import { jsonText } from '../../records/json/json-values.ts';
+import { listAsJson } from '../../records/json/sliced-json.ts';
 import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
 import { sourceOf } from '../../schema-registry/parser.ts';
@@ -14,10 +16,8 @@ import type { Decision } from '../../schema-registry/store/store.ts';
 import { qualified } from '../../schema-registry/subjects.ts';
 import { formatSchema } from '../../schema-registry/tasks.ts';
 import type { HttpContext } from '../context.ts';
-import { slicesOf } from '../server/json-bodies.ts';
-import { jsonText } from '../../records/json/json-values.ts';
-import { listAsJson } from '../../records/json/sliced-json.ts';
 import { holdingShare } from '../messages/schema-messages.ts';
+import { slicesOf } from '../server/json-bodies.ts';
 
 type Request = FastifyRequest<{
   Params: Partial<Record<string, string>>;

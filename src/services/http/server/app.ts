@@ -5,7 +5,6 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
-import { registerJsonParser } from './json-bodies.ts';
 import { openApi } from '../open-api/open-api.ts';
 import { PROBLEM_TYPE, problem } from '../problem.ts';
 import { queueRoutes } from '../queues/queue-routes.ts';
@@ -29,6 +28,7 @@ import { topicRoutes } from '../routes/topics.ts';
 import { transactionRoutes } from '../routes/transaction.ts';
 import { acceptWebSockets, webSocketRoutes } from '../routes/websocket.ts';
 import { addRules, type BaseAppOptions, newApp } from './base-app.ts';
+import { registerJsonParser } from './json-bodies.ts';
 import { watchOtherProtocols } from './other-protocols.ts';
 import { watchPipelined } from './pipelined.ts';
 

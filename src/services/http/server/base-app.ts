@@ -5,16 +5,16 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Span, Tracing } from '../../../common/platform/tracing.ts';
 import { noteHttpRequest } from '../../../common/platform/tune-engine.ts';
-import type { HttpContext } from '../context.ts';
 import { invalid } from '../../records/json/invalid.ts';
-import { problemOfBody } from './json-bodies.ts';
 import { Schemas, WITHOUT_COMPILERS } from '../../records/json/schemas.ts';
+import type { HttpContext } from '../context.ts';
 import type { HttpMetrics } from '../observability/http-metrics.ts';
 import { PROBLEM_TYPE, type Problem, problem, problemOf, RETRY_AFTER_S } from '../problem.ts';
 import type { Reservation } from './admission.ts';
 import type { Authentication } from './authentication.ts';
 import type { ConnectionSlots } from './connection-slots.ts';
 import type { Https } from './https.ts';
+import { problemOfBody } from './json-bodies.ts';
 import { rejectUnknownHosts } from './origins.ts';
 import { isProbe } from './probes.ts';
 

@@ -6,10 +6,10 @@
 import { errorCodes, type FastifyBodyParser, type FastifyInstance, type FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Slices, TimeBudget } from '../../../common/async/time-budget.ts';
-import { type Problem, problem } from '../problem.ts';
 import type { IsKept } from '../../records/json/json-text.ts';
 import { isJsonValue } from '../../records/json/json-values.ts';
 import { bodyText, InvalidJsonRequest, parseInSlices } from '../../records/json/request-json.ts';
+import { type Problem, problem } from '../problem.ts';
 
 /** Fastify's error codes for unreadable bodies. */
 const BODY_ERRORS: Readonly<Record<string, string>> = {

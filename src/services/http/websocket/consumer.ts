@@ -2,10 +2,10 @@ import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
-import type { TopicReader } from '../consume/topic-reader.ts';
-import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../../records/json/json-values.ts';
 import { mapInSlices } from '../../records/json/sliced-json.ts';
+import type { TopicReader } from '../consume/topic-reader.ts';
+import type { HttpContext } from '../context.ts';
 import type { MessageMemory } from '../messages/message-memory.ts';
 import {
   type ConsumerFrame,

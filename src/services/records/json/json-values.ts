@@ -10,8 +10,8 @@ import { type HeadersOf, headerEntries, headersByKey } from '../../../client/mes
 import { checkPropertyNames } from '../../../common/json/untrusted-json.ts';
 import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import { fromBase64 } from '../../../common/text/base64.ts';
-import type { FromSchema } from './from-schema.ts';
 import type { bytes as bytesSchema, valueFormat } from '../messages/record-schemas.ts';
+import type { FromSchema } from './from-schema.ts';
 import { checkJson } from './json-skeleton.ts';
 import { isDeeperThan, type JsonPath, JsonText } from './json-text.ts';
 

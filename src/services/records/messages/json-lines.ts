@@ -6,9 +6,9 @@ import { runToEnd } from '../../../common/platform/workers/executor.ts';
 import { parseKeepingText } from '../json/json-skeleton.ts';
 import { isJsonValue } from '../json/json-values.ts';
 import { Schemas } from '../json/schemas.ts';
-import { bytes as bytesSchema, headers as headersSchema } from './record-schemas.ts';
 import { fromKcatLine, isKcatLine } from './kcat-lines.ts';
 import type { JsonRecord } from './messages.ts';
+import { bytes as bytesSchema, headers as headersSchema } from './record-schemas.ts';
 
 /**
  * `keySchema` and `valueSchema` identify the schemas that `samsa consume --json --decode` used to decode the message.

@@ -4,9 +4,9 @@
  */
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import { bufferOf } from '../../../common/collections/kept-copy.ts';
+import { jsonBytes } from '../../../common/json/json-bytes.ts';
 import type { ClientExecutor, Job } from '../../../common/platform/workers/executor.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
-import { jsonBytes } from '../../../common/json/json-bytes.ts';
 import { fromHeadersInOrder, type ValueFormat } from '../json/json-values.ts';
 import { expectedJsonBytes, messageBytes, shownMessage } from './messages.ts';
 

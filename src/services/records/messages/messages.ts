@@ -2,8 +2,9 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage, HeadersOf, Message } from '../../../client/messages.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
-import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import { jsonLines, stringify } from '../../../common/json/json-bytes.ts';
+import type { DecodedMessage } from '../../schema-registry/wire.ts';
+import type { FromSchema } from '../json/from-schema.ts';
 import {
   fromHeaders,
   fromHeadersInOrder,
@@ -14,7 +15,6 @@ import {
   type ValueFormat,
 } from '../json/json-values.ts';
 import { mapInSlices } from '../json/sliced-json.ts';
-import type { FromSchema } from '../json/from-schema.ts';
 import type { record } from './record-schemas.ts';
 
 const HEADER_BYTES = 32;

@@ -13,7 +13,8 @@ const PLAIN_PATH = /^[\p{L}\p{N}_@$. -]+$/u;
 type Syntax = readonly [written: RegExp, advice: string];
 
 const INSTEAD_OF_OR = 'To match either of two words, use a regular expression: /one|other/i';
-const COMPARE_WITH = 'Compare with a number, a date or a time: field:>5, field:>=2026-01-31 or field:<2026-01-31T12:00Z';
+const COMPARE_WITH =
+  'Compare with a number, a date or a time: field:>5, field:>=2026-01-31 or field:<2026-01-31T12:00Z';
 
 /** Operators of other query languages. They distort the results even if the search finds something. */
 const OPERATORS: readonly Syntax[] = [
@@ -75,7 +76,9 @@ export class ResultHints {
 
   markSeen(sightings: readonly Sighting[]): void {
     if (sightings.length === 0) return;
-    this.#unseen = this.#unseen.flatMap((each) => stillUnseen([each.term], sightings).map((term) => ({ ...each, term })));
+    this.#unseen = this.#unseen.flatMap((each) =>
+      stillUnseen([each.term], sightings).map((term) => ({ ...each, term })),
+    );
   }
 
   list({ searched, found }: { readonly searched: number; readonly found: number }): string[] {

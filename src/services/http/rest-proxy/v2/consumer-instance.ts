@@ -9,9 +9,9 @@ import { GroupConsumer } from '../../../../client/groups/group-consumer.ts';
 import type { WantedTopics } from '../../../../client/groups/subscription.ts';
 import { type ConsumedMessage, keptBytes } from '../../../../client/messages.ts';
 import { Mutex } from '../../../../common/async/mutex.ts';
+import type { Format } from '../../../records/messages/rest-proxy-records.ts';
 import { type MessageMemory, NoMemory, reserve } from '../../messages/message-memory.ts';
 import { RestError } from '../rest-error.ts';
-import type { Format } from '../../../records/messages/rest-proxy-records.ts';
 import { RestCode } from './rest-error.ts';
 
 /** The fetch size, which also bounds the data that an instance buffers between requests. */

@@ -2,9 +2,9 @@
 
 import type { FastifyInstance } from 'fastify';
 import { systemRandom } from '../../../../common/platform/random.ts';
+import { bodyText, InvalidJsonRequest, parseInSlices } from '../../../records/json/request-json.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser, slicesOf } from '../../server/json-bodies.ts';
-import { bodyText, InvalidJsonRequest, parseInSlices } from '../../../records/json/request-json.ts';
 import { RestError, respondToFailures } from '../rest-error.ts';
 import { ConsumerInstances } from './consumer-instances.ts';
 import { consumerRoutes } from './consumers.ts';

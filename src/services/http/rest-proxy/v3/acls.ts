@@ -10,8 +10,8 @@ import {
   ResourceType,
 } from '../../../../../protocol/acls.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
-import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import type { HttpContext } from '../../context.ts';
 import type { Resource } from './resource.ts';
 import { badRequest } from './rest-error.ts';
 import { type ClusterParams, Scope } from './scope.ts';

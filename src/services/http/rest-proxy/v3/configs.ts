@@ -2,8 +2,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { alterConfigs, type ConfigChange, describeConfigs } from '../../../../client/resources/configs.ts';
-import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import type { HttpContext } from '../../context.ts';
 import { objectOf } from '../../open-api/schemas.ts';
 import { RestError } from '../rest-error.ts';
 import type { Config, Json } from './resource.ts';

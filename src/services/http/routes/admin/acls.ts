@@ -7,9 +7,9 @@ import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { aclMistake } from '../../../../admin/acl-mistakes.ts';
 import { createAcls, deleteAcls, describeAcls, filterFor } from '../../../../admin/acls.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 
 type NamedAcl = FromSchema<typeof aclSchema>;

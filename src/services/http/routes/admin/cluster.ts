@@ -6,9 +6,9 @@ import { describeMirrors } from '../../../../admin/mirror/mirror-status.ts';
 import { fromBrokers, readReport } from '../../../../client/samsa/reports.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
 import { withRunnableCommands } from '../../../../common/text/advice.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { clusterHistory, cluster as clusterSchema, mirrorList, throttledList } from '../../open-api/cluster.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 

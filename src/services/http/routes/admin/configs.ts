@@ -14,9 +14,9 @@ import {
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { ruleOf } from '../../../../common/config/value-rules.ts';
 import { didYouMean } from '../../../../common/text/closest-name.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { brokerParams, changedConfigs, configChanges, configList } from '../../open-api/configs.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 import { topicParams } from '../../open-api/topics.ts';
 

@@ -1,9 +1,9 @@
 /** Routes about the applications that use the cluster: their likely mistakes, their clients and their requests. */
 import type { FastifyInstance } from 'fastify';
 import { applicationFindings, connectedClients, readTrace } from '../../../../client/samsa/diagnostics.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { clientList, findingList, findingsQuery, tracePage, traceQuery } from '../../open-api/diagnostics.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 import { runnableFindings } from './runnable-findings.ts';
 

@@ -7,8 +7,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { count } from '../../../../common/text/wording.ts';
-import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import type { HttpContext } from '../../context.ts';
 import {
   balancing,
   chosenMoves,

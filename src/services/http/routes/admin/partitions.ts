@@ -7,8 +7,8 @@ import { addPartitions, deleteRecordsOfEach, type RecordDeletion } from '../../.
 import { type Cluster, isTransientFailure, type TopicMetadata } from '../../../../client/cluster.ts';
 import { requestError } from '../../../../client/errors.ts';
 import { someOf } from '../../../../common/text/wording.ts';
-import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import type { HttpContext } from '../../context.ts';
 import { documented, failuresWith } from '../../open-api/schemas.ts';
 import { deletedMessages, deletionProblem, messageDeletion, topicGrowth, topicParams } from '../../open-api/topics.ts';
 import { ProblemError, problemOf } from '../../problem.ts';

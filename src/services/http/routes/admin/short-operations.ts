@@ -4,8 +4,8 @@
  */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import type { HttpContext } from '../../context.ts';
 import * as schemas from '../../open-api/operations.ts';
 import { failures } from '../../open-api/schemas.ts';
 import type { BrokerRouteOptions } from '../broker.ts';

@@ -5,6 +5,7 @@ import { alterQuotas, describeQuotas } from '../../../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../../../admin/users.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { principalName } from '../../../../common/security/principal.ts';
+import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import {
   DEFAULT_OWNER,
@@ -15,7 +16,6 @@ import {
   userList,
   userParams,
 } from '../../open-api/access.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 
 type UserRoute = { Params: FromSchema<typeof userParams> };
