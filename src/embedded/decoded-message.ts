@@ -1,5 +1,7 @@
-import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-message.ts';
+import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
+import { headersByKey } from '../client/messages.ts';
 import { parseExactly } from '../common/json/exact-integers.ts';
+import { parseRecordJson } from '../common/json/untrusted-json.ts';
 import type { DecodedMessage as JsonMessage, UsedSchema } from '../services/schema-registry/wire.ts';
 
 /**
@@ -18,9 +20,23 @@ export interface DecodedMessage extends Omit<ConsumedMessage, 'key' | 'value'> {
 
 export function toDecoded(message: JsonMessage): DecodedMessage {
   const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;
-  return {
-    ...toConsumed({ topic, partition, offset, timestamp, key, value, headers }),
-    ...(keySchema && { key: parseExactly(String(key)), keySchema }),
-    ...(valueSchema && { value: parseExactly(String(value)), valueSchema }),
+  // Spread syntax would take as long as parsing the value.
+  const decoded: { -readonly [Name in keyof DecodedMessage]: DecodedMessage[Name] } = {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key: keySchema ? dataOf(key, keySchema) : key,
+    value: valueSchema ? dataOf(value, valueSchema) : value,
+    headers: headersByKey(headers, (each) => each),
   };
+  if (keySchema) decoded.keySchema = keySchema;
+  if (valueSchema) decoded.valueSchema = valueSchema;
+  return decoded;
+}
+
+/** The Avro decoder has already quoted the large integers, so a large number is a double. */
+function dataOf(json: Buffer | null, { type }: UsedSchema): unknown {
+  const text = json!.toString();
+  return type === 'AVRO' ? parseRecordJson(text) : parseExactly(text);
 }
