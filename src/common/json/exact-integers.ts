@@ -17,9 +17,13 @@ export function stringifyExactly(value: unknown): string {
 }
 
 function stringifyBigints(value: unknown): string {
+  return JSON.stringify(value, (_name, each) => (typeof each === 'bigint' ? rawNumber(String(each)) : each));
+}
+
+/** Returns a value that `JSON.stringify` writes as this text. */
+export function rawNumber(text: string): unknown {
   // TypeScript's libraries do not declare this function yet.
-  const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown };
-  return JSON.stringify(value, (_name, each) => (typeof each === 'bigint' ? rawJSON(String(each)) : each));
+  return (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(text);
 }
 
 /** Like `JSON.parse`, but returns an integer that a number cannot hold as a string of its digits. */

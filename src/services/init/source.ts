@@ -4,7 +4,9 @@
  */
 import { dirname } from 'node:path';
 import { InitError } from '../../common/config/config-error.ts';
+import { rawNumber } from '../../common/json/exact-integers.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
+import { looseNumber } from '../schema-registry/formats/json-tree.ts';
 
 /** Property names and list indexes, as in `['topics', 0, 'name']`. */
 export type Path = readonly (string | number)[];
@@ -28,7 +30,7 @@ export async function fileSource(file: string): Promise<Source> {
     throw new InitError(`cannot read the init file ${file}: ${cause.message}`, { cause });
   });
 
-  const { isMap, isNode, isScalar, LineCounter, parseDocument, visit } = await import('yaml');
+  const { isMap, isNode, isPair, isScalar, LineCounter, parseDocument, visit } = await import('yaml');
   const lineCounter = new LineCounter();
   const at = (offset = 0): string => {
     const { line, col } = lineCounter.linePos(offset);
@@ -41,9 +43,21 @@ export async function fileSource(file: string): Promise<Source> {
   if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${withoutSource(problem.message)}`);
 
   visit(document, {
-    Scalar(_, { value, range }) {
-      if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return;
-      throw new InitError(`${at(range?.[0])}: this number would lose precision; write it as quoted text`);
+    Scalar(role, scalar, ancestors) {
+      const { value, source = '', range } = scalar;
+      if (typeof value !== 'number' || (source === String(value) && Number.isSafeInteger(value))) return;
+
+      const names = ancestors.flatMap((each) => (isPair(each) && isScalar(each.key) ? [each.key.value] : []));
+      const isRecordData = role !== 'key' && names.includes('records') && names.includes('json');
+      const exact = isRecordData ? jsonNumber(source, value) : undefined;
+      if (exact !== undefined) {
+        // An alias can use the number elsewhere, so it stays a number if that changes nothing.
+        if (exact !== String(value)) scalar.value = rawNumber(exact);
+      } else if (isRecordData && !Number.isFinite(value)) {
+        throw new InitError(`${at(range?.[0])}: JSON has no such number; for a float or double, write "${value}"`);
+      } else if (!(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
+        throw new InitError(`${at(range?.[0])}: this number would lose precision; write it as quoted text`);
+      }
     },
   });
 
@@ -61,6 +75,13 @@ export async function fileSource(file: string): Promise<Source> {
     // Conversion fails if a YAML alias refers to an unknown anchor or expands to too many nodes.
     throw new InitError(`${file}: ${withoutSource(cause instanceof Error ? cause.message : String(cause))}`);
   }
+}
+
+/** Returns a YAML number as JSON with all its digits, or undefined if it is not decimal, like `0xff` and `.inf`. */
+function jsonNumber(source: string, value: number): string | undefined {
+  // YAML 1.1 allows underscores, and reads 017 as octal.
+  const text = looseNumber(source.replaceAll('_', ''))?.text;
+  return Number(text) === value ? text : undefined;
 }
 
 /**

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
+import * as fc from 'fast-check';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { CREATE_PARTITIONS } from '../../../protocol/schema/37-create-partitions.ts';
@@ -397,6 +398,7 @@ describe('errors report their location in the declared state', () => {
     ],
     ['topics: [{name: a, records: [{value: {base64: "!"}}]}]', ':1:30: topics[0].records[0]: value is not base64'],
     ['configs:\n  log.retention.ms: 9223372036854775807', ':2:21: this number would lose precision'],
+    ['topics: [{name: a, records: [{value: {json: .nan}}]}]', ':1:45: JSON has no such number'],
     ['configs:\n  log.retention.m: 1', ':2:3: configs.log.retention.m is not a broker config'],
     ['schemas:\n  - subject: a', ':2:5: schemas[0] needs either schema or file'],
     ['users:\n  - name: a\n    password: 1234', /:3:5: users\[0\].password must be a non-empty quoted string$/],
@@ -520,4 +522,27 @@ describe('recordsFile', () => {
   ])('rejects %s with its line number', async (bad, message) => {
     await expect(Init.load(initWith([line(0), '', bad]))).rejects.toThrow(`recordsFile: orders.jsonl, ${message}`);
   });
+});
+
+test('the numbers in seed records keep their digits', async () => {
+  const numbers = await fc.sample(
+    fc.stringMatching(/^-?(0|[1-9]\d{0,24})(\.\d{1,24})?(e[-+]?\d{1,3})?$/, { size: 'max' }),
+    { numRuns: 200 },
+  );
+  const spellings = {
+    '+1.10': '1.10',
+    '.5': '0.5',
+    '007': '7',
+    '0xff': '255',
+    '&id 9007199254740993': '9007199254740993',
+    '*id': '9007199254740993',
+  };
+  const records = [...numbers, ...Object.keys(spellings)].map(
+    (text) => `{ key: { json: ${text.replace('&id', '')} }, value: { json: { n: [${text}] } } }`,
+  );
+  const path = directory({ 'init.yaml': `topics: [{ name: t, records: [${records.join()}] }]` });
+  const broker = await start({ init: join(path, 'init.yaml') });
+  expect((await broker.records('t')).map(({ key, value }) => `${key} ${value}`)).toEqual(
+    [...numbers, ...Object.values(spellings)].map((text) => `${text} {"n":[${text}]}`),
+  );
 });

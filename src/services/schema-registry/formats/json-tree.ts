@@ -97,6 +97,15 @@ export function numberOf(tree: JsonTree | undefined): number | undefined {
   return tree instanceof JsonNumber ? Number(tree.text) : undefined;
 }
 
+const LOOSE_NUMBER = /^(?:\+|(-))?(?=\.?\d)(\d*)(?:(\.\d+)|\.)?(e[-+]?\d+)?$/i;
+
+/** Spreadsheets, databases and YAML also write `03`, `+1`, `.5` and `5.`, which JSON does not allow. */
+export function looseNumber(text: string): JsonNumber | undefined {
+  const [, sign = '', whole, fraction = '', exponent = ''] = LOOSE_NUMBER.exec(text) ?? [];
+  if (whole === undefined) return undefined;
+  return new JsonNumber(`${sign}${whole.replace(/^0+/, '') || '0'}${fraction}${exponent}`);
+}
+
 export function isStrings(tree: JsonTree | undefined): tree is string[] {
   return Array.isArray(tree) && tree.every((each) => typeof each === 'string');
 }
