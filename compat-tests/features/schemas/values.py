@@ -13,6 +13,7 @@ import struct
 import sys
 import urllib.error
 import urllib.request
+import uuid
 
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
@@ -107,6 +108,7 @@ class Avro:
             {"type": "bytes", **number},
             {"type": "fixed", "name": self.name(), "size": 16, **number},
             {"type": "int", "logicalType": "date"},
+            {"type": "string", "logicalType": "uuid"},
             {"type": "long", "logicalType": rng.choice(["timestamp-millis", "timestamp-micros", "time-micros"])},
         ])
 
@@ -126,6 +128,13 @@ class Avro:
         if kind == "array":
             pairs = some(lambda: self.value(schema["items"]))
             return [each[0] for each in pairs], [each[1] for each in pairs]
+        self.has_bytes |= kind in ("bytes", "fixed")
+        if logical == "uuid":
+            same = uuid.UUID(int=rng.getrandbits(128))
+            return same, str(same)
+        if logical == "time-micros":
+            ticks = rng.randrange(86400 * 10**6)
+            return ticks, ticks
         if logical == "decimal":
             limit = 10 ** rng.randint(1, schema["precision"]) - 1
             unscaled = rng.randint(-limit, limit)
@@ -153,8 +162,10 @@ class Avro:
         return same, same
 
     def sample(self, context):
+        self.has_bytes = False
         datum, expected = self.value(self.schema)
-        return self.serializer(datum, context), json.dumps(expected), lambda shown: self.matches(json.loads(shown), expected)
+        # With every branch named, a value that has bytes looks like Avro's own JSON encoding, which Samsa refuses.
+        return self.serializer(datum, context), None if self.has_bytes else json.dumps(expected), lambda shown: self.matches(json.loads(shown), expected)
 
     def matches(self, shown, expected):
         if isinstance(expected, Branch):
@@ -350,7 +361,8 @@ def check(make):
         decoded = consume(topic, offset, "decode=true")
         samsa("/produce", {"topic": topic, "records": [{"value": each["value"]} for each in decoded], "valueSchema": {"id": schema_id}})
         # As {"json": …}, which is stored without white space.
-        records = ",".join(f'{{"value":{{"json":{own}}}}}' if make is not Json else json.dumps({"value": own}) for _, own, _ in samples)
+        texts = [own or message["value"] for (_, own, _), message in zip(samples, decoded)]
+        records = ",".join(f'{{"value":{{"json":{own}}}}}' if make is not Json else json.dumps({"value": own}) for own in texts)
         samsa("/produce", f'{{"topic":"{topic}","records":[{records}],"valueSchema":{{"id":{schema_id}}}}}')
         copies = [[base64.b64decode(each["value"]["base64"]) for each in consume(topic, offset + n * BATCH, "format=base64")] for n in (1, 2)]
         for (data, own, matches), message, again, of_own in zip(samples, decoded, *copies):

@@ -477,6 +477,8 @@ function addProduceCommand(program: Command, run: Run): void {
     .argument('<topic>')
     .option('--csv', 'read CSV with a header row, and send each row as a JSON object')
     .option('--header-line <n>', 'with --csv, the line of the header row (default: detected)', integer)
+    .option('--null-text <text>', 'with --csv, the text of a cell that is null, such as NULL')
+    .option('--time-zone <zone>', 'with --csv and --schema, the zone of timestamps without one, such as UTC')
     .option('--key-field <name>', 'take the key from this CSV column, or this field of a JSON value')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
     .option('--same-partition', 'with --json, send each line to its "partition"')

@@ -18,6 +18,8 @@ export interface InputFlags extends SchemaFlags {
   readonly json?: boolean;
   readonly csv?: boolean;
   readonly headerLine?: number;
+  readonly nullText?: string;
+  readonly timeZone?: string;
   readonly keyField?: string;
   readonly keyDelimiter?: string;
   readonly delimiter?: string;
@@ -52,6 +54,10 @@ export class ProduceInput {
     if (headerLine !== undefined && (csv !== true || headerLine < 1)) {
       throw new UsageError('--header-line needs --csv, and counts from 1');
     }
+    if (flags.nullText !== undefined && csv !== true) throw new UsageError('--null-text needs --csv');
+    if (flags.timeZone !== undefined && (csv !== true || (flags.schema ?? flags.keySchema) === undefined)) {
+      throw new UsageError('--time-zone needs --csv and --schema');
+    }
 
     this.#session = session;
     this.#topic = topic;
@@ -83,12 +89,17 @@ export class ProduceInput {
   }
 
   async #lines(signal: AbortSignal): Promise<AsyncIterable<NumberedLines>> {
-    const { csv, headerLine, json, keyDelimiter, keyField, schema, emptyAsNull } = this.#flags;
+    const { csv, headerLine, nullText, json, keyDelimiter, keyField, schema, emptyAsNull } = this.#flags;
     const delimiter = this.#delimiter;
     const chunks = chunksOf(this.#session.stdin, this.#session.cluster.ports.clock, signal);
     if (csv === true) {
       const { csvRows } = await import('../../services/records/files/csv.ts');
-      return csvRows(chunks, INPUT, { delimiter: delimiter?.toString(), headerLine });
+      return csvRows(chunks, INPUT, {
+        delimiter: delimiter?.toString(),
+        headerLine,
+        nullText,
+        hasSchema: schema !== undefined,
+      });
     }
 
     // Bare values can be empty. With their own delimiter, they can also be binary and start like a byte order mark.

@@ -324,12 +324,13 @@ async function lineParser(session: Session, target: Target, flags: ProduceFlags)
     throw new UsageError('--key-field cannot be used with --key or --key-delimiter');
   }
 
+  const schemas = { key: keySchema !== undefined, value: flags.schema !== undefined };
   return (line, number) => {
     const message = parse(line, number);
     const value = toBytes('value', message.value);
     // A tombstone keeps its own key.
     if (value === null) return message;
-    return { ...message, key: keyFromField(value, keyField, keySchema !== undefined, `line ${number}`) };
+    return { ...message, key: keyFromField(value, keyField, schemas, `line ${number}`) };
   };
 }
 

@@ -5,6 +5,7 @@ import { TimeBudget } from '../../common/async/time-budget.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
+import type { CellOptions } from '../../services/schema-registry/cells.ts';
 import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';
 import type { SchemaChoice } from '../../services/schema-registry/wire.ts';
 import { type DecodedMessage, mayHaveSchema } from '../../services/schema-registry/wire.ts';
@@ -66,7 +67,7 @@ export class Schemas {
   }
 
   /** Returns a function that encodes a batch of messages. Rejects immediately if a requested schema does not exist. */
-  async encoder(flags: SchemaFlags & { readonly csv?: boolean }): Promise<Encode> {
+  async encoder(flags: SchemaFlags & CellOptions & { readonly csv?: boolean }): Promise<Encode> {
     const { schema, keySchema, protoMessage: message } = flags;
     if (schema === undefined && message !== undefined) throw new UsageError('--proto-message needs --schema');
     if (schema === undefined && keySchema === undefined) return async (messages) => messages;
@@ -80,7 +81,7 @@ export class Schemas {
       values.encodeAll(messages, choices, {
         maxBytes: MAX_ENCODED_BYTES,
         where: () => 'the ',
-        hasCells: flags.csv,
+        cells: flags.csv === true ? flags : undefined,
         onMisfit,
       });
     await encode([], () => {});

@@ -26,6 +26,7 @@ import { plainValue } from '../../common/config/units.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 import { invalid } from '../records/json/invalid.ts';
 import { toBytes, toHeaders } from '../records/json/json-values.ts';
+import type { CellOptions } from '../schema-registry/cells.ts';
 import type { SchemaChoices } from '../schema-registry/wire.ts';
 import { DeclaredRecords } from './declared-records.ts';
 import initSchema from './init.schema.json' with { type: 'json' };
@@ -40,8 +41,8 @@ export interface InitDeclaration {
 
 export interface DeclaredTopic extends InitDeclaration, NewTopic, SchemaChoices {
   readonly records: DeclaredRecords;
-  /** Whether the records are CSV rows. */
-  readonly hasCells: boolean;
+  /** Set if the records are CSV rows. */
+  readonly cells: CellOptions | undefined;
   /** Whether every start creates the topic if it is missing, even if an operator has deleted it. */
   readonly isRecreated?: boolean;
 }
@@ -111,7 +112,12 @@ export async function validated(source: Source): Promise<InitState> {
     const place = (...path: Path): string => placeIn(source, ['topics', at, ...path]);
     await readRecordsFile(topic, source, place, (group) => groups.push(group));
     if (topic.recordsFile === undefined) return topic;
-    return { ...withFileDefaults(topic), records: [...groups.flat(), ...(topic.records ?? [])] };
+    const { keyField, ...rest } = withFileDefaults(topic);
+    return {
+      ...rest,
+      ...(rest.csv && keyField !== undefined && { keyField }),
+      records: [...groups.flat(), ...(topic.records ?? [])],
+    };
   };
   return { ...state, ...(state.topics && { topics: await Promise.all(state.topics.map(inlined)) }) };
 }
@@ -166,7 +172,7 @@ async function declaredTopic(
     keySchema,
     valueSchema,
     records,
-    hasCells: csv !== undefined,
+    cells: csv && { ...csv, keyField: topic.keyField },
   };
 }
 

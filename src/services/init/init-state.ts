@@ -34,7 +34,12 @@ export interface InitTopic {
   /** The CSV column, or the field of a JSON value, that gives the records of `recordsFile` their key. */
   readonly keyField?: string;
   /** Marks the records as CSV rows, which is the default for `.csv` and `.tsv` files. What is not set here is detected. */
-  readonly csv?: { readonly delimiter?: string; readonly headerLine?: number };
+  readonly csv?: {
+    readonly delimiter?: string;
+    readonly headerLine?: number;
+    readonly nullText?: string;
+    readonly timeZone?: string;
+  };
 }
 
 export interface InitRecord {

@@ -445,14 +445,14 @@ class InitRun {
 
   async *#encode(topic: DeclaredTopic): AsyncGenerator<readonly Message[]> {
     const { cluster } = this.#client;
-    const { keySchema, valueSchema, hasCells } = topic;
+    const { keySchema, valueSchema, cells } = topic;
     const values = (keySchema ?? valueSchema) && (await this.#schemaValues());
     for (const { start, records } of topic.records.groups()) {
       // A large file must not keep the broker from sending heartbeats.
       if (start > 0) await nextIteration(cluster.ports.clock);
 
       const where = (at: number): string => `records[${start + at}].`;
-      yield values ? await values.encodeAll(records, topic, { maxBytes: 2 ** 31, where, hasCells }) : records;
+      yield values ? await values.encodeAll(records, topic, { maxBytes: 2 ** 31, where, cells }) : records;
     }
   }
 

@@ -12,7 +12,7 @@ import type { InitRecord, InitTopic } from './init-state.ts';
 const CSV_EXTENSION = /\.[ct]sv$/i;
 
 /** Returns the topic with the settings that its file implies, and without the reference to the file. */
-export function withFileDefaults({ recordsFile, keyField: _, ...topic }: InitTopic): InitTopic {
+export function withFileDefaults({ recordsFile, ...topic }: InitTopic): InitTopic {
   if (recordsFile === undefined) return topic;
   return {
     ...(CSV_EXTENSION.test(recordsFile) && { csv: {} }),
@@ -26,7 +26,10 @@ export function withFileDefaults({ recordsFile, keyField: _, ...topic }: InitTop
 export async function* fileRecords(topic: InitTopic, directory: string): AsyncGenerator<InitRecord[]> {
   const { recordsFile } = topic;
   if (recordsFile === undefined) {
-    if (topic.keyField !== undefined) throw new TypeError('it is missing, but keyField applies only to a file');
+    // `validated` replaces a CSV file with its rows, whose keys still depend on the type of the column.
+    if (topic.keyField !== undefined && topic.csv === undefined) {
+      throw new TypeError('it is missing, but keyField applies only to a file');
+    }
     return;
   }
 
@@ -36,7 +39,10 @@ export async function* fileRecords(topic: InitTopic, directory: string): AsyncGe
   const groups: AsyncIterable<NumberedLines> =
     csv === undefined
       ? splitLines(chunks, { skipsBlank: true, maxBytes: () => MAX_LINE_BYTES })
-      : (await import('../records/files/csv.ts')).csvRows(chunks, 'the file', csv);
+      : (await import('../records/files/csv.ts')).csvRows(chunks, 'the file', {
+          ...csv,
+          hasSchema: topic.valueSchema !== undefined,
+        });
   try {
     for await (const { lines, numbers } of groups) {
       yield lines.map((line, at) => recordOf(line, `line ${numbers[at]}`, topic, csv !== undefined, keepsTimestamps));
@@ -62,9 +68,9 @@ function recordOf(line: Buffer, where: string, topic: InitTopic, isRow: boolean,
     throw new TypeError(`${where}: a seed record cannot be delayed; remove the header`);
   }
 
-  const { keyField, keySchema } = topic;
-  const key =
-    keyField === undefined || value === null ? ownKey : keyFromField(value, keyField, keySchema !== undefined, where);
+  const { keyField, keySchema, valueSchema } = topic;
+  const schemas = { key: keySchema !== undefined, value: valueSchema !== undefined };
+  const key = keyField === undefined || value === null ? ownKey : keyFromField(value, keyField, schemas, where);
   return {
     key: fromBytes(key, 'text'),
     value: fromBytes(value, 'text'),

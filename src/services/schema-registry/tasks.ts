@@ -11,11 +11,9 @@ import { abridged } from '../../common/text/wording.ts';
 import { invalidSchema, messageOf, RegistryError } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
 import { Output, ValueTooLargeError } from './formats/bytes/output.ts';
-import { cellConverter } from './formats/cells.ts';
 import type { Incompatibility, ParsedSchema, Source } from './formats/format.ts';
 import { parseJsonSchema } from './formats/json/json.ts';
 import { parseProtobuf } from './formats/protobuf/protobuf.ts';
-import { exactText } from './formats/scalars.ts';
 import { countOf, type Packed } from './packed.ts';
 
 const FORMATS = new Map([
@@ -143,6 +141,10 @@ export const compareSchemas = task(
   },
 );
 
+export const describeRow = task('row', (input: { source: SchemaSource; message: string | undefined }, cache) =>
+  parsed(input.source, cache).rowType(input.message),
+);
+
 interface DecodeInput {
   readonly source: SchemaSource;
   readonly values: Packed;
@@ -213,8 +215,6 @@ interface EncodeInput {
   readonly prefix: readonly number[];
   /** The limit on the total encoded size. */
   readonly maxBytes: number;
-  /** Whether the values come from CSV, so that their strings may stand for other types. */
-  readonly hasCells?: boolean | undefined;
   /** Whether to continue after a value that does not fit the schema. */
   readonly continues?: boolean | undefined;
 }
@@ -237,18 +237,13 @@ function encodeBatch(input: EncodeInput, cache: TaskCache): EncodedValues {
   const results = new Results(json.length + countOf(values) * prefix.length);
   const { output } = results;
   const encode = schema.encoder(output, message);
-  const withTypedCells = cellConverter(schema, message);
-  const encodeCells: typeof encode = (row, start, end) => {
-    const typed = Buffer.from(withTypedCells(exactText(row.subarray(start, end))));
-    encode(typed, 0, typed.length);
-  };
 
   const failures = new Map<number, EncodeFailure>();
   for (let index = 0, bytesLeft = input.maxBytes; index < countOf(values); index++) {
     try {
       output.limitTo(prefix.length + bytesLeft);
       output.copy(prefix);
-      (input.hasCells === true ? encodeCells : encode)(json, values.bounds[index]!, values.bounds[index + 1]!);
+      encode(json, values.bounds[index]!, values.bounds[index + 1]!);
       output.checkLimit();
       bytesLeft = output.bytesLeft;
       results.endValue(true);

@@ -8,6 +8,7 @@ import { formatGuid } from '../../client/schemas/schema-content.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
+import { CellConverter, type CellOptions } from './cells.ts';
 import { RegistryError } from './errors.ts';
 import { countOf, pack, unpack } from './packed.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
@@ -16,7 +17,7 @@ import type { SchemaRegistry } from './registry.ts';
 import type { SchemaVersion } from './store/records.ts';
 import { type RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
-import { type DecodedValues, decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
+import { type DecodedValues, decodeValues, describeRow, type EncodeFailure, encodeValues } from './tasks.ts';
 import {
   changed,
   type DecodedMessage,
@@ -40,9 +41,9 @@ export interface EncodeOptions {
    * encoding.
    */
   readonly reserve?: (bytes: number) => void;
-  /** Whether the keys and values come from CSV, so that their strings may stand for other types. */
-  readonly hasCells?: boolean | undefined;
-  /** If set, a message that does not fit its schema is reported here and left as it is, and the others are encoded. */
+  /** Set if the keys and values come from CSV, so that their strings may stand for other types. */
+  readonly cells?: CellOptions | undefined;
+  /** If set, a message that does not fit its schema is reported here, and the others are encoded. */
   readonly onMisfit?: ((index: number, error: KafkaError) => void) | undefined;
 }
 
@@ -193,6 +194,7 @@ export class SchemaValues {
     const all = [...messages];
     let bytesLeft = options.maxBytes;
     try {
+      if (options.cells !== undefined) await this.#typeCells(all, choices, options.cells, options);
       for (const part of PARTS) {
         const choice = choices[`${part}Schema`];
         if (choice !== undefined) bytesLeft -= await this.#encodePart(all, part, choice, bytesLeft, options);
@@ -211,6 +213,37 @@ export class SchemaValues {
     };
   }
 
+  /** Replaces the entries of `messages` in place. One that is refused becomes empty, so that it is reported only once. */
+  async #typeCells(
+    messages: Message[],
+    choices: SchemaChoices,
+    cells: CellOptions,
+    options: EncodeOptions,
+  ): Promise<void> {
+    const describe = (choice: SchemaChoice | undefined) =>
+      choice &&
+      this.#parser.run(describeRow, { source: sourceOf(this.#state, this.#choose(choice)), message: choice.message });
+    const converter = new CellConverter(await describe(choices.keySchema), await describe(choices.valueSchema), cells);
+
+    for (const [at, message] of messages.entries()) {
+      let part: MessagePart = 'value';
+      try {
+        const typed = converter.withTypedValue(message);
+        part = 'key';
+        messages[at] = converter.withTypedKey(typed);
+      } catch (cause) {
+        if (!(cause instanceof RegistryError)) throw cause;
+        const error = new KafkaError(
+          'INVALID_REQUEST',
+          `${options.where(at)}${part} cannot be converted: ${cause.message}`,
+        );
+        if (options.onMisfit === undefined) throw error;
+        options.onMisfit(at, error);
+        messages[at] = {};
+      }
+    }
+  }
+
   /**
    * Encodes either the keys or the values of the messages, replacing the entries of `messages` in place. Resolves with
    * the total encoded size.
@@ -226,7 +259,7 @@ export class SchemaValues {
     const source = sourceOf(this.#state, schema);
     const prefix = Buffer.alloc(ID_BYTES);
     prefix.writeInt32BE(schema.id, 1);
-    const { hasCells, onMisfit } = options;
+    const { onMisfit } = options;
     const reject = (at: number, failure: EncodeFailure): void => {
       const error = encodeError(options.where(at) + part, schema, failure, options.maxBytes);
       if (onMisfit === undefined || failure.kind === 'tooLarge') throw error;
@@ -243,7 +276,6 @@ export class SchemaValues {
         values: pack(texts),
         prefix: [...prefix],
         maxBytes: maxBytes - usedBytes,
-        hasCells,
         continues: onMisfit !== undefined,
       });
       for (const [index, failure] of failures) reject(positions[index]!, failure);

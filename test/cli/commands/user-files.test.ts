@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { clientProperties, loadClientConfig } from '../../../src/cli/commands/client-properties.ts';
 import { type InitState, startBroker } from '../../../src/index.ts';
@@ -196,6 +197,153 @@ test('a number in CSV may have a plus sign or leading zeros, and a schema reject
   const { stderr } = await samsa('produce t --csv --schema n --skip-rejected', 'n\n03\n+1\n-.5\n0\n1E2\n-\nTotal\n');
   expect(await shown('t')).toBe('={"n":3};={"n":1};={"n":-0.5};={"n":0};={"n":100};');
   expect(stderr).toMatch(/skipped line 7.*skipped line 8/s);
+});
+
+describe('CSV as other programs export it', () => {
+  const optional = (name: string, type: unknown) => ({ name, type: ['null', type] });
+  const logical = (type: string, logicalType: string) => ({ type, logicalType });
+  const ORDER = avro(
+    { name: 'id', type: 'long' },
+    optional('gift_note', 'string'),
+    optional('paid', 'boolean'),
+    optional('price', { ...logical('bytes', 'decimal'), precision: 10, scale: 2 }),
+    optional('due', logical('int', 'date')),
+    optional('at', logical('long', 'timestamp-millis')),
+    optional('opens', logical('int', 'time-millis')),
+  );
+  const schemas = [{ subject: 'order', schema: ORDER }];
+  const times = fc.date({ min: new Date('1950-01-01'), max: new Date('2100-01-01'), noInvalidDate: true });
+  const orders = fc.record({
+    id: fc.nat(1e6),
+    gift_note: fc.option(fc.constantFrom('', 'NULL', '007', 'a, "b"\nc', 'thé')),
+    paid: fc.option(fc.boolean()),
+    price: fc.option(fc.nat(30).map((halves) => halves / 2)),
+    due: fc.option(times.map((time) => time.toISOString().slice(0, 10))),
+    at: fc.option(times.map((time) => time.toISOString())),
+    opens: fc.option(times.map((time) => time.toISOString().slice(11, 19))),
+  });
+
+  interface Dialect {
+    readonly header: string;
+    readonly nullText?: string;
+    readonly timeZone?: string;
+    readonly booleans: readonly string[];
+    readonly id?: (id: number) => string;
+    readonly date?: (iso: string) => string;
+    readonly timestamp: (iso: string) => string;
+  }
+  const header = 'id,gift_note,paid,price,due,at,opens';
+  const spaced = (iso: string, hours = 0) =>
+    new Date(Date.parse(iso) + hours * 3_600_000).toISOString().replace('T', ' ').slice(0, -1);
+  const DIALECTS: Record<string, Dialect> = {
+    PostgreSQL: { header, booleans: ['f', 't'], timestamp: (iso) => `${spaced(iso, -5)}-05` },
+    MySQL: { header, nullText: '\\N', timeZone: 'UTC', booleans: ['0', '1'], timestamp: (iso) => `${spaced(iso)}000` },
+    pandas: {
+      header: header.toUpperCase(),
+      booleans: ['False', 'True'],
+      id: (id) => `${id}.0`,
+      date: (iso) => `${iso} 00:00:00`,
+      timestamp: (iso) => `${spaced(iso)}+00:00`,
+    },
+    'a spreadsheet': {
+      header: 'ID,Gift Note,Paid,Price,Due,At,Opens',
+      timeZone: '+05:30',
+      booleans: ['no', 'yes'],
+      id: (id) => `00${id}`,
+      date: (iso) => iso.replaceAll('-', ''),
+      timestamp: (iso) => spaced(iso, 5.5).replaceAll('-', '/'),
+    },
+  };
+
+  test.each(Object.entries(DIALECTS))('%s gives the keys and values of the same rows in JSON', async (_, dialect) => {
+    const { nullText, timeZone, booleans, id = String, date = String, timestamp } = dialect;
+    const rows = await fc.sample(orders, { numRuns: 100 });
+    const cell = <T>(value: T | null, print: (value: T) => string) =>
+      value === null ? (nullText ?? '') : print(value);
+    const lines = rows.map((row) => [
+      id(row.id),
+      cell(row.gift_note, (text) => `"${text.replaceAll('"', '""')}"`),
+      cell(row.paid, (paid) => booleans[Number(paid)]!),
+      cell(row.price, String),
+      cell(row.due, date),
+      cell(row.at, timestamp),
+      cell(row.opens, (time) => time.replace(/^0/, '')),
+    ]);
+    const text = [dialect.header, ...lines].join('\n');
+
+    const csv = { ...(nullText && { nullText }), ...(timeZone && { timeZone }) };
+    const topic = { name: 'file', recordsFile: file('o.csv', text), keyField: 'id', valueSchema: { subject: 'order' } };
+    const { samsa, shown } = await start({ schemas, topics: [{ ...topic, csv }] });
+    const flags = `${nullText ? ` --null-text ${nullText}` : ''}${timeZone ? ` --time-zone ${timeZone}` : ''}`;
+    expect((await samsa(`produce cli --csv --schema order --key-field id${flags}`, text)).stderr).toBe('');
+    await samsa('produce json --schema order --key-field id', rows.map((row) => JSON.stringify(row)).join('\n'));
+
+    const expected = await shown('json');
+    expect(expected.split(';')).toHaveLength(rows.length + 1);
+    expect([await shown('cli'), await shown('file')]).toEqual([expected, expected]);
+  });
+
+  test('a cell that could mean two values is refused with its cause', async () => {
+    const { samsa, shown } = await start({ schemas: [{ subject: 'order', schema: ORDER }] });
+    const VIENNA = ' --time-zone Europe/Vienna';
+    for (const [text, message, flags = ''] of [
+      [
+        'id,due\n1,46085',
+        "line 2: the value cannot be converted: due is a number of unknown unit, such as a spreadsheet's",
+      ],
+      ['id,due\n1,03/04/2026', 'due must be a valid date'],
+      ['id,due\n1,2026-03-04 09:00:00', 'due must be a valid date'],
+      ['id,at\n1,1772625600', 'at is a number of unknown unit'],
+      ['id,opens\n1,930', 'format the column as hh:mm:ss'],
+      ['id,at\n1,2026-03-04 12:00:00', 'at has no time zone: name one, such as UTC, with --time-zone'],
+      ['id,at\n1,2026-10-25 02:30:00', 'occurs twice, because the clocks change: add +02:00 or +01:00', VIENNA],
+      ['id,at\n1,2026-03-29 02:30:00', 'does not exist', VIENNA],
+      ['id\n1', 'the time zone Mars is unknown', ' --time-zone Mars'],
+      ['id\n1.23457E+15', 'id is in scientific notation'],
+      ['id\n1.000', 'may be decimals or thousands'],
+      ['id,gift_note\n1,NULL', 'line 2 has NULL in the column gift_note, which may be null or text: set --null-text'],
+      ['id,paid\nNULL,t', 'id must be a 64-bit integer', ' --null-text NULL'],
+      ['ID,Id\n1,2', 'the columns ID and Id both match id'],
+    ]) {
+      expect((await samsa(`produce t --csv --schema order${flags}`, text)).stderr, text).toContain(message);
+    }
+    expect(await shown('t')).toBe('');
+
+    await samsa(
+      `produce t --csv --schema order${VIENNA}`,
+      'id,at\n1,2026-03-29 01:30\n2,2026-03-29 03:30\n3,1772625600000',
+    );
+    expect((await shown('t')).match(/2026[^"]*/g)).toEqual([
+      '2026-03-29T00:30:00.000Z',
+      '2026-03-29T01:30:00.000Z',
+      '2026-03-04T12:00:00.000Z',
+    ]);
+  });
+
+  test('Protobuf fields get timestamps, wrappers, bytes and the difference between empty and unset', async () => {
+    const schema = `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto";
+      message Order { int64 order_id = 1; optional string note = 2; google.protobuf.BoolValue paid = 3;
+        google.protobuf.Timestamp at = 4; bytes token = 5; }`;
+    const { samsa, shown } = await start({ schemas: [{ subject: 'p', schemaType: 'PROTOBUF', schema }] });
+    const text = 'ORDER_ID,note,paid,at,token\n7.0,"",t,2026-03-04 13:00:00+01,\\x6869\n8,,,,\n';
+    await samsa('produce t --csv --schema p --key-field order_id', text);
+    expect(await shown('t')).toBe(
+      '7={"orderId":"7","note":"","paid":true,"at":"2026-03-04T12:00:00Z","token":"aGk="};8={"orderId":"8","token":""};',
+    );
+  });
+
+  test('without a schema, every cell stays text unless it is the given null', async () => {
+    const { samsa, shown } = await start();
+    await samsa('produce t --csv --key-field id', 'id,a,b\n1.0,NULL,');
+    await samsa('produce t --csv --null-text NULL', 'a,b,c\n"NULL",NULL,');
+    expect(await shown('t')).toBe('1.0={"id":"1.0","a":"NULL","b":""};={"a":"NULL","b":null,"c":""};');
+  });
+});
+
+test('the ID 1001.0 in JSON gives the key 1001 if a schema encodes the value', async () => {
+  const { samsa, shown } = await start({ schemas: [{ subject: 'n', schema: avro({ name: 'id', type: 'int' }) }] });
+  await samsa('produce t --schema n --key-field id', '{"id":1001.0}');
+  expect(await shown('t')).toBe('1001={"id":1001};');
 });
 
 test('--skip-rejected skips and lists the lines that do not fit the schema', async () => {

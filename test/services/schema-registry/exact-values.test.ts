@@ -46,12 +46,32 @@ describe('Avro', () => {
   const decimal = { type: 'bytes', logicalType: 'decimal', precision: 20, scale: 2 };
   const date = { type: 'int', logicalType: 'date' };
   const millis = { type: 'long', logicalType: 'timestamp-millis' };
+  const time = { type: 'int', logicalType: 'time-millis' };
+  const local = { type: 'long', logicalType: 'local-timestamp-micros' };
+  const uuid = { type: 'string', logicalType: 'uuid' };
+  const bigDecimal = { type: 'bytes', logicalType: 'big-decimal' };
+  /** Kafka Connect declares this for Oracle's `NUMBER`. */
+  const oracle = { ...decimal, precision: 64, scale: 127 };
   const events = [record('Created', 'id', 'string'), record('Deleted', 'id', 'string')];
 
   test.each([
     [['null', decimal], '123456789012345678.91', '021200ab54a98ceb1f0ad3'],
     [['null', decimal], '1.5e1', '020405dc'],
-    [decimal, '"1234"', '01e208'],
+    [decimal, '1234', '01e208'],
+    [decimal, '"1234.0"', '01e208'],
+    [decimal, '"100000000000000000"', '008ac7230489e80000'],
+    [{ ...decimal, scale: 0 }, '"12"', '0c'],
+    [['null', decimal], '{"bytes":123.45}', '02043039'],
+    [['null', 'string'], '{"string":"a"}', '020261'],
+    [{ type: 'array', items: ['int', 'long', 'bytes'] }, '[{"int":1},"AQ=="]', '04000204020100'],
+    [time, '"00:00:01.5"', 'b817'],
+    [local, '"1970-01-01T00:00:00.000001"', '02'],
+    [
+      { ...uuid, type: 'fixed', name: 'U', size: 16 },
+      '"00112233-4455-6677-8899-AABBCCDDEEFF"',
+      '00112233445566778899aabbccddeeff',
+    ],
+    [bigDecimal, '"BDA5BA=="', '04303904'],
     ['long', '9007199254740993', '8280808080808020'],
     ['long', '9.007199254740993e15', '8280808080808020'],
     ['float', '0.10000000149011612', 'cdcccc3d'],
@@ -74,6 +94,16 @@ describe('Avro', () => {
     ['int', '1.0000000000000000001', 'a 32-bit integer'],
     ['long', '9223372036854775808', 'a 64-bit integer'],
     [decimal, '1.0000000000000000001', 'at most 2 digits after the point'],
+    [['null', decimal], '{"bytes":"09"}', "Avro's own JSON encoding"],
+    [['null', 'bytes'], '{"bytes":"order123"}', "Avro's own JSON encoding"],
+    [decimal, '"12"', 'a number, or text such as "12.0"'],
+    [oracle, '1500', 'its decimal type has an invalid precision or scale'],
+    [bigDecimal, '"1500"', 'base64 of a big-decimal'],
+    [uuid, '"order-1"', 'must be a UUID'],
+    [{ type: 'record', name: 'R', fields: [{ name: 'id', type: uuid, default: '' }] }, '{}', 'id is missing'],
+    [time, '86400000', 'a valid time of day'],
+    [time, '"24:00:00"', 'a valid time of day'],
+    [local, '"2023-02-01T00:00:00Z"', 'without a time zone'],
     [date, '"2023-02-30"', 'a valid date'],
     [millis, '"2023-02-30T00:00:00Z"', 'a valid timestamp'],
     [millis, '"2023-02-01T00:00:00.0001Z"', 'at most 3 digits'],
@@ -94,6 +124,12 @@ describe('Avro', () => {
     [['int', 'long'], '000a', '5'],
     [['int', 'long'], '020a', '{"long":5}'],
     [['string', 'bytes'], '020201', '{"bytes":"AQ=="}'],
+    [['null', oracle], '020201', '"AQ=="'],
+    [{ ...decimal, precision: 0 }, '01', '"AQ=="'],
+    [{ ...decimal, scale: '2' }, '01', '"AQ=="'],
+    [{ ...decimal, type: 'fixed', name: 'F', size: 1, precision: 3 }, '01', '"AQ=="'],
+    [{ ...decimal, type: 'fixed', name: 'F', size: 1, precision: 2 }, '01', '"0.01"'],
+    [{ ...uuid, type: 'int' }, '02', '1'],
     ['double', '0000000000000080', '-0.0'],
     ['float', '01000000', '1e-45'],
     [{ type: 'map', values: 'null' }, '040232023100', '{"2":null,"1":null}'],
@@ -111,12 +147,78 @@ describe('Avro', () => {
     expect(() => shown(avro(schema), hex)).toThrow();
   });
 
+  // An Avro long is encoded like a Protobuf sint64.
+  const write = (work: (writer: protobuf.Writer) => protobuf.Writer) =>
+    Buffer.from(work(protobuf.Writer.create()).finish());
+  const long = (value: bigint | number) => write((writer) => writer.sint64(String(value)));
+  const sized = (bytes: Uint8Array) => Buffer.concat([long(bytes.length), bytes]);
+
+  test("a value in Avro's own JSON encoding is exact, or refused", async () => {
+    // That encoding has one character per byte, so these are the bytes that can pass for a number or for base64.
+    const characters = fc.string({ unit: fc.constantFrom(...'0129-+eAb'), minLength: 1, maxLength: 4 });
+    const fields = fc.record({
+      type: fc.constantFrom<unknown>(decimal, 'bytes', 'string'),
+      isOptional: fc.boolean(),
+      text: characters,
+    });
+    const property = fc.property(fc.array(fields, { minLength: 1, maxLength: 3 }), (all) => {
+      // Without a union, nothing tells four such bytes from base64.
+      fc.pre(all.some(({ isOptional }) => isOptional) || all.every(({ type }) => type !== 'bytes'));
+      const declared = all.map(({ type, isOptional }, at) => ({
+        name: `f${at}`,
+        type: isOptional ? ['null', type] : type,
+      }));
+      const schema = avro({ type: 'record', name: 'R', fields: declared });
+      const values = all.map(({ type, isOptional, text }, at) => {
+        return [`f${at}`, isOptional ? { [type === 'string' ? type : 'bytes']: text } : text];
+      });
+      const json = JSON.stringify(Object.fromEntries(values));
+
+      if (all.some(({ type }) => type !== 'string')) expect(() => encode(schema, json)).toThrow();
+      else {
+        const bytes = all.flatMap(({ isOptional, text }) => [
+          ...(isOptional ? [long(1)] : []),
+          sized(Buffer.from(text)),
+        ]);
+        expect(encode(schema, json)).toEqual(Buffer.concat(bytes));
+      }
+    });
+    await fc.assert(property, RUNS);
+  });
+
+  test('a stored value that its logical type forbids is shown, and is refused when it is sent again', async () => {
+    const cutUuids = fc.tuple(fc.uuid(), fc.nat(35)).map(([id, at]) => id.slice(0, at) + id.slice(at + 1));
+    const outside = (end: number) =>
+      fc
+        .oneof(
+          fc.integer({ max: -1 }),
+          fc.nat(1e6).map((more) => end + more),
+        )
+        .map(long);
+    const forbidden = fc.oneof(
+      fc.tuple(
+        fc.constant(uuid),
+        fc.oneof(texts, cutUuids).map((text) => sized(Buffer.from(text))),
+      ),
+      fc.tuple(fc.constant(time), outside(86_400_000)),
+      fc.tuple(fc.constant({ type: 'long', logicalType: 'time-micros' }), outside(86_400_000_000)),
+      fc.tuple(fc.constant(bigDecimal), fc.uint8Array({ maxLength: 2 }).map(sized)),
+    );
+    const rivals = fc.subarray<unknown>([
+      'null',
+      'double',
+      { type: 'fixed', name: 'F', size: 3 },
+      { type: 'map', values: ['string', 'long'] },
+    ]);
+    const property = fc.property(forbidden, rivals, ([type, bytes], others) => {
+      const schema = avro([...others, type]);
+      const json = decode(schema, Buffer.concat([long(others.length), bytes]));
+      expect(() => encode(schema, json)).toThrow('must be');
+    });
+    await fc.assert(property, RUNS);
+  });
+
   test('decoding and re-encoding yields the same bytes', async () => {
-    // An Avro long is encoded like a Protobuf sint64.
-    const write = (work: (writer: protobuf.Writer) => protobuf.Writer) =>
-      Buffer.from(work(protobuf.Writer.create()).finish());
-    const long = (value: bigint | number) => write((writer) => writer.sint64(String(value)));
-    const sized = (bytes: Uint8Array) => Buffer.concat([long(bytes.length), bytes]);
     const blocks = (items: Buffer[]) =>
       Buffer.concat([...(items.length > 0 ? [long(items.length)] : []), ...items, long(0)]);
     const strings = texts.map((text) => sized(Buffer.from(text)));
@@ -138,7 +240,8 @@ describe('Avro', () => {
       plain('null', fc.constant(Buffer.alloc(0))),
       plain('boolean', fc.constantFrom(Buffer.of(0), Buffer.of(1))),
       ...['int', date].map((schema) => plain('int', integers(32).map(long), schema)),
-      ...['long', millis, { ...millis, logicalType: 'timestamp-nanos' }].map((schema) =>
+      plain('int', fc.nat(86_399_999).map(long), time),
+      ...['long', millis, local, { ...millis, logicalType: 'timestamp-nanos' }].map((schema) =>
         plain('long', integers(64).map(long), schema),
       ),
       plain(
@@ -150,7 +253,15 @@ describe('Avro', () => {
         fc.oneof(fc.double(), fc.nat(9)).map((value) => write((writer) => writer.double(value))),
       ),
       plain('string', strings),
+      plain(
+        'string',
+        fc.uuid().map((id) => sized(Buffer.from(id))),
+        uuid,
+      ),
       plain('bytes', fc.uint8Array({ maxLength: 4 }).map(sized)),
+      ...[oracle, { ...decimal, precision: 1 }, { ...decimal, precision: -1, scale: 0 }].map((schema) =>
+        plain('bytes', fc.uint8Array({ maxLength: 60, size: 'max' }).map(sized), schema),
+      ),
       // Avoid a first byte of 0 or 255, because such a byte may be redundant sign extension and would not be preserved.
       plain(
         'bytes',
@@ -161,7 +272,12 @@ describe('Avro', () => {
       ),
       fresh({ type: 'enum', symbols: ['A', 'NaN', 'abcd'] }, fc.nat(2).map(long)),
       fresh({ type: 'fixed', size: 3 }, three),
+      // Three bytes cannot hold every number of seven digits, so this type is invalid.
       fresh({ ...decimal, type: 'fixed', size: 3, precision: 7 }, three),
+      fresh(
+        { ...decimal, type: 'fixed', size: 3, precision: 6 },
+        fc.integer({ min: -999_999, max: 999_999 }).map((value) => Buffer.of(value >> 16, value >> 8, value)),
+      ),
     );
     const { type: types } = fc.letrec<{ type: Type; branch: Type }>((tie) => ({
       type: fc.oneof(

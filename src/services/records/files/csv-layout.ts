@@ -7,7 +7,14 @@ export interface CsvLayout {
   readonly headerLine: number;
 }
 
-export type CsvOptions = { readonly [Key in keyof CsvLayout]?: CsvLayout[Key] | undefined };
+export interface CsvOptions {
+  readonly delimiter?: string | undefined;
+  readonly headerLine?: number | undefined;
+  /** A cell that has this text without quotes is null. With a schema, the default is an empty cell. */
+  readonly nullText?: string | undefined;
+  /** Whether a schema will give the cells their types. */
+  readonly hasSchema?: boolean | undefined;
+}
 
 export const LINE_BREAKS = ['\r\n', '\n', '\r'];
 export const HEADER_ADVICE = "set the header's line with --header-line, or csv.headerLine in an init file";

@@ -1,6 +1,6 @@
 /** Reads CSV with a header row. Each row becomes a JSON object whose values are strings, so that `007` stays `007`. */
 import { finished } from 'node:stream/promises';
-import { CsvError, parse } from 'csv-parse';
+import { CsvError, type InfoField, parse } from 'csv-parse';
 import { InputDecoder } from '../../../common/platform/decode-text.ts';
 import { abridged, count } from '../../../common/text/wording.ts';
 import { type CsvOptions, csvLayout, fromLine, HEADER_ADVICE, isFilled, LINE_BREAKS, linesOf } from './csv-layout.ts';
@@ -8,6 +8,9 @@ import type { NumberedLines } from './lines.ts';
 
 const SAMPLE_CHARACTERS = 64 * 1024;
 const MAX_ROW_BYTES = 16 * 1024 * 1024;
+/** MySQL writes these for null, and other programs only for text. */
+const NULL_TEXTS = ['NULL', '\\N'];
+const NEEDS_ESCAPE = /["\\\p{Cc}]/u;
 
 /**
  * Yields the rows as JSON text, with the line on which each starts. Throws `EncodingError`, or a `SyntaxError` that names
@@ -31,7 +34,7 @@ export async function* csvRows(
     const { delimiter, headerLine } = csvLayout(sample.slice(0, SAMPLE_CHARACTERS), options);
     const table = fromLine(sample, headerLine);
     if (table === '' && headerLine > 1) throw new SyntaxError(`there is no header row on line ${headerLine}`);
-    reader = new RowReader(delimiter, headerLine, hasPadding(table, delimiter));
+    reader = new RowReader(delimiter, headerLine, hasPadding(table, delimiter), options);
     return reader.read(table, isLast);
   };
 
@@ -49,13 +52,28 @@ function hasPadding(table: string, delimiter: string): boolean {
   return header.replace(/"[^"]*"/g, '""').includes(`${delimiter} `);
 }
 
+interface Header {
+  readonly line: number;
+  readonly names: readonly string[];
+  /** Each name as `,"name":`, or as empty text for a column without one. */
+  readonly properties: readonly string[];
+}
+
 class RowReader {
   readonly #parser: ReturnType<typeof parse>;
+  readonly #options: CsvOptions;
   #line: number;
-  #header: { readonly line: number; readonly names: readonly string[] } | undefined;
+  #header: Header | undefined;
+  /** Which cells of the current row have no quotes. It stays empty if no cell can be null. */
+  readonly #isBare: boolean[] = [];
   #rows: NumberedLines = { lines: [], numbers: [] };
 
-  constructor(delimiter: string, firstLine: number, trim: boolean) {
+  constructor(delimiter: string, firstLine: number, trim: boolean, options: CsvOptions) {
+    const noteQuotes = (cell: string, { index, quoting }: InfoField): string => {
+      this.#isBare[index] = !quoting;
+      return cell;
+    };
+    this.#options = options;
     this.#line = firstLine;
     this.#parser = parse({
       delimiter,
@@ -63,9 +81,11 @@ class RowReader {
       record_delimiter: LINE_BREAKS,
       relax_column_count: true,
       max_record_size: MAX_ROW_BYTES,
+      cast: (options.hasSchema === true || options.nullText !== undefined) && noteQuotes,
       on_record: (cells: string[]) => {
-        if (cells.some(isFilled)) this.#add(cells);
-        this.#line += linesOf(cells);
+        const isPlain = !NEEDS_ESCAPE.test(cells.join(''));
+        if (cells.some(isFilled)) this.#add(cells, isPlain);
+        this.#line += isPlain ? 1 : linesOf(cells);
         return null;
       },
     });
@@ -88,13 +108,14 @@ class RowReader {
     return rows;
   }
 
-  #add(cells: readonly string[]): void {
+  #add(cells: readonly string[], isPlain: boolean): void {
     if (this.#header === undefined) {
-      this.#header = { line: this.#line, names: namesOf(cells, this.#line) };
+      const names = namesOf(cells, this.#line);
+      this.#header = { line: this.#line, names, properties: names.map((name) => name && `,${JSON.stringify(name)}:`) };
       return;
     }
 
-    const { line, names } = this.#header;
+    const { line, names, properties } = this.#header;
     // Files that were concatenated repeat their header. In a single column, its name is as likely to be a value.
     const isHeader = cells.length >= names.length && cells.every((cell, at) => cell.trim() === (names[at] ?? ''));
     if (isHeader && names.length > 1) return;
@@ -108,9 +129,24 @@ class RowReader {
       throw new SyntaxError(`line ${this.#line} ${problem}: correct the file, or ${HEADER_ADVICE}`);
     }
 
-    const fields = names.flatMap((name, at) => (name ? `${JSON.stringify(name)}:${JSON.stringify(cells[at])}` : []));
-    this.#rows.lines.push(Buffer.from(`{${fields.join()}}`));
+    let json = '';
+    for (let at = 0; at < properties.length; at++) {
+      const cell = cells[at]!;
+      if (properties[at] === '') continue;
+      const isNull = this.#isBare[at] === true && this.#isNull(cell, names[at]!);
+      json += properties[at]! + (isNull ? 'null' : isPlain ? `"${cell}"` : JSON.stringify(cell));
+    }
+    this.#rows.lines.push(Buffer.from(`{${json.slice(1)}}`));
     this.#rows.numbers.push(this.#line);
+  }
+
+  #isNull(cell: string, column: string): boolean {
+    const { nullText } = this.#options;
+    if (nullText !== undefined || !NULL_TEXTS.includes(cell)) return cell === (nullText ?? '');
+    const fix = `set --null-text, or csv.nullText in an init file, to '${cell}' for null or to '' for text`;
+    throw new SyntaxError(
+      `line ${this.#line} has ${cell} in the column ${abridged(column)}, which may be null or text: ${fix}`,
+    );
   }
 }
 

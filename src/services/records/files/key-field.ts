@@ -1,16 +1,22 @@
 import { decodeText } from '../../../common/platform/decode-text.ts';
 import { abridged, someOf } from '../../../common/text/wording.ts';
-import { type JsonTree, parseValue, printJson } from '../../schema-registry/formats/json-tree.ts';
+import { JsonNumber, type JsonTree, parseValue, printJson } from '../../schema-registry/formats/json-tree.ts';
 
 const MAX_LISTED_FIELDS = 20;
+
+interface Schemas {
+  /** If the key has a schema, a string keeps its quotes. */
+  readonly key: boolean;
+  /** If the value has a schema, the ID `1001.0` is stored as 1001, and so that is the key. */
+  readonly value: boolean;
+}
 
 /**
  * Takes a record's key from a field of its JSON value. A number keeps all its digits, and null or an empty string gives
  * no key. Throws a `SyntaxError` whose message starts with `where`.
  * @param field a property name, or else a path such as `customer.id`
- * @param asJson whether a string keeps its quotes, because a key schema will encode it
  */
-export function keyFromField(value: Buffer, field: string, asJson: boolean, where: string): Buffer | null {
+export function keyFromField(value: Buffer, field: string, schemas: Schemas, where: string): Buffer | null {
   const text = decodeText(value, where);
   let root: JsonTree;
   try {
@@ -27,7 +33,8 @@ export function keyFromField(value: Buffer, field: string, asJson: boolean, wher
   }
 
   if (key === null || key === '') return null;
-  return Buffer.from(typeof key === 'string' && !asJson ? key : printJson(key));
+  if (key instanceof JsonNumber && schemas.value) return Buffer.from(key.text.replace(/\.0+$/, ''));
+  return Buffer.from(typeof key === 'string' && !schemas.key ? key : printJson(key));
 }
 
 /** The case of the name matters only if several properties differ in nothing else. */

@@ -30,6 +30,27 @@ export type Decode = (bytes: Buffer, start: number, end: number) => string | und
  */
 export type Encode = (json: Buffer, start: number, end: number) => void;
 
+/** A type that counts days, or fractions of a second. */
+export interface TimeType {
+  readonly name: 'date' | 'time' | 'timestamp' | 'local-timestamp';
+  /** The number of digits after the point of the seconds. */
+  readonly digits: number;
+}
+
+/** What a CSV cell can be converted to. */
+export interface CellType {
+  /** The types of JSON Schema, such as `integer` and `null`, and `bytes`. */
+  readonly kinds: readonly string[];
+  readonly time?: TimeType | undefined;
+}
+
+export interface RowType {
+  /** The top-level fields. A Protobuf field has two names. */
+  readonly fields: readonly { readonly names: readonly string[]; readonly type: CellType }[];
+  /** For a single cell that serves as a key. */
+  readonly whole: CellType;
+}
+
 export interface ParsedSchema {
   /** The schema text as it is stored in the registry. */
   readonly text: string;
@@ -44,12 +65,8 @@ export interface ParsedSchema {
   verbatim?(isNormalized: boolean): string;
   /** Returns the names of the fields of the top-level Avro record, JSON object or Protobuf messages. */
   fieldNames(): readonly string[];
-  /**
-   * Returns the JSON types, such as `number`, that a CSV cell can be converted to for a top-level field, or for the whole
-   * value if `field` is undefined.
-   * @param message the Protobuf message type; default: the first in the schema
-   */
-  cellTypes(field: string | undefined, message?: string): readonly string[];
+  /** @param message the Protobuf message type; default: the first in the schema */
+  rowType(message?: string): RowType;
   /**
    * Returns the reasons why this schema cannot read data written with `writer`, or an empty list if it can read all
    * such data. Both schemas must have the same format.

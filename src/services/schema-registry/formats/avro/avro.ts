@@ -1,11 +1,12 @@
 import { javaDouble } from '../../../../common/config/value.ts';
 import { invalidSchema } from '../../errors.ts';
 import type { Output } from '../bytes/output.ts';
-import type { Decode, Encode, Incompatibility, ParsedSchema, Source } from '../format.ts';
+import type { CellType, Decode, Encode, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { avroProblems } from './compatibility.ts';
 import { avroDecoder } from './decode.ts';
 import { avroEncoder } from './encode.ts';
+import { isUuid, timeTypeOf } from './logical.ts';
 import { type Plan, planOf } from './plan.ts';
 import { type AvroType, type Field, type NamedType, TypeReader } from './types.ts';
 
@@ -69,11 +70,12 @@ class AvroSchema implements ParsedSchema {
     return this.#type.kind === 'record' ? [...this.#type.fields.keys()] : [];
   }
 
-  cellTypes(field: string | undefined): string[] {
-    const root = this.#type;
-    const type = field === undefined ? root : root.kind === 'record' ? root.fields.get(field)?.type : undefined;
-    const branches = type?.kind === 'union' ? type.branches : type === undefined ? [] : [type];
-    return branches.map(({ kind }) => (['int', 'long', 'float', 'double'].includes(kind) ? 'number' : kind));
+  rowType(): RowType {
+    const fields = this.#type.kind === 'record' ? [...this.#type.fields.values()] : [];
+    return {
+      fields: fields.map(({ name, type }) => ({ names: [name], type: cellType(type) })),
+      whole: cellType(this.#type),
+    };
   }
 
   problemsReading(writer: ParsedSchema): Incompatibility[] {
@@ -90,6 +92,25 @@ class AvroSchema implements ParsedSchema {
     this.#plan ??= planOf(this.#type);
     return avroEncoder(this.#plan, output);
   }
+}
+
+const CELL_KINDS: Partial<Record<AvroType['kind'], string>> = {
+  int: 'integer',
+  long: 'integer',
+  float: 'number',
+  double: 'number',
+  fixed: 'bytes',
+};
+
+function cellType(type: AvroType): CellType {
+  const branches = type.kind === 'union' ? type.branches : [type];
+  const kindOf = (branch: AvroType): string => {
+    const kind = CELL_KINDS[branch.kind] ?? branch.kind;
+    // Digits are a number even for an invalid decimal, which would otherwise read them as base64.
+    if (kind === 'bytes' && /^(?:big-)?decimal$/.test(String(branch.json.get('logicalType')))) return 'number';
+    return isUuid(branch) ? 'uuid' : kind;
+  };
+  return { kinds: branches.map(kindOf), time: branches.map(timeTypeOf).find((time) => time !== undefined) };
 }
 
 const OF_TYPES = ['type', 'name', 'namespace', 'doc', 'fields', 'items', 'values', 'size', 'symbols', 'aliases'];

@@ -130,7 +130,7 @@ class Decoder {
       const from = this.#at;
       const start = output.length;
       this.#value(branch, depth);
-      if (isObject || !this.#fitsEarlierBranch(union, branch, start)) return;
+      if (isObject || !this.#fitsOtherBranch(union, branch, start)) return;
       this.#at = from;
       output.length = start;
     }
@@ -153,27 +153,28 @@ class Decoder {
     return isAmbiguous;
   }
 
-  /** Whether the value that was written from `start` fits a branch that the encoder tries before its own. */
-  #fitsEarlierBranch({ branches, children }: Plan, branch: Plan, start: number): boolean {
+  /** Whether the encoder would choose another branch for the value that was written from `start`. */
+  #fitsOtherBranch({ branches, children }: Plan, branch: Plan, start: number): boolean {
     if (branch.kind === 'null' || branch.kind === 'boolean' || branch.kind === 'array') return false;
+    if (children.length === 2 && branches.indexes.has('null')) return false;
     let isRead = false;
     for (const index of branches.others) {
       const rival = children[index]!;
-      if (rival === branch) break;
+      if (rival === branch && !branch.isRestricted) break;
       if (rival.kind === 'null') continue;
       if (!isRead) isRead = this.#scalar.read(this.#output.bytes, start, this.#output.length);
-      if (this.#trial.fits(rival, this.#scalar)) return true;
+      if (this.#trial.fits(rival, this.#scalar)) return rival !== branch;
     }
     return false;
   }
 
-  #integer({ kind, isDate, digits }: Plan): void {
+  #integer({ kind, time }: Plan): void {
     const output = this.#output;
     const value = this.#long();
     const number = Number(value);
     if (kind === 'int' && number !== (number | 0)) throw invalidValue('an int is too large');
-    if (isDate && writeDay(output, number)) return;
-    if (digits !== undefined && writeTimestamp(output, value, digits)) return;
+    if (time?.name === 'date' && writeDay(output, number)) return;
+    if (time?.name === 'timestamp' && writeTimestamp(output, value, time.digits)) return;
     if (Number.isSafeInteger(number)) writeInteger(output, number);
     else writeQuoted(output, String(value));
   }

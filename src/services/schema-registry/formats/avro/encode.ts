@@ -1,6 +1,7 @@
 /**
  * Converts JSON to Avro's binary encoding, and fails rather than lose data (ADR 0074). It accepts the output of
- * `decode.ts`. A union branch can be named as in Avro's JSON encoding: `{"long": 5}`.
+ * `decode.ts`. A union branch can be named as in Avro's own JSON encoding: `{"long": 5}`. That encoding differs in bytes
+ * and decimals, so a value that looks like it is refused if it has any.
  */
 import { invalidValue } from '../../errors.ts';
 import { indexing, JsonIndex, Kind, type Node, ROOT } from '../bytes/json-index.ts';
@@ -9,7 +10,16 @@ import { firstRepeat } from '../bytes/repeats.ts';
 import { checkDepth, type Encode } from '../format.ts';
 import { printJson } from '../json-tree.ts';
 import { exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
-import { decimalOf, timeAdvice, timeOf } from './logical.ts';
+import {
+  decimalOf,
+  holdsBigDecimal,
+  isInRange,
+  isUuidText,
+  mayBeRawDecimal,
+  timeAdvice,
+  timeOf,
+  UUID_ADVICE,
+} from './logical.ts';
 import type { Plan } from './plan.ts';
 
 const MAX_LISTED = 20;
@@ -27,6 +37,16 @@ interface Mismatch {
 const NOT_NULL = mustBe('null');
 /** `indexing` replaces this with a message that names the property. */
 const REPEATED = mustBe('free of repeated properties');
+
+/** The two signs that together show Avro's own JSON encoding: a branch name that no ambiguity needs, and quoted bytes. */
+const NEEDLESS_NAME = 1;
+const QUOTED_BYTES = 2;
+const OWN_ENCODING: Mismatch = {
+  path: '',
+  why: () =>
+    "looks like Avro's own JSON encoding, whose bytes and decimals would be misread: write unions without the " +
+    'name of their branch, bytes as base64, and decimals as digits',
+};
 
 export function avroEncoder(plan: Plan, output: Output): Encode {
   const encoder = new Encoder(output);
@@ -50,6 +70,8 @@ export class Encoder {
   #json = new JsonIndex();
   /** In a default, bytes are Latin-1 text and floats may be rounded. */
   #isDefault = false;
+  /** The signs of Avro's own JSON encoding in what was written so far, as bits. */
+  #signs = 0;
 
   constructor(output: Output) {
     this.#output = output;
@@ -58,7 +80,8 @@ export class Encoder {
   encode(plan: Plan, json: JsonIndex): Mismatch | null {
     this.#json = json;
     this.#isDefault = false;
-    return this.#value(plan, ROOT, 0);
+    this.#signs = 0;
+    return this.#value(plan, ROOT, 0) ?? (this.#signs === (NEEDLESS_NAME | QUOTED_BYTES) ? OWN_ENCODING : null);
   }
 
   /** Whether a scalar matches the type. It needs no size limit, because it has no fields whose defaults could be large. */
@@ -72,6 +95,7 @@ export class Encoder {
     const given = this.#json.kind(node);
     switch (plan.kind) {
       case 'string':
+        if (plan.isUuid && !isUuidText(this.#json.text(node))) return mustBe(UUID_ADVICE);
         return given === Kind.STRING ? this.#string(node) : mustBe('a string');
       case 'int':
       case 'long':
@@ -190,7 +214,12 @@ export class Encoder {
     };
 
     const named = json.size(object) === 1 ? union.names.indexOf(json, object + 1, 0) : -1;
-    if (named >= 0 && attempt(named, object + 2)) return null;
+    if (named >= 0 && attempt(named, object + 2)) {
+      if (!this.#isAmbiguous(union, named, object + 2, depth)) this.#signs |= NEEDLESS_NAME;
+      return null;
+    }
+    // The decoder prints a stored value that its logical type forbids in this form. It must not come back as a map.
+    if (union.children[named]?.isRestricted === true) return mismatches[0]!;
 
     let fitting: number | undefined;
     for (const index of union.branches.objects) {
@@ -204,18 +233,39 @@ export class Encoder {
     return mismatches.length === 1 ? mismatches[0]! : notABranch(union, Kind.OBJECT);
   }
 
+  /** Whether a value of the named branch could also be read as another one, if it had no name. */
+  #isAmbiguous(union: Plan, named: number, node: Node, depth: number): boolean {
+    const json = this.#json;
+    const { objects, others } = union.branches;
+    if (json.kind(node) === Kind.OBJECT) {
+      return objects.length > 1 || (json.size(node) > 0 && union.names.indexOf(json, node + 1, 0) >= 0);
+    }
+
+    const start = this.#output.length;
+    const signs = this.#signs;
+    const fitsAnother = others.some((index) => index !== named && this.#branch(union, index, node, depth) === null);
+    this.#rewind(start, signs);
+    return fitsAnother;
+  }
+
   /** Writes nothing if the value does not match the branch. */
   #branch({ children }: Plan, index: number, node: Node, depth: number): Mismatch | null {
     const start = this.#output.length;
+    const signs = this.#signs;
     this.#long(index);
     const mismatch = this.#value(children[index]!, node, depth);
-    if (mismatch !== null) this.#output.length = start;
+    if (mismatch !== null) this.#rewind(start, signs);
     return mismatch;
   }
 
-  #integer(plan: Plan, node: Node): Mismatch | null {
+  #rewind(length: number, signs: number): void {
+    this.#output.length = length;
+    this.#signs = signs;
+  }
+
+  #integer({ kind, time }: Plan, node: Node): Mismatch | null {
     const json = this.#json;
-    const bits = plan.kind === 'int' ? 32 : 64;
+    const bits = kind === 'int' ? 32 : 64;
     const given = json.kind(node);
     let integer: number | bigint | undefined;
     if (given === Kind.NUMBER) {
@@ -225,12 +275,13 @@ export class Encoder {
       // A string is treated as an integer only if it has 16 to 19 digits, so that a shorter numeric string selects the
       // string branch of a union.
       const text = json.text(node);
-      integer = /^-?[1-9]\d{15,18}$/.test(text) ? BigInt(text) : timeOf(plan.type, text);
+      integer = /^-?[1-9]\d{15,18}$/.test(text) ? BigInt(text) : time && timeOf(time, text);
     }
+    if (integer !== undefined && !isInRange(time, integer)) integer = undefined;
 
     if (typeof integer === 'number' && (bits === 64 || integer === (integer | 0))) return this.#long(integer);
     if (typeof integer === 'bigint' && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
-    return mustBe(timeAdvice(plan.type) ?? `a ${bits}-bit integer`);
+    return mustBe(time === undefined ? `a ${bits}-bit integer` : timeAdvice(time));
   }
 
   #float(kind: FloatKind, node: Node): Mismatch | null {
@@ -249,19 +300,17 @@ export class Encoder {
     return text.isWellFormed() ? this.#sized(Buffer.from(text)) : mustBe(WELL_FORMED);
   }
 
-  #bytes({ type, scale }: Plan, node: Node): Mismatch | null {
-    const isDefault = this.#isDefault;
+  #bytes(plan: Plan, node: Node): Mismatch | null {
+    const { type } = plan;
     const text = this.#json.text(node);
-    let bytes: Buffer | undefined;
-    if (scale !== undefined && !isDefault) {
-      bytes = decimalOf(type, text, scale);
-      if (bytes === undefined) {
-        return mustBe(`a decimal within its precision, with at most ${scale} digits after the point`);
-      }
-    } else {
-      if (this.#json.kind(node) === Kind.STRING) bytes = Buffer.from(text, isDefault ? 'latin1' : 'base64');
-      if (bytes === undefined || (!isDefault && bytes.toString('base64') !== text)) return mustBe('base64');
+    const isQuoted = this.#json.kind(node) === Kind.STRING;
+    if (this.#isDefault && !isQuoted) return mustBe('a string');
+    const bytes = this.#isDefault ? Buffer.from(text, 'latin1') : bytesOf(plan, text, isQuoted);
+    if ('why' in bytes) return bytes;
+    if (plan.isRestricted && !holdsBigDecimal(bytes)) {
+      return mustBe("base64 of a big-decimal in Avro's binary encoding");
     }
+    if (isQuoted && !this.#isDefault) this.#signs |= QUOTED_BYTES;
 
     if (type.kind !== 'fixed') return this.#sized(bytes);
     if (bytes.length !== type.size) return mustBe(`${type.size} bytes long`);
@@ -279,6 +328,24 @@ export class Encoder {
     this.#output.copy(bytes, start, end);
     return null;
   }
+}
+
+function bytesOf({ type, scale, isUuid }: Plan, text: string, isQuoted: boolean): Buffer | Mismatch {
+  if (scale === undefined) {
+    if (isUuid && isUuidText(text)) return Buffer.from(text.replaceAll('-', ''), 'hex');
+    const bytes = Buffer.from(text, 'base64');
+    if (isQuoted && bytes.toString('base64') === text) return bytes;
+    const isIgnored = type.json.get('logicalType') === 'decimal';
+    return mustBe(isIgnored ? 'base64, because its decimal type has an invalid precision or scale' : 'base64');
+  }
+
+  const bytes = decimalOf(type, text, scale);
+  if (bytes === undefined) {
+    return mustBe(`a decimal within its precision, with at most ${scale} digits after the point`);
+  }
+  if (!isQuoted || !mayBeRawDecimal(type, text, scale)) return bytes;
+  const example = scale === 0 ? '12' : '12.0';
+  return mustBe(`a number, or text such as "${example}": in Avro's own JSON encoding, this text is another decimal`);
 }
 
 function mustBe(what: string | (() => string)): Mismatch {

@@ -1,29 +1,70 @@
-/** Converts Avro's logical types (decimals, dates and timestamps) to and from human-readable text. */
+/** Checks the values of Avro's logical types, and converts them to and from human-readable text. */
 import { parseDate, parseInstant } from '../../../../client/consume/iso-time.ts';
 import { invalidValue } from '../../errors.ts';
 import { writeDate, writeDateTime, writeFraction } from '../bytes/json-output.ts';
 import type { Output } from '../bytes/output.ts';
+import type { TimeType } from '../format.ts';
 import { numberOf } from '../json-tree.ts';
 import { exactInteger, POWERS_OF_TEN } from '../scalars.ts';
 import type { AvroType } from './types.ts';
 
 const DAY_S = 86_400;
-/** The number of fractional-second digits for each logical timestamp type. */
-const DIGITS: ReadonlyMap<unknown, number> = new Map([
-  ['timestamp-millis', 3],
-  ['timestamp-micros', 6],
-  ['timestamp-nanos', 9],
-]);
 /** Limits the size of decimals, because formatting a number takes superlinear time. */
 const MAX_DECIMAL_BYTES = 64;
+const UUID_BYTES = 16;
+const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+export const UUID_ADVICE = 'a UUID, such as "123e4567-e89b-12d3-a456-426614174000"';
 
-/** Per the Avro specification, a logical type on the wrong underlying type is ignored. */
-export function isDate({ kind, json }: AvroType): boolean {
-  return kind === 'int' && json.get('logicalType') === 'date';
+/** By underlying and logical type. Per the Avro specification, a logical type on another underlying type is ignored. */
+const TIME_TYPES: ReadonlyMap<string, TimeType> = new Map([
+  ['int date', { name: 'date', digits: 0 }],
+  ['int time-millis', { name: 'time', digits: 3 }],
+  ['long time-micros', { name: 'time', digits: 6 }],
+  ['long timestamp-millis', { name: 'timestamp', digits: 3 }],
+  ['long timestamp-micros', { name: 'timestamp', digits: 6 }],
+  ['long timestamp-nanos', { name: 'timestamp', digits: 9 }],
+  ['long local-timestamp-millis', { name: 'local-timestamp', digits: 3 }],
+  ['long local-timestamp-micros', { name: 'local-timestamp', digits: 6 }],
+  ['long local-timestamp-nanos', { name: 'local-timestamp', digits: 9 }],
+]);
+const TIME_EXAMPLES = {
+  date: 'date, such as "2024-02-29"',
+  time: 'time of day, such as "12:00:00"',
+  timestamp: 'timestamp, such as "2024-02-29T12:00:00Z"',
+  'local-timestamp': 'timestamp without a time zone, such as "2024-02-29T12:00:00"',
+};
+
+export function timeTypeOf({ kind, json }: AvroType): TimeType | undefined {
+  const name = json.get('logicalType');
+  return typeof name === 'string' ? TIME_TYPES.get(`${kind} ${name}`) : undefined;
 }
 
-export function digitsOf({ kind, json }: AvroType): number | undefined {
-  return kind === 'long' ? DIGITS.get(json.get('logicalType')) : undefined;
+export function isUuid(type: AvroType): boolean {
+  const canHoldOne = type.kind === 'string' || (type.kind === 'fixed' && type.size === UUID_BYTES);
+  return canHoldOne && type.json.get('logicalType') === 'uuid';
+}
+
+export function isUuidText(text: string): boolean {
+  return UUID.test(text);
+}
+
+export function isBigDecimal({ kind, json }: AvroType): boolean {
+  return kind === 'bytes' && json.get('logicalType') === 'big-decimal';
+}
+
+/** A `big-decimal` is itself in Avro's encoding: the unscaled value as `bytes`, and then the scale as an `int`. */
+export function holdsBigDecimal(bytes: Buffer): boolean {
+  const varintEnd = (start: number): number => start + bytes.subarray(start).findIndex((byte) => byte < 0x80) + 1;
+  const lengthEnd = varintEnd(0);
+  const length = bytes.subarray(0, lengthEnd).reduceRight((sum, byte) => sum * 128 + (byte & 0x7f), 0) / 2;
+  const scaleBytes = bytes.length - lengthEnd - length;
+  if (!Number.isInteger(length) || length < 1 || scaleBytes < 1 || scaleBytes > 5) return false;
+  return varintEnd(lengthEnd + length) === bytes.length;
+}
+
+/** Whether an integer is a value of the type. Only a time of day has fewer values than its underlying type. */
+export function isInRange(time: TimeType | undefined, value: number | bigint): boolean {
+  return time?.name !== 'time' || (value >= 0 && value < DAY_S * POWERS_OF_TEN[time.digits]!);
 }
 
 /** Writes a date as an ISO 8601 string. Returns false for years outside 0 to 9999. */
@@ -54,16 +95,11 @@ function hasFourDigitYear(seconds: number): boolean {
   return seconds >= -62_167_219_200 && seconds < 253_402_300_800;
 }
 
-/**
- * Parses an ISO 8601 date or timestamp. Returns undefined if the text is invalid or is more
- * precise than the type allows.
- */
-export function timeOf(type: AvroType, text: string): number | bigint | undefined {
-  const days = isDate(type) ? parseDate(text) : undefined;
-  if (days !== undefined) return days;
-  const digits = digitsOf(type);
-  const instant = digits === undefined ? undefined : parseInstant(text);
-  if (digits === undefined || instant === undefined) return undefined;
+/** Parses ISO 8601 text. Returns undefined if it is invalid, or more precise than the type allows. */
+export function timeOf({ name, digits }: TimeType, text: string): number | bigint | undefined {
+  if (name === 'date') return parseDate(text);
+  const instant = parseInstant(name === 'timestamp' ? text : name === 'time' ? `1970-01-01T${text}Z` : `${text}Z`);
+  if (instant === undefined) return undefined;
 
   const unit = POWERS_OF_TEN[digits]!;
   const fraction = instant.nanos / POWERS_OF_TEN[9 - digits]!;
@@ -76,27 +112,28 @@ export function timeOf(type: AvroType, text: string): number | bigint | undefine
  * Describes the format that `timeOf` accepts for this type, as a phrase that completes an error message ending in "must
  * be".
  */
-export function timeAdvice(type: AvroType): string | undefined {
-  if (isDate(type)) return 'a valid date, such as "2024-02-29"';
-  const digits = digitsOf(type);
-  return digits === undefined
-    ? undefined
-    : `a valid timestamp, such as "2024-02-29T12:00:00Z", with at most ${digits} digits after the point`;
+export function timeAdvice({ name, digits }: TimeType): string {
+  return `a valid ${TIME_EXAMPLES[name]}${name === 'date' ? '' : `, with at most ${digits} digits after the point`}`;
 }
 
 /**
  * Returns the scale (number of decimal places) of a decimal type. Returns undefined if the type is not a decimal, or is
- * too large to be formatted as one.
+ * too large to be formatted as one. Per the Avro specification, an invalid decimal is just its underlying type. Kafka
+ * Connect declares one for Oracle's `NUMBER`, with a precision of 64 and a scale of 127.
  */
 export function scaleOf(type: AvroType): number | undefined {
-  if (type.json.get('logicalType') !== 'decimal') return undefined;
-  if (type.kind === 'fixed' && (type.size === 0 || type.size > MAX_DECIMAL_BYTES)) return undefined;
-  const scale = numberOf(type.json.get('scale')) ?? 0;
-  return Number.isInteger(scale) && scale >= 0 && scale <= 150 ? scale : undefined;
+  if (type.json.get('logicalType') !== 'decimal' || (type.kind !== 'bytes' && type.kind !== 'fixed')) return undefined;
+  const precision = precisionOf(type);
+  const scale = type.json.has('scale') ? (numberOf(type.json.get('scale')) ?? -1) : 0;
+  if (!Number.isInteger(precision) || !Number.isInteger(scale) || precision < 1) return undefined;
+  if (type.kind === 'fixed' && (type.size > MAX_DECIMAL_BYTES || precision > (8 * type.size - 1) * Math.log10(2))) {
+    return undefined;
+  }
+  return scale >= 0 && scale <= Math.min(precision, 150) ? scale : undefined;
 }
 
 function precisionOf({ json }: AvroType): number {
-  return numberOf(json.get('precision')) ?? Number.POSITIVE_INFINITY;
+  return numberOf(json.get('precision')) ?? 0;
 }
 
 /**
@@ -123,4 +160,14 @@ export function decimalOf(type: AvroType, text: string, scale: number): Buffer |
   if (needed > size || String(value).replace('-', '').length > precisionOf(type)) return undefined;
   const hex = BigInt.asUintN(size * 8, value).toString(16);
   return Buffer.from(hex.padStart(size * 2, '0'), 'hex');
+}
+
+/**
+ * Whether a numeric string may be a decimal in Avro's own JSON encoding, which has one character per byte. There, "12" is
+ * 125.94 with a scale of 2. Text that is written as `decimalText` would write it always counts as digits.
+ */
+export function mayBeRawDecimal(type: AvroType, text: string, scale: number): boolean {
+  if (/^-?(?:0|[1-9]\d*)(?:\.\d+)?$/.test(text) && (scale === 0 || text.includes('.'))) return false;
+  if (type.kind === 'fixed' ? text.length !== type.size : text.length > MAX_DECIMAL_BYTES) return false;
+  return String(BigInt(`0x${Buffer.from(text).toString('hex')}`)).length <= precisionOf(type);
 }

@@ -2,7 +2,8 @@
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import type { JsonIndex } from '../bytes/json-index.ts';
 import { Names } from '../bytes/names.ts';
-import { digitsOf, isDate, scaleOf } from './logical.ts';
+import type { TimeType } from '../format.ts';
+import { isBigDecimal, isUuid, scaleOf, timeTypeOf } from './logical.ts';
 import { type AvroType, type Branches, branchesOf, branchName, type Field } from './types.ts';
 
 /** All plans have the same properties, whatever their kind, which keeps V8's access to them fast. */
@@ -17,9 +18,10 @@ export interface Plan {
   /** The default values of the fields. The encoder fills them in when it first needs them. */
   readonly defaults: (JsonIndex | undefined)[];
   readonly branches: Branches;
-  readonly isDate: boolean;
-  /** A timestamp's number of digits after the point. */
-  readonly digits: number | undefined;
+  readonly time: TimeType | undefined;
+  readonly isUuid: boolean;
+  /** Whether the encoder refuses some values of the underlying type, which other producers may still have written. */
+  readonly isRestricted: boolean;
   /** A decimal's number of digits after the point. */
   readonly scale: number | undefined;
 }
@@ -42,6 +44,7 @@ export function planOf(root: AvroType): Plan {
 }
 
 function withoutChildren(type: AvroType): Plan {
+  const time = timeTypeOf(type);
   return {
     type,
     kind: type.kind,
@@ -50,8 +53,9 @@ function withoutChildren(type: AvroType): Plan {
     fields: type.kind === 'record' ? [...type.fields.values()] : [],
     defaults: [],
     branches: type.kind === 'union' ? branchesOf(type.branches) : NO_BRANCHES,
-    isDate: isDate(type),
-    digits: digitsOf(type),
+    time,
+    isUuid: isUuid(type),
+    isRestricted: time?.name === 'time' || (type.kind === 'string' && isUuid(type)) || isBigDecimal(type),
     scale: scaleOf(type),
   };
 }

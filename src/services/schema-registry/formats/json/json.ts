@@ -3,7 +3,7 @@ import { invalidValue, messageOf } from '../../errors.ts';
 import { sortedJson } from '../../store/records.ts';
 import { JsonIndex } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
-import type { Decode, Encode, Incompatibility, ParsedSchema, Source } from '../format.ts';
+import type { CellType, Decode, Encode, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { exactText, isMultipleOf } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
@@ -44,15 +44,21 @@ class JsonSchema implements ParsedSchema {
     return properties instanceof Map ? [...properties.keys()] : [];
   }
 
-  cellTypes(field: string | undefined): string[] {
-    const roots = this.#alternatives([this.#root]);
-    const ofField = (schema: JsonMap, name: string): JsonTree | undefined => {
-      const properties = schema.get('properties');
-      return properties instanceof Map ? properties.get(name) : undefined;
-    };
-    const schemas = field === undefined ? roots : this.#alternatives(roots.map((each) => ofField(each, field)));
-    const types = schemas.flatMap((each) => each.get('type') ?? []);
-    return types.length === 0 ? ['string'] : types.map((type) => (type === 'integer' ? 'number' : String(type)));
+  rowType(): RowType {
+    const properties = this.#alternatives([this.#root]).flatMap((schema) => {
+      const declared = schema.get('properties');
+      return declared instanceof Map ? [...declared] : [];
+    });
+    const fields = [...Map.groupBy(properties, ([name]) => name)].map(([name, all]) => ({
+      names: [name],
+      type: this.#cellType(all.map(([, schema]) => schema)),
+    }));
+    return { fields, whole: this.#cellType([this.#root]) };
+  }
+
+  #cellType(schemas: readonly JsonTree[]): CellType {
+    const types = this.#alternatives(schemas).flatMap((each) => each.get('type') ?? []);
+    return { kinds: types.length === 0 ? ['string'] : types.map(String) };
   }
 
   /** Returns the schemas, and those that they refer to or combine. */

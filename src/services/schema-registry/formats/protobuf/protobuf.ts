@@ -3,7 +3,7 @@ import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidValue } from '../../errors.ts';
 import { indexing } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
-import type { Decode, Encode, Incompatibility, ParsedSchema, Source } from '../format.ts';
+import type { Decode, Encode, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
 import { protobufProblems } from './compatibility.ts';
 import { Decoder } from './decode.ts';
 import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
@@ -13,6 +13,7 @@ import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
 import { type MessagePlan, planOf } from './plan.ts';
 import { printFile } from './print.ts';
+import { rowTypeOf } from './row-type.ts';
 import { decodeDescriptor, encodeDescriptor, identityOf } from './serialized.ts';
 import { BUILT_IN_OPTIONS } from './standard-imports.ts';
 import { aimed, type Span } from './wire-fields.ts';
@@ -152,11 +153,8 @@ class ProtobufSchema implements ParsedSchema {
     return [first];
   }
 
-  cellTypes(field: string | undefined, message?: string): string[] {
-    // Protobuf's JSON format accepts numbers as text.
-    const { names, named } = this.#message(message).plan;
-    const kind = named[names.find(field ?? '')]?.value.kind;
-    return kind === 'bool' ? ['boolean'] : kind === 'string' ? [kind] : [];
+  rowType(message?: string): RowType {
+    return rowTypeOf(this.#message(message).plan);
   }
 
   encoder(output: Output, message?: string): Encode {
