@@ -6,6 +6,7 @@ import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
+import { principalText } from '../format/acls.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
@@ -60,6 +61,11 @@ export function Quotas() {
           </Button>
         )}
       </div>
+      {data.warnings?.map((warning) => (
+        <p key={warning} className="alarm warning" role="status">
+          A quota may have no effect: <VisibleText text={warning} />.
+        </p>
+      ))}
       <DataTable label="Quotas" columns={columns} rows={data.quotas} keyOf={ownerText} empty="No quotas yet." />
       <ThrottledClients />
       {edited !== undefined && (
@@ -129,7 +135,7 @@ function ownerText(quota: Quota): string {
   return OWNERS.flatMap(([part, label]) => {
     const name = quota[part];
     if (name === undefined) return [];
-    return name === '<default>' ? `each ${label.toLowerCase()}` : `${label.toLowerCase()} ${name}`;
+    return name === '<default>' ? `each ${label.toLowerCase()}` : `${label.toLowerCase()} ${principalText(name)}`;
   }).join(' with ');
 }
 

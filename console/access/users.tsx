@@ -6,6 +6,7 @@ import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
+import { principalText } from '../format/acls.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -33,7 +34,7 @@ export function Users() {
       by: ({ name }) => name,
       cell: ({ name }) => (
         <strong className="wraps">
-          <VisibleText text={name} />
+          <VisibleText text={principalText(name)} />
         </strong>
       ),
     },

@@ -13,7 +13,7 @@ export function resourceText({ resource, pattern, name }: Acl): string {
   return name === '*' ? `all ${spaced(resource)}s` : `the ${spaced(resource)} “${name}”`;
 }
 
-/** Quotes a principal that has a space around its name, which would otherwise be invisible. */
+/** Quotes a principal, user or client that has a space around its name, which would otherwise be invisible. */
 export function principalText(principal: string): string {
   return /^\s|:\s|\s$/.test(principal) ? `“${principal}”` : principal;
 }

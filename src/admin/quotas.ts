@@ -13,14 +13,17 @@ export interface Quota {
   readonly values: Readonly<Record<string, number>>;
 }
 
-/** Lists the quotas whose entity includes every component of `owner`. */
-export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): Promise<Quota[]> {
+/**
+ * Lists the quotas whose entity includes every component of `owner`.
+ * @param strict whether to omit the entities that have further components
+ */
+export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}, strict = false): Promise<Quota[]> {
   const components = entityOf(owner).map(({ entityType, entityName: match }) => ({
     entityType,
     matchType: match === null ? QuotaMatchType.DEFAULT : QuotaMatchType.EXACT,
     match,
   }));
-  const response = await (await cluster.any()).send(DESCRIBE_CLIENT_QUOTAS, { components, strict: false });
+  const response = await (await cluster.any()).send(DESCRIBE_CLIENT_QUOTAS, { components, strict });
   throwIfFailed(response, 'quotas');
   return (response.entries ?? []).map(({ entity, values }) => ({
     owner: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),

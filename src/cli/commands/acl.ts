@@ -10,8 +10,8 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../../protocol/acls.ts';
-import { aclMistake } from '../../admin/acl-mistakes.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
+import { aclMistake } from '../../admin/rule-mistakes.ts';
 import { UsageError } from './arguments.ts';
 import { byText } from './output.ts';
 import type { Session } from './session.ts';

@@ -1,6 +1,7 @@
 /** `samsa user`: manages SCRAM users and quotas. */
 import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
-import { alterQuotas, describeQuotas, type Quota } from '../../admin/quotas.ts';
+import { describeQuotas, type Quota, type QuotaOwner } from '../../admin/quotas.ts';
+import { alterMeantQuotas, checkUserName } from '../../admin/rule-mistakes.ts';
 import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
 import { InputDecoder } from '../../common/platform/decode-text.ts';
 import { parseConfig, UsageError } from './arguments.ts';
@@ -32,6 +33,8 @@ export async function addUser(session: Session, name: string, flags: AddUserFlag
   }
   const { minIterations } = chosen;
   if (!(flags.iterations >= minIterations)) throw new UsageError(`--iterations must be at least ${minIterations}`);
+  await checkUserName(session.cluster, name);
+
   // Unless a mechanism was specified, also update the user's existing credentials. Otherwise, the old password would
   // remain valid for the other SCRAM mechanism.
   const existing = flags.mechanism === undefined ? await mechanismsOfUser(session, name) : [];
@@ -98,8 +101,8 @@ export async function quota(
   flags: QuotaFlags,
 ): Promise<void> {
   const { user, clientId, ip } = flags;
-  const stored = (name: string | undefined) => (name === 'default' ? null : name);
-  const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
+  const stored = (name: string | undefined) => (name === 'default' || name === '<default>' ? null : name);
+  let owner: QuotaOwner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
   if (changes.length > 0) {
     if ((user ?? clientId ?? ip) === undefined) {
       throw new UsageError("specify the quota entity: --user, --client-id or --ip, each with a name or 'default'");
@@ -112,7 +115,7 @@ export async function quota(
       }
       return [key, text === '' ? null : Number(text)] as const;
     });
-    await alterQuotas(cluster, owner, values);
+    owner = await alterMeantQuotas(cluster, owner, values);
   }
   printQuotas(output, await describeQuotas(cluster, owner));
 }

@@ -14,8 +14,8 @@ import {
 } from '../../../protocol/acls.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { type ScramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
-import { aclMistake } from '../../admin/acl-mistakes.ts';
 import type { createAcls } from '../../admin/acls.ts';
+import { aclMistake, userMistake } from '../../admin/rule-mistakes.ts';
 import type { Message } from '../../client/messages.ts';
 import type { NewTopic } from '../../client/resources/topics.ts';
 import type { SchemaContent } from '../../client/schemas/schema-content.ts';
@@ -213,6 +213,8 @@ async function declaredSchema(
 
 async function declaredUser(user: InitUser, place: InitDeclaration['place'], source: Source) {
   const { name, password: inline, passwordFile: file, mechanisms } = user;
+  const mistake = userMistake(name);
+  if (mistake !== undefined) throw new InitError(`${place()}: ${mistake}`);
   if ((inline === undefined) === (file === undefined)) {
     throw new InitError(`${place()} needs either password or passwordFile`);
   }

@@ -27,3 +27,13 @@ test('samsa user remove refuses to remove the credential that it authenticates w
   const other = ['user', 'remove', 'ada', '--mechanism', 'SCRAM-SHA-256'];
   expect(await cli(broker.port, [...other, ...login])).toMatchObject({ code: 0 });
 });
+
+test('samsa user refuses names that match nobody, and corrects a quota that has one meaning', async () => {
+  await using broker = await startBroker();
+  const user = (...args: string[]) => cli(broker.port, ['user', ...args]);
+  expect((await user('add', 'bob ', '--password', 'secret')).stderr).toContain('Write it as "bob"');
+  expect((await user('quota', '-u', 'ann,bob', 'producer_byte_rate=9')).stderr).toContain('one name at a time');
+
+  await user('quota', '-u', 'User:ann', 'producer_byte_rate=9');
+  expect(JSON.parse((await user('quota', '--json')).stdout)).toMatchObject([{ user: 'ann', value: 9 }]);
+});

@@ -161,6 +161,48 @@ test('quotas set over HTTP are visible to Kafka clients', async () => {
   expect(entries?.[0]?.entity).toContainEqual({ entityType: 'user', entityName: null });
 });
 
+test('a quota takes the evident meaning of its owner, and is refused if it would match nobody', async () => {
+  const http = await startHttp();
+  const change = (user: string) => http.call('PATCH', '/quotas', { user, values: { producer_byte_rate: 1000 } });
+  for (const user of ['*', 'User:ann', 'bob ']) expect((await change(user)).status).toBe(204);
+  expect((await change('default')).body.detail).toContain('write <default>');
+  expect((await change('ann, bob')).status).toBe(400);
+  const values = { producer_byte_rate: 1000 };
+  expect((await http.call('GET', '/quotas')).body).toEqual({
+    quotas: ['<default>', 'ann', 'bob'].map((user) => ({ user, values })),
+  });
+});
+
+test('a useless quota that a Kafka client has added is reported, and can be removed but not set', async () => {
+  const http = await startHttp();
+  const client = await http.connect();
+  const ops = [{ key: 'producer_byte_rate', value: 1000, remove: false }];
+  const entries = ['ann', 'ann '].map((entityName) => ({ entity: [{ entityType: 'user', entityName }], ops }));
+  await client.request(api.alterClientQuotas, 1, { entries });
+  const listed = async () => (await http.call('GET', '/quotas')).body;
+  await expect.poll(listed).toMatchObject({ quotas: [{}, {}], warnings: [expect.stringContaining('"ann "')] });
+
+  const change = (rate: number | null) =>
+    http.call('PATCH', '/quotas', { user: 'ann ', values: { producer_byte_rate: rate } });
+  expect((await change(5)).body.detail).toContain('can only be removed');
+  expect((await change(null)).status).toBe(204);
+  expect((await change(null)).status).toBe(400);
+  expect(await listed()).toEqual({ quotas: [{ user: 'ann', values: { producer_byte_rate: 1000 } }] });
+});
+
+test('a user with a space around its name is refused, unless a Kafka client has added it', async () => {
+  const http = await startHttp();
+  const setPassword = () => http.call('PUT', '/users/bob%20', { password: 'secret' });
+  expect((await setPassword()).body.detail).toContain('Write it as "bob"');
+
+  const credential = { mechanism: 1, iterations: 4096, salt: Buffer.alloc(16), saltedPassword: Buffer.alloc(32) };
+  const upsertions = [{ name: 'bob ', ...credential }];
+  await (await http.connect()).request(api.alterUserScramCredentials, 0, { deletions: [], upsertions });
+  await expect.poll(async () => (await http.call('GET', '/users')).body.users).toMatchObject([{ name: 'bob ' }]);
+  expect((await setPassword()).status).toBe(204);
+  expect((await http.call('DELETE', '/users/bob%20')).status).toBe(204);
+});
+
 test('ACLs are reported as not enforced without an authorizer', async () => {
   const http = await startHttp();
   expect((await http.call('GET', '/acls')).body).toEqual({ acls: [], isEnforced: false });

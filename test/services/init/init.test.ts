@@ -402,6 +402,7 @@ describe('errors report their location in the declared state', () => {
     ['configs:\n  log.retention.m: 1', ':2:3: configs.log.retention.m is not a broker config'],
     ['schemas:\n  - subject: a', ':2:5: schemas[0] needs either schema or file'],
     ['users:\n  - name: a\n    password: 1234', /:3:5: users\[0\].password must be a non-empty quoted string$/],
+    ['users:\n  - {name: "bob ", password: x}', ':2:5: users[0]: the user "bob " has a space around its name'],
     ['users:\n  - name: a', ':2:5: users[0] needs either password or passwordFile'],
     ['users:\n  - {name: a, passwordFile: missing}', ':2:15: users[0].passwordFile: '],
     ['topics:\n  - name: _schemas', ':2:5: topics[0]: _schemas is a system topic'],

@@ -80,7 +80,7 @@ const ownerName = {
 } as const;
 const owner = { user: ownerName, clientId: ownerName, ip: ownerName } as const;
 
-export const quotaList = objectOf({
+export const quotaList = closedObject(['quotas'], {
   quotas: {
     type: 'array',
     items: {
@@ -88,6 +88,11 @@ export const quotaList = objectOf({
       properties: { ...owner, values: { type: 'object', additionalProperties: { type: 'number' } } },
       required: ['values'],
     },
+  },
+  warnings: {
+    type: 'array',
+    items: { type: 'string' },
+    description: 'Why some of the quotas would never match. Omitted if there are none',
   },
 });
 

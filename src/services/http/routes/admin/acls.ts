@@ -5,8 +5,8 @@
 import type { FastifyInstance } from 'fastify';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { aclMistake } from '../../../../admin/acl-mistakes.ts';
 import { createAcls, deleteAcls, describeAcls, filterFor } from '../../../../admin/acls.ts';
+import { aclMistake } from '../../../../admin/rule-mistakes.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';

@@ -1,7 +1,8 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';
-import { alterQuotas, describeQuotas } from '../../../../admin/quotas.ts';
+import { describeQuotas } from '../../../../admin/quotas.ts';
+import { alterMeantQuotas, checkUserName, quotaMistake } from '../../../../admin/rule-mistakes.ts';
 import { describeUsers, removePassword, setPassword } from '../../../../admin/users.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { principalName } from '../../../../common/security/principal.ts';
@@ -61,6 +62,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
       // Use `outliving`, because a user who changes their own password may be disconnected before the work has
       // finished.
       await context.outliving(request, async ({ cluster }) => {
+        await checkUserName(cluster, name);
         if (request.body.isNew === true && (await describeUsers(cluster)).some((each) => each.name === name)) {
           throw new KafkaError('DUPLICATE_RESOURCE', `${name} already exists`);
         }
@@ -109,13 +111,16 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
     }),
     async (request): Promise<FromSchema<typeof quotaList>> => {
       const shown = (name: string | null | undefined) => (name === null ? DEFAULT_OWNER : name);
-      const quotas = (await describeQuotas(context.clientOf(request).cluster)).map(({ owner, values }) => ({
+      const stored = await describeQuotas(context.clientOf(request).cluster);
+      const warnings = stored.flatMap(({ owner }) => quotaMistake(owner) ?? []);
+      const quotas = stored.map(({ owner, values }) => ({
         user: shown(owner.user),
         clientId: shown(owner['client-id']),
         ip: shown(owner.ip),
         values,
       }));
-      return { quotas: quotas.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)) };
+      quotas.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
+      return { quotas, ...(warnings.length > 0 && { warnings: [...new Set(warnings)] }) };
     },
   );
 
@@ -124,6 +129,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
     documented({
       operationId: 'changeQuotas',
       summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
+      description: 'Reads `*` as the default quota and `User:ann` as `ann`, and refuses other names that match nobody.',
       body: quotaChanges,
       response: { 204: { description: 'The quotas are in effect', type: 'null' } },
     }),
@@ -135,7 +141,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
       const stored = (name: string | undefined) => (name === DEFAULT_OWNER ? null : name);
       const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
       const changes = Object.entries(values).map(([key, value]) => [key, numberOf(key, value)] as const);
-      await alterQuotas(context.clientOf(request).cluster, owner, changes);
+      await alterMeantQuotas(context.clientOf(request).cluster, owner, changes);
       reply.status(204);
     },
   );
