@@ -341,7 +341,7 @@ async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signa
     );
     if (astray === undefined) return;
     if (clock.monotonic() < endMs) continue;
-    const message = `the reassignment of ${partitionName(astray)} was cancelled or changed by another client`;
+    const message = `the reassignment of ${partitionName(astray)} was cancelled or changed`;
     throw new KafkaError('NO_REASSIGNMENT_IN_PROGRESS', message);
   }
 }

@@ -160,6 +160,26 @@ test('an operation is previewed, continues after its page is closed, and can be 
     await fetch(`${url}/topics/bulk`, { method: 'DELETE' });
   }));
 
+test('the overview names a running reassignment, and cancelling it is no failure', async () => {
+  await post(`${url}/topics`, { name: 'moving', partitions: 1, replicationFactor: 1 });
+  for (let at = 0; at < 8; at++) await post(`${url}/produce`, { topic: 'moving', value: 'x'.repeat(600_000) });
+  const partitions = [{ topic: 'moving', partition: 0, replicas: [1, 2, 3] }];
+  await post(`${url}/cluster/moves`, { partitions, throttle: 1 });
+
+  await onPage(`${url}/#/cluster`, async (page) => {
+    const health = page.getByRole('region', { name: 'Health' });
+    await health.getByText('a reassignment of 1 partition is running: moving-0').waitFor();
+    await health.getByText('limits the reassignment to 1 byte per second').waitFor();
+    assert.doesNotMatch(await health.innerText(), /lagging|throttle remove/);
+
+    await page.getByRole('tab', { name: 'Operations' }).click();
+    await post(`${urls[other - 1]}/cluster/moves/cancel`, {});
+    await page.getByText(/: stopped$/).waitFor();
+    await page.getByText('the reassignment of moving-0 was cancelled').waitFor();
+  });
+  await fetch(`${url}/topics/moving`, { method: 'DELETE' });
+});
+
 test('a user gets a password, ACLs and a quota', () =>
   onPage(`${url}/#/access`, async (page) => {
     const dialog = page.getByRole('dialog');

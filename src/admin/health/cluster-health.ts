@@ -22,7 +22,7 @@ import { logDirFindings, logDirSpaces, queryLogDirs } from './log-dir-health.ts'
 import { machineFindings } from './machine-health.ts';
 import { MIN_ISR, partitionFindings, partitionsOf } from './partition-health.ts';
 import { isSilent, quorumFindings } from './quorum-health.ts';
-import { reassignmentFindings } from './reassignment-health.ts';
+import { reassignmentFindings, replicasBeingAdded } from './reassignment-health.ts';
 import { isAnyUnknown, reportedFindings, unlessSuperseded } from './reported-findings.ts';
 import { byRootCause, CAUSES } from './root-causes.ts';
 import { metadataDespiteStalls, stallsOfFenced, withStalls } from './stalled-brokers.ts';
@@ -87,10 +87,11 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
 
   // Use separate connections: the DescribeQuorum response may never come, and would block all later responses.
   const child = cluster.createChild();
-  const [quorum, { logDirs, unreachable }, stalls] = await Promise.all([
+  const [quorum, { logDirs, unreachable }, stalls, adding] = await Promise.all([
     quorumOrReason(child, { registered, live }, timeoutMs).finally(() => child.close()),
     queryLogDirs(cluster, live, { timeoutMs, withSizes: true }),
     stallsOfFenced(cluster, fenced, timeoutMs),
+    replicasBeingAdded(cluster, topics, timeoutMs),
   ]);
 
   const isKnown = 'leaderId' in quorum;
@@ -134,8 +135,8 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   const found = [
     ...nodes.flatMap(unreachableFinding),
     ...(isKnown ? quorumFindings({ ...quorum, nodeCount: nodes.length }) : [quorum]),
-    ...unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered }, control), reported!),
-    ...(await reassignmentFindings(partitionsOf(topics, minIsrs), sources)),
+    ...unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered, adding }, control), reported!),
+    ...(await reassignmentFindings(partitionsOf(topics, minIsrs, adding), sources)),
     ...(isComplete ? machineFindings(machines, topics, minIsrs) : []),
     ...logDirFindings(logDirSpaces(logDirs), reported),
     ...(await tierFindings(cluster, logDirs.keys())),

@@ -24,6 +24,8 @@ export type Partition = TopicMetadata['partitions'][number] & {
   readonly topic: string;
   /** `min.insync.replicas` of the topic. */
   readonly minIsr: number;
+  /** The replicas that a reassignment is adding. They are out of sync until they have copied the partition. */
+  readonly adding: readonly number[];
 };
 
 export interface Brokers {
@@ -31,6 +33,8 @@ export interface Brokers {
   readonly live: ReadonlySet<number>;
   /** The IDs of all brokers in the cluster, including dead ones. */
   readonly registered: ReadonlySet<number>;
+  /** The brokers that reassignments are adding to each partition, by partition name. */
+  readonly adding?: ReadonlyMap<string, readonly number[]>;
 }
 
 /**
@@ -52,10 +56,10 @@ export interface Controllers {
 export function partitionFindings(
   topics: readonly TopicMetadata[],
   minIsrs: ReadonlyMap<string, string | null>,
-  { live, registered }: Brokers,
+  { live, registered, adding }: Brokers,
   controllers?: Controllers,
 ): Finding[] {
-  const all = partitionsOf(topics, minIsrs);
+  const all = partitionsOf(topics, minIsrs, adding);
   // Also collect broker IDs from the replica lists, because a Metadata response omits brokers that are down from its
   // broker list.
   const known = [...new Set([...registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)])].sort((a, b) => a - b);
@@ -65,6 +69,7 @@ export function partitionFindings(
   const findings = [
     ...downBrokers(all, down, live, controllers),
     ...known.flatMap((id) => (live.has(id) ? missingReplicas(all, id) : [])),
+    ...runningReassignments(all),
     ...asConsequences(
       all.filter(({ leaderId }) => leaderId < 0),
       live,
@@ -90,11 +95,15 @@ export function partitionFindings(
 export function partitionsOf(
   topics: readonly TopicMetadata[],
   minIsrs: ReadonlyMap<string, string | null>,
+  added?: Brokers['adding'],
 ): Partition[] {
   return topics.flatMap(({ name, partitions }) => {
     const topic = name ?? '';
     const minIsr = Number(minIsrs.get(topic) ?? 1);
-    return partitions.map((partition) => ({ ...partition, topic, minIsr }));
+    return partitions.map((partition) => {
+      const adding = added?.get(partitionName({ topic, partition: partition.partitionIndex })) ?? [];
+      return { ...partition, topic, minIsr, adding };
+    });
   });
 }
 
@@ -110,12 +119,14 @@ function asConsequences(
 }
 
 function causeOf(partition: Partition, live: ReadonlySet<number>): string | undefined {
-  const { leaderId, replicaNodes, isrNodes, offlineReplicas } = partition;
+  const { leaderId, replicaNodes, isrNodes, offlineReplicas, adding } = partition;
   const missing = leaderId < 0 ? candidatesOf(partition) : replicaNodes.filter((id) => !isrNodes.includes(id));
   if (missing.some((id) => !live.has(id))) return CAUSES.down;
   const withoutLog = missing.find((id) => offlineReplicas.includes(id));
   if (withoutLog !== undefined) return CAUSES.logDirOffline(withoutLog);
-  return leaderId < 0 || missing[0] === undefined ? undefined : CAUSES.lagging(missing[0]);
+  if (leaderId < 0 || missing.length === 0) return undefined;
+  const lagging = missing.find((id) => !adding.includes(id));
+  return lagging === undefined ? CAUSES.reassigning : CAUSES.lagging(lagging);
 }
 
 /**
@@ -256,7 +267,7 @@ function missingReplicas(all: readonly Partition[], broker: number): Finding[] {
       },
     ];
   }
-  const behind = laggingOn(all, broker);
+  const behind = laggingOn(all, broker).filter(({ adding }) => !adding.includes(broker));
   if (behind.length === 0) return [];
   return [
     {
@@ -264,6 +275,20 @@ function missingReplicas(all: readonly Partition[], broker: number): Finding[] {
       text: `broker ${broker} is lagging on ${count(behind.length, 'replica')}: ${names(behind)}`,
       advice: 'It should catch up on its own. If the count does not drop, check its log, disk and network.',
       cause: CAUSES.lagging(broker),
+    },
+  ];
+}
+
+function runningReassignments(all: readonly Partition[]): Finding[] {
+  const moving = all.filter(({ adding }) => adding.length > 0);
+  if (moving.length === 0) return [];
+  return [
+    {
+      status: 'warning',
+      text: `a reassignment of ${count(moving.length, 'partition')} is running: ${names(moving)}`,
+      advice: 'The new replicas are out of sync until they have copied the data.',
+      commands: [suggest('Show its progress', 'samsa cluster moves')],
+      cause: CAUSES.reassigning,
     },
   ];
 }

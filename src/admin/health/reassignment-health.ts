@@ -1,15 +1,21 @@
-/** Reports the settings that a reassignment changes temporarily, and that remain if its command is killed (ADR 0063). */
+/**
+ * Finds running reassignments, and reports the settings that a reassignment changes temporarily, and that remain if its
+ * command is killed (ADR 0063).
+ */
 
 import { ConfigSource } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
-import type { Cluster } from '../../client/cluster.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { topicConfigs } from '../../client/resources/configs.ts';
 import { describeBroker, fromBrokers } from '../../client/samsa/reports.ts';
+import { waitAtMost } from '../../common/async/sleep.ts';
 import { PENDING_MIN_ISR } from '../../common/config/topic-keys.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count, shellCommand } from '../../common/text/wording.ts';
 import { isListed, RATES, SOURCES, TARGETS } from '../reassignment-throttles.ts';
+import { listReassignments } from '../replicas.ts';
 import { laggingOn, MIN_ISR, names, type Partition, topicFinding } from './partition-health.ts';
 import { CAUSES } from './root-causes.ts';
 
@@ -24,6 +30,32 @@ interface Sources {
   readonly timeoutMs: number;
   /** The findings that the brokers have reported. */
   readonly reported: readonly Finding[];
+}
+
+/**
+ * The brokers that reassignments are adding to each partition, by partition name. Sends no request if all replicas are in
+ * sync. Empty if the user may not list the reassignments, or if there is no response in time.
+ */
+export async function replicasBeingAdded(
+  cluster: Cluster,
+  topics: readonly TopicMetadata[],
+  timeoutMs: number,
+): Promise<ReadonlyMap<string, readonly number[]>> {
+  const adding = new Map<string, readonly number[]>();
+  const partitions = topics.flatMap((topic) => topic.partitions);
+  if (partitions.every(({ replicaNodes, isrNodes }) => replicaNodes.length === isrNodes.length)) return adding;
+
+  // Use separate connections: without a controller, Apache Kafka's response would block all later ones.
+  const child = cluster.createChild();
+  const listing = listReassignments(child).then((reassignments) => {
+    for (const each of reassignments) {
+      const added = each.target.filter((id) => !each.origin.includes(id));
+      adding.set(partitionName(each), added);
+    }
+  });
+  await waitAtMost(cluster.ports.clock, timeoutMs, Promise.allSettled([listing]));
+  await child.close();
+  return adding;
 }
 
 export async function reassignmentFindings(all: readonly Partition[], from: Sources): Promise<Finding[]> {
@@ -75,18 +107,28 @@ async function throttleFindings(
       isListed(targets.get(topic), partitionIndex, follower) ? rateOf(follower, FOLLOWER_RATE) : Infinity,
     );
 
-  return [...lagging].flatMap(([broker, partitions]): Finding[] => {
-    const slowed = partitions.filter((partition) => limitOf(partition, broker) < Infinity);
-    if (slowed.length === 0) return [];
-    const rate = slowed.reduce((min, partition) => Math.min(min, limitOf(partition, broker)), Infinity);
-    return [
-      {
-        status: 'warning',
-        text: `a replication throttle of ${count(rate, 'byte')} per second is slowing broker ${broker} on ${count(slowed.length, 'replica')}: ${names(slowed)}`,
-        advice: 'Unless it is deliberate or a running reassignment needs it, remove it.',
-        commands: [suggest('Remove all throttles', 'samsa cluster throttle remove')],
-        cause: CAUSES.lagging(broker),
-      },
-    ];
-  });
+  const findings: Finding[] = [];
+  let reassignmentRate = Infinity;
+  for (const [broker, partitions] of lagging) {
+    const rateFor = (some: readonly Partition[]): number =>
+      some.reduce((min, partition) => Math.min(min, limitOf(partition, broker)), Infinity);
+    const added = partitions.filter(({ adding }) => adding.includes(broker));
+    reassignmentRate = Math.min(reassignmentRate, rateFor(added));
+
+    const slowed = partitions.filter((each) => !each.adding.includes(broker) && limitOf(each, broker) < Infinity);
+    if (slowed.length === 0) continue;
+    findings.push({
+      status: 'warning',
+      text: `a replication throttle of ${count(rateFor(slowed), 'byte')} per second is slowing broker ${broker} on ${count(slowed.length, 'replica')}: ${names(slowed)}`,
+      advice: 'Unless it is deliberate or a running reassignment needs it, remove it.',
+      commands: [suggest('Remove all throttles', 'samsa cluster throttle remove')],
+      cause: CAUSES.lagging(broker),
+    });
+  }
+
+  if (reassignmentRate < Infinity) {
+    const text = `a replication throttle limits the reassignment to ${count(reassignmentRate, 'byte')} per second`;
+    findings.push({ status: 'warning', text, cause: CAUSES.reassigning, isConsequence: true });
+  }
+  return findings;
 }

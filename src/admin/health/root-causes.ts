@@ -5,6 +5,7 @@ import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 export const CAUSES = {
   down: 'brokers-down',
   noQuorum: 'no-quorum',
+  reassigning: 'reassigning',
   reportsDenied: 'reports-denied',
   unresponsive: (broker: number) => `broker-${broker}-unresponsive`,
   logDirOffline: (broker: number) => `broker-${broker}-log-dir-offline`,

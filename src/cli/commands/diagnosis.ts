@@ -16,7 +16,7 @@ import { durabilityFindings } from '../../admin/health/durability.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from '../../admin/health/log-dir-health.ts';
 import { machineFindings } from '../../admin/health/machine-health.ts';
 import { MIN_ISR, partitionFindings, partitionsOf } from '../../admin/health/partition-health.ts';
-import { reassignmentFindings } from '../../admin/health/reassignment-health.ts';
+import { reassignmentFindings, replicasBeingAdded } from '../../admin/health/reassignment-health.ts';
 import { isAnyUnknown, reportedFindings, unlessSuperseded } from '../../admin/health/reported-findings.ts';
 import { byRootCause } from '../../admin/health/root-causes.ts';
 import { tierFindings } from '../../admin/tiers.ts';
@@ -180,9 +180,10 @@ async function* examineCluster(
   try {
     const { logDirs } = await queryLogDirs(cluster, reachable, { timeoutMs: TIMEOUT_MS, withSizes: false });
     const reported = await reportedFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
-    const findings = unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered }), reported);
+    const adding = await replicasBeingAdded(cluster, topics, TIMEOUT_MS);
+    const findings = unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered, adding }), reported);
     const sources = { cluster, link: connection, brokers: [...reachable], timeoutMs: TIMEOUT_MS, reported };
-    const temporary = await reassignmentFindings(partitionsOf(topics, minIsrs), sources);
+    const temporary = await reassignmentFindings(partitionsOf(topics, minIsrs, adding), sources);
     // Do not report partitions as healthy if this client cannot reach every broker, or read its report.
     const all = byRootCause([...findings, ...temporary, ...reported]);
     const isComplete = reachable.size === brokers.length && !isAnyUnknown(all, live);

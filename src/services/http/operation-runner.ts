@@ -117,7 +117,11 @@ export class OperationRunner {
       })
       .then(
         () => end('done', null),
-        (failure) => end(failure === stop.signal.reason ? 'stopped' : 'failed', problemOf(failure).detail),
+        (failure) =>
+          end(
+            failure === stop.signal.reason || isCancellation(failure) ? 'stopped' : 'failed',
+            problemOf(failure).detail,
+          ),
       );
 
     this.#running = { stop, ended };
@@ -147,6 +151,11 @@ export class OperationRunner {
   #update(changes: Partial<Operation>): void {
     this.#last = { ...this.#last!, ...changes };
   }
+}
+
+/** Whether an operator has cancelled one of the operation's reassignments, through any broker or tool. */
+function isCancellation(failure: unknown): boolean {
+  return failure instanceof KafkaError && failure.error === 'NO_REASSIGNMENT_IN_PROGRESS';
 }
 
 function repeatable({ method, routeOptions, params, body }: FastifyRequest): Operation['request'] {

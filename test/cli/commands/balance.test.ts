@@ -96,7 +96,7 @@ test('throttled reassignments are cancelled by a signal or by --stop', { tags: [
     );
     if (way === '--stop') expect((await samsa('cluster balance --stop')).stdout).toContain('cancelled 6 moves');
     else stop.abort();
-    const stderr = expect.stringContaining(way === 'signal' ? 'stopped' : 'cancelled or changed by another client');
+    const stderr = expect.stringContaining(way === 'signal' ? 'stopped' : 'was cancelled or changed');
     expect(await running).toMatchObject({ code: 1, stderr });
     expect(await moving()).toBe(0);
     expect(await throttles()).toEqual([]);

@@ -95,6 +95,21 @@ test('samsa cluster reports a leaderless partition and advises restarting the la
   ]);
 });
 
+test('a replica that a reassignment adds is not lagging, but an original one that is out of sync is', () => {
+  const topics = [topic('moving', partition(1, [1, 2, 3], [1])), topic('slow', partition(1, [1, 2, 3], [1]))];
+  const adding = new Map([
+    ['moving-0', [2, 3]],
+    ['slow-0', [2]],
+  ]);
+  const findings = partitionFindings(topics, NONE, { ...brokers([1, 2, 3]), adding });
+  expect(findings.map(({ text, isConsequence }) => (isConsequence ? `  ${text}` : text))).toEqual([
+    'broker 3 is lagging on 1 replica: slow-0',
+    expect.stringMatching(/^ .* would stop 1 topic: slow$/),
+    'a reassignment of 2 partitions is running: moving-0, slow-0',
+    expect.stringMatching(/^ .* would stop 1 topic: moving$/),
+  ]);
+});
+
 test('samsa cluster groups each symptom under the problem that caused it', () => {
   const topics = [
     topic('slow', partition(1, [1, 3], [1])),
