@@ -13,7 +13,9 @@ interface FindingCardProps {
 }
 
 export function FindingCard({ finding, onSkip }: FindingCardProps) {
-  const { code, status, text, advice, commands, action, groupId, topic, partition, offset } = finding;
+  const { code, status, text, advice, commands, action, clientId, groupId, topic, partition, offset } = finding;
+  // Filters narrow each other, so the trace gets only one.
+  const traced = groupId ? { group: groupId } : clientId ? { client: clientId } : topic && { topic };
   return (
     <article className={`finding-card is-${status}`}>
       <header>
@@ -41,6 +43,7 @@ export function FindingCard({ finding, onSkip }: FindingCardProps) {
         {topic !== null && offset === null && code !== 'missing-topic' && (
           <a href={href(['topics', topic])}>Show the topic</a>
         )}
+        {traced && <a href={href(['clients', 'trace'], traced)}>Trace the requests</a>}
       </footer>
     </article>
   );

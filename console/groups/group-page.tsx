@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { partitionName } from '../../protocol/topic-partition.ts';
+import { totalLag } from '../../src/client/groups/total-lag.ts';
 import {
   deleteGroup,
   describeGroup,
@@ -37,8 +38,7 @@ interface GroupPageProps {
 
 async function loadGroup(name: string, signal: AbortSignal) {
   const group = await describeGroup(name, signal);
-  const isKnown = group.offsets.every(({ lag }) => lag !== null);
-  const lag = isKnown ? group.offsets.reduce((sum, each) => sum + (each.lag ?? 0), 0) : null;
+  const lag = totalLag(group.offsets);
   return { ...group, lag, samples: sampleLag(name, lag) };
 }
 
@@ -128,11 +128,8 @@ export function GroupPage({ name }: GroupPageProps) {
 }
 
 function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
-  const known = offsets.flatMap(({ lag }) => lag ?? []);
-  const behind = `${counted(
-    known.reduce((sum, lag) => sum + lag, 0),
-    'offset',
-  )} behind`;
+  const known = offsets.filter(({ lag }) => lag !== null);
+  const behind = `${counted(Math.max(0, totalLag(known) ?? 0), 'offset')} behind`;
   const facts = [
     `${type} group`,
     counted(members.length, 'member'),
@@ -142,6 +139,8 @@ function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
   if (uncommitted > 0) {
     facts.push(`${counted(uncommitted, 'partition')} without a committed offset counted from the start`);
   }
+  const ahead = offsets.filter(({ lag }) => (lag ?? 0) < 0).length;
+  if (ahead > 0) facts.push(`committed beyond the end of ${counted(ahead, 'partition')}`);
   if (assignor !== '' && members.length > 0) facts.push(`${assignor} assignor`);
   return facts.join(', ');
 }

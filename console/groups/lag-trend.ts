@@ -43,13 +43,16 @@ export interface TimeLag {
 
 /**
  * Returns the time lag of the partition that is furthest behind, or undefined if the time lag is unknown for every
- * lagging partition.
+ * lagging partition, or if none lags.
+ * @param hasDelayed whether a queue also has jobs that are not due yet, which are in no partition
  */
-export function timeLagOf(offsets: readonly { readonly timeLagMs?: number | null | undefined }[]): TimeLag | undefined {
+export function timeLagOf(
+  offsets: readonly { readonly timeLagMs?: number | null | undefined }[],
+  hasDelayed = false,
+): TimeLag | undefined {
   const known = offsets.flatMap(({ timeLagMs }) => timeLagMs ?? []);
   const ms = known.reduce((max, each) => Math.max(max, each), 0);
-  const isExact = known.length === offsets.length;
-  return ms === 0 && !isExact ? undefined : { ms, isExact };
+  return ms === 0 ? undefined : { ms, isExact: known.length === offsets.length && !hasDelayed };
 }
 
 /** Describes a group's lag in words, such as `4 minutes behind, growing`. Parts that are unknown are left out. */

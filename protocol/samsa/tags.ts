@@ -32,6 +32,11 @@ export const TAGS = {
   asksCoverage: 10_000,
   coverage: 10_000,
   isUnfiltered: 10_001,
+  // DescribeDelayedMessages
+  retryTopic: 10_000,
+  retries: 10_000,
+  // ReadTrace
+  fetchers: 10_000,
   // PartitionRecord
   formerReplicas: 10_000,
 } as const;

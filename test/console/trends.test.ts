@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { History } from '../../console/api/cluster.ts';
 import { withKept } from '../../console/cluster/kept-histories.ts';
 import { type LagSample, lagSentence, timeLagOf, trendOf, withSample } from '../../console/groups/lag-trend.ts';
+import { totalLag } from '../../src/client/groups/total-lag.ts';
 
 /** Samples the lag every three seconds, as the Groups page does. */
 function watch(seconds: number, lagAt: (second: number) => number): LagSample[] {
@@ -38,6 +39,18 @@ test('lag is expressed as a duration, which is marked as a lower bound if the la
   expect(lagSentence(9, of(90_000, null), undefined)).toBe('at least 90 seconds behind');
   expect(lagSentence(9, of(0, null), 'steady')).toBe('steady');
   expect(lagSentence(0, of(250_000), 'shrinking')).toBe('caught up');
+});
+
+test('a queue whose jobs await a retry has no exact time lag', () => {
+  expect(lagSentence(3, timeLagOf([{ timeLagMs: 0 }], true), 'steady')).toBe('steady');
+  expect(lagSentence(4, timeLagOf([{ timeLagMs: 1000 }], true), undefined)).toBe('at least 1 second behind');
+});
+
+test('a commit beyond the end of one partition does not hide the backlog of another', () => {
+  const of = (...lags: (number | null)[]) => totalLag(lags.map((lag) => ({ lag })));
+  expect(of(-41, 41)).toBe(41);
+  expect(of(2, null)).toBeNull();
+  expect(lagSentence(of(-41, 0), undefined, undefined)).toBe('committed beyond the end');
 });
 
 function history(...seconds: number[]): History {

@@ -7,7 +7,13 @@ import { FETCH } from '../../protocol/schema/01-fetch.ts';
 import { LIST_OFFSETS } from '../../protocol/schema/02-list-offsets.ts';
 import { SASL_HANDSHAKE } from '../../protocol/schema/17-sasl-handshake.ts';
 import { SASL_AUTHENTICATE } from '../../protocol/schema/36-sasl-authenticate.ts';
-import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } from '../../src/index.ts';
+import {
+  type EmbeddedBroker,
+  type EmbeddedCluster,
+  startBroker,
+  startCluster,
+  type TracedRequest,
+} from '../../src/index.ts';
 import { cli } from '../cli/commands/support.ts';
 import { callOn } from '../services/http/support.ts';
 import { eventually } from '../support/eventually.ts';
@@ -528,4 +534,30 @@ test.each([
   const [, nonce] = /^r=([^,]+)/.exec(String((await send('n,,n=ada,r=abc')).authBytes))!;
   await send(`c=biws,r=${prefix}${nonce},p=AAAA`);
   await expect(broker.assertNoFindings()).rejects.toThrow(cause);
+});
+
+test("a trace by group has its members' fetches from every broker, and no others", async () => {
+  const configs = { 'http.listeners': 'http://127.0.0.1:0' };
+  await using cluster = await startCluster({ brokers: 2, configs, topics: { orders: 2, audit: 2 } });
+  await using _member = await consume(cluster, { maxWaitTimeInMs: 100 });
+  await using _other = await consume(cluster, { topic: 'audit', groupId: 'auditors', maxWaitTimeInMs: 100 });
+  const read = async (cursor = '') =>
+    (await callOn(cluster.brokers[0]!.httpUrl, 'GET', `/trace?group=invoices&all=true&cursor=${cursor}`)).body;
+  const { cursor } = await read();
+  for (const topic of ['audit', 'orders']) {
+    await cluster.produce(
+      topic,
+      [0, 1].map((partition) => ({ partition, value: 'x' })),
+    );
+  }
+
+  await eventually(async () => {
+    const requests: TracedRequest[] = (await read(cursor)).requests;
+    const fetches = requests.filter(
+      ({ api, partitions }) => api === 'Fetch' && partitions.some(({ bytes }) => bytes > 0),
+    );
+    expect(new Set(fetches.map(({ nodeId }) => nodeId)).size).toBe(2);
+    expect(new Set(requests.flatMap(({ topics }) => topics))).toEqual(new Set(['orders']));
+    expect(new Set(requests.map(({ client }) => client.clientId))).toEqual(new Set(['billing']));
+  });
 });

@@ -40,13 +40,16 @@ const STUCK = /billing \(kafkajs\) in group invoices cannot read the 11 records 
 const findingOn = (page: Page) =>
   page.getByRole('region', { name: 'Findings' }).getByText(STUCK).waitFor({ timeout: 45_000 });
 
-test('a stuck group says why, and links to the blocking record', () =>
+test('a stuck group says why, and links to the blocking record and to its trace', () =>
   onPage(`${broker.url}/#/groups/invoices`, async (page) => {
     await findingOn(page);
     await seriousOn(page, 'a stuck group');
     await page.getByRole('link', { name: 'Show the record' }).click();
     await page.getByText('pending 0').waitFor();
     await seriousOn(page, 'the blocking record');
+
+    await page.getByRole('link', { name: 'Trace the requests' }).click();
+    assert.equal(await page.getByRole('textbox', { name: 'Group' }).inputValue(), 'invoices');
   }));
 
 test('the home page, the navigation and the lists show that there is a finding', () =>

@@ -12,7 +12,8 @@ import {
   string,
   struct,
 } from '../../schema/table.ts';
-import type { RequestOutcome, TracedRequest } from '../diagnostics.ts';
+import type { RequestOutcome, TracedRequest, TraceFilter } from '../diagnostics.ts';
+import { TAGS } from '../tags.ts';
 import { NULLABLE, nanToNull, nullToNaN, oneOf, samsaApi, truncated } from './define.ts';
 
 const tracedRequest = {
@@ -55,6 +56,13 @@ const tracedRequest = {
   response: bytes('0+', NULLABLE),
 };
 
+const fetcher = { clientId: string('0+'), host: string('0+'), topic: string('0+') };
+
+export interface BrokerTraceFilter extends TraceFilter {
+  /** The members of `groupId` with each topic that they read. A Fetch request names no group, so it is matched by these. */
+  readonly fetchers?: readonly StructOut<typeof fetcher>[] | undefined;
+}
+
 /** Reads the requests that the receiving broker has traced, and keeps it tracing. See `TraceFilter` and `TracePage`. */
 export const READ_TRACE = samsaApi({
   name: 'ReadTrace',
@@ -67,6 +75,7 @@ export const READ_TRACE = samsaApi({
     skipsIdle: bool('0+'),
     /** −1 starts a trace. */
     after: int64('0+', { default: -1 }),
+    fetchers: array('0+', fetcher, { tagged: '0+', tag: TAGS.fetchers, ignorable: true }),
   },
   response: {
     requests: array('0+', tracedRequest),

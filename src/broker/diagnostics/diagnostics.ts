@@ -1,17 +1,12 @@
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import type { RequestHeader } from '../../../protocol/headers.ts';
-import type {
-  ApplicationFinding,
-  ConnectedClient,
-  TraceFilter,
-  TracePage,
-} from '../../../protocol/samsa/diagnostics.ts';
+import type { ApplicationFinding, ConnectedClient, TracePage } from '../../../protocol/samsa/diagnostics.ts';
 import { isOrdinary } from '../../../protocol/samsa/finding-codes.ts';
 import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
 import { DESCRIBE_FINDINGS } from '../../../protocol/samsa/schema/describe-findings.ts';
 import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
-import { READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
+import { type BrokerTraceFilter, READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
@@ -272,7 +267,7 @@ export class Diagnostics implements RequestObserver {
     return this.#recent(QUERY_AGE_MS);
   }
 
-  trace(filter: TraceFilter): TracePage {
+  trace(filter: BrokerTraceFilter): TracePage {
     return this.#tracer.read(filter);
   }
 

@@ -1,5 +1,6 @@
 /** Records decoded requests for `samsa trace`, tests and `kafka.request.logger`. */
-import type { RequestSummary, TracedRequest, TraceFilter, TracePage } from '../../../protocol/samsa/diagnostics.ts';
+import type { RequestSummary, TracedRequest, TracePage } from '../../../protocol/samsa/diagnostics.ts';
+import type { BrokerTraceFilter } from '../../../protocol/samsa/schema/read-trace.ts';
 import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
 import { inVersions } from '../../../protocol/schema/table.ts';
@@ -104,13 +105,23 @@ function sizeOf(parts: unknown): number {
   return [parts].flat().reduce((sum: number, part) => sum + Object(part).length, 0);
 }
 
-export function matches(request: RequestSummary, { clientId, topic, groupId, api, skipsIdle }: TraceFilter): boolean {
+export function matches(request: RequestSummary, filter: BrokerTraceFilter): boolean {
+  const { clientId, topic, groupId, api, skipsIdle } = filter;
   return (
     (clientId === undefined || clientId === request.client.clientId) &&
     (topic === undefined || request.topics.includes(topic)) &&
-    (groupId === undefined || groupId === request.groupId) &&
+    (groupId === undefined || groupId === request.groupId || isFetchOfGroup(request, filter)) &&
     (api === undefined || api.toLowerCase() === request.api.toLowerCase()) &&
     !(skipsIdle === true && isIdle(request))
+  );
+}
+
+function isFetchOfGroup({ api, client, topics }: RequestSummary, { fetchers = [] }: BrokerTraceFilter): boolean {
+  if (api !== 'Fetch') return false;
+  // An incremental fetch that returns nothing names no topic.
+  const reads = (topic: string): boolean => topics.length === 0 || topics.includes(topic);
+  return fetchers.some(
+    ({ clientId, host, topic }) => clientId === client.clientId && host === client.host && reads(topic),
   );
 }
 
@@ -180,7 +191,7 @@ export class TraceLog {
   }
 
   /** @param limit the number of recorded requests to look at */
-  read(filter: TraceFilter, limit = MAX_REQUESTS): TracePage {
+  read(filter: BrokerTraceFilter, limit = MAX_REQUESTS): TracePage {
     const { after = 0 } = filter;
     const before = this.#last - this.#starts.length;
     // A sequence number that has not been issued yet dates from before a broker restart, so read from the beginning.

@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { TraceFilter, TracePage } from '../../../protocol/samsa/diagnostics.ts';
+import type { TracePage } from '../../../protocol/samsa/diagnostics.ts';
+import type { BrokerTraceFilter } from '../../../protocol/samsa/schema/read-trace.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ObservedRequest } from '../dispatch/observation.ts';
@@ -22,7 +23,7 @@ export class Tracer {
   readonly #isAlwaysOn: boolean;
   readonly #logger: Logger;
   readonly #threshold: { readonly own: string | undefined };
-  readonly #leases = new Map<string, { readonly filter: TraceFilter; readonly timer: Timer }>();
+  readonly #leases = new Map<string, { readonly filter: BrokerTraceFilter; readonly timer: Timer }>();
   #second = { startMs: Number.NEGATIVE_INFINITY, requests: 0 };
 
   /** @param testLog if given, every request is recorded there */
@@ -69,8 +70,9 @@ export class Tracer {
   }
 
   /** Returns the requests after `filter.after`, or none if it is not given, and keeps recording for a while. */
-  read({ after = this.#log.last, ...filter }: TraceFilter): TracePage {
-    const key = JSON.stringify(filter);
+  read({ after = this.#log.last, ...filter }: BrokerTraceFilter): TracePage {
+    // A trace keeps its lease when the members of its group change.
+    const key = JSON.stringify({ ...filter, fetchers: undefined });
     if (!this.#leases.has(key) && this.#leases.size >= MAX_FILTERS) {
       throw new KafkaError('POLICY_VIOLATION', `${MAX_FILTERS} traces are already running; try again in 10 s`);
     }

@@ -1,12 +1,8 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { BrokerReports } from '../../../protocol/samsa/broker-reports.ts';
-import type {
-  ApplicationFinding,
-  ConnectedClient,
-  TraceFilter,
-  TracePage,
-} from '../../../protocol/samsa/diagnostics.ts';
+import type { ApplicationFinding, ConnectedClient, TracePage } from '../../../protocol/samsa/diagnostics.ts';
 import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
+import type { BrokerTraceFilter } from '../../../protocol/samsa/schema/read-trace.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
@@ -243,7 +239,7 @@ export interface BrokerContext extends ControllerContext {
   readonly diagnostics: {
     recentFindings(): Promise<readonly ApplicationFinding[]>;
     clients(): readonly ConnectedClient[];
-    trace(filter: TraceFilter): TracePage;
+    trace(filter: BrokerTraceFilter): TracePage;
     evidence(topics: readonly string[], clientIds: readonly string[]): Encodable<(typeof READ_EVIDENCE)[1]>;
   };
   readonly producerIds: { next(): Promise<number> };

@@ -63,7 +63,7 @@ function addTraceCommands(program: Command, run: Run): void {
     .description('print requests and their responses as they happen')
     .option('--client <id>', 'only the requests of this client ID')
     .option('-t, --topic <topic>', 'only requests that name this topic')
-    .option('-G, --group <id>', 'only requests that name this group')
+    .option('-G, --group <id>', "only this group's requests, including its fetches")
     .option('--api <name>', 'only this API, such as Produce')
     .option('-a, --all', 'include heartbeats, empty fetches and polling')
     .option('-v, --verbose', 'print the decoded requests and responses')

@@ -4,7 +4,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
 import { summarizeGroups } from '../../client/groups/group-summaries.ts';
-import { deleteGroup, findGroup, type Lag, lagsOf, totalLag } from '../../client/groups/groups.ts';
+import { deleteGroup, findGroup, type Lag, lagsOf } from '../../client/groups/groups.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import {
   deleteOffsets,
@@ -13,6 +13,7 @@ import {
   planReset,
   selectedPartitions,
 } from '../../client/groups/reset-offsets.ts';
+import { totalLag } from '../../client/groups/total-lag.ts';
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { count } from '../../common/text/wording.ts';

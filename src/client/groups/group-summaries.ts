@@ -6,7 +6,8 @@ import { listOffsetsOnce } from '../consume/offsets.ts';
 import { shareOffsetsOfGroups } from '../share/share-offsets.ts';
 import { type CommittedOffset, offsetsOfGroups } from './committed-offsets.ts';
 import { describeGroups, type Member } from './descriptions.ts';
-import { consumerLags, type ListedGroup, listGroupsForDisplay, totalLag } from './groups.ts';
+import { consumerLags, type ListedGroup, listGroupsForDisplay } from './groups.ts';
+import { totalLag } from './total-lag.ts';
 
 export interface GroupSummary extends ListedGroup {
   /**

@@ -13,7 +13,6 @@ import type { BrokerLink } from '../connection/connection-pool.ts';
 import { existing, listOffsets } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type Listing, listCompletely } from '../resources/coordinator-listing.ts';
-import { totalOf } from '../resources/log-dirs.ts';
 import { removeQueueSettings } from '../share/queue-settings.ts';
 import { deleteRetryTopic, retryTopicOf } from '../share/retry-topic.ts';
 import { consumedTopics, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
@@ -76,18 +75,21 @@ async function groupsAt(link: BrokerLink, coordinator: number): Promise<Listing<
 
 /** Describes a group of any type. Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
 export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
-  return cluster.retrying(async () => {
-    const { nodeId: coordinator, host, port } = await cluster.findCoordinator(groupId);
-    const link = await cluster.at({ host, port });
-    for (const type of DESCRIBED_TYPES) {
-      const [found] = await describeGroups(link, type, [groupId]);
-      if (found instanceof KafkaError) throw found;
-      if (found !== undefined) return { ...found, coordinator };
-    }
-    const listed = (await groupsAt(link, coordinator)).items.find((each) => each.groupId === groupId);
-    if (listed === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} not found`);
-    return { groupId, coordinator, type: listed.type, state: listed.state, epoch: null, assignor: '', members: [] };
-  });
+  return cluster.retrying(() => findGroupOnce(cluster, groupId));
+}
+
+/** Like `findGroup`, but without retries. */
+export async function findGroupOnce(cluster: Cluster, groupId: string): Promise<Group> {
+  const { nodeId: coordinator, host, port } = await cluster.findCoordinator(groupId);
+  const link = await cluster.at({ host, port });
+  for (const type of DESCRIBED_TYPES) {
+    const [found] = await describeGroups(link, type, [groupId]);
+    if (found instanceof KafkaError) throw found;
+    if (found !== undefined) return { ...found, coordinator };
+  }
+  const listed = (await groupsAt(link, coordinator)).items.find((each) => each.groupId === groupId);
+  if (listed === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} not found`);
+  return { groupId, coordinator, type: listed.type, state: listed.state, epoch: null, assignor: '', members: [] };
 }
 
 /**
@@ -249,9 +251,4 @@ export async function consumerLags(
       })
       .sort(comparePartitions);
   });
-}
-
-/** The sum of the lags. Null if there are no partitions or any partition's lag is unknown. */
-export function totalLag(lags: readonly { readonly lag: number | null }[]): number | null {
-  return totalOf(lags.map(({ lag }) => lag));
 }

@@ -11,13 +11,19 @@ import {
 } from '../../../protocol/samsa/diagnostics.ts';
 import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
 import { DESCRIBE_FINDINGS, findingFromWire } from '../../../protocol/samsa/schema/describe-findings.ts';
-import { READ_TRACE, tracedFromWire } from '../../../protocol/samsa/schema/read-trace.ts';
+import { type BrokerTraceFilter, READ_TRACE, tracedFromWire } from '../../../protocol/samsa/schema/read-trace.ts';
+import { waitAtMost } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
+import { findGroupOnce } from '../groups/groups.ts';
 import { fromBrokers } from './reports.ts';
 import { sendIfSupported } from './send.ts';
 
 /** Longer than a broker waits for other brokers. */
 const TIMEOUT_MS = 4000;
+/** A trace must go on while its group has no coordinator. */
+const MEMBERS_TIMEOUT_MS = 1000;
+/** The requests that `findGroupOnce` sends. */
+const GROUP_LOOKUPS = /^(FindCoordinator|DescribeGroups|\w+GroupDescribe)$/;
 
 /**
  * The findings that the user may see, from every broker that responds.
@@ -51,17 +57,37 @@ export interface ClusterTracePage {
 export async function readTrace(cluster: Cluster, filter: TraceFilter, cursor = ''): Promise<ClusterTracePage> {
   const positions = new Map<number, number>();
   for (const [, id, sequence] of cursor.matchAll(/\b(\d+):(\d+)/g)) positions.set(Number(id), Number(sequence));
+  const { groupId } = filter;
+  const fetchers = groupId === undefined ? [] : await fetchersOf(cluster, groupId);
+  const isOwnLookup = ({ api, client }: TracedRequest): boolean =>
+    groupId !== undefined && client.clientId === cluster.config.clientId && GROUP_LOOKUPS.test(api);
+
   const pages = await askAll(cluster, (id) =>
-    sendIfSupported(cluster, id, READ_TRACE, { ...filter, after: positions.get(id) }),
+    sendIfSupported(cluster, id, READ_TRACE, { ...filter, fetchers, after: positions.get(id) }),
   );
   for (const { id, report } of pages) positions.set(id, report.next);
   return {
     requests: pages
       .flatMap(({ report }) => report.requests.map(tracedFromWire))
+      .filter((request) => !isOwnLookup(request))
       .sort((a, b) => a.timestampMs - b.timestampMs),
     cursor: Array.from(positions, (position) => position.join(':')).join(),
     hasGaps: pages.some(({ report }) => report.hasGaps),
   };
+}
+
+/** Only the group's coordinator knows its members, but they fetch from every broker. Empty if it cannot tell. */
+async function fetchersOf(cluster: Cluster, groupId: string) {
+  const fetchers = new Map<string, NonNullable<BrokerTraceFilter['fetchers']>[number]>();
+  const finding = findGroupOnce(cluster, groupId).then(({ members }) => {
+    for (const { clientId, host, topics, partitions } of members) {
+      for (const topic of [...topics, ...partitions.map((each) => each.topic)]) {
+        fetchers.set(`${host} ${topic} ${clientId}`, { clientId, host: host.replace(/^\//, ''), topic });
+      }
+    }
+  });
+  await waitAtMost(cluster.ports.clock, MEMBERS_TIMEOUT_MS, Promise.allSettled([finding]));
+  return [...fetchers.values()];
 }
 
 /** Skips brokers that do not respond. Rejects if none does. */

@@ -10,12 +10,13 @@ export const readTrace = handler({
   // Whoever may alter the cluster may change its ACLs, so nothing needs to be hidden from them.
   access: { cluster: 'ALTER' },
 
-  async handle({ clientId, topic, groupId, api, skipsIdle, after }, context, broker) {
+  async handle({ clientId, topic, groupId, api, skipsIdle, after, fetchers }, context, broker) {
     if (!(await context.whenResponseIsNext())) return null;
     const page = diagnosticsOf(broker).trace({
       clientId: clientId ?? undefined,
       topic: topic ?? undefined,
       groupId: groupId ?? undefined,
+      fetchers,
       api: api ?? undefined,
       skipsIdle,
       after: after < 0 ? undefined : after,

@@ -78,7 +78,7 @@ export const traceQuery = {
     cursor: { type: 'string', maxLength: 2048, description: 'The `cursor` of the previous response' },
     client: { ...name, description: 'A client ID' },
     topic: name,
-    group: { ...name, description: 'A group. Fetch requests name none' },
+    group: { ...name, description: "A group, including its members' fetches" },
     api: { ...name, examples: ['Produce'] },
     all: { type: 'boolean', default: false, description: 'Whether to include heartbeats, empty fetches and polling' },
   },

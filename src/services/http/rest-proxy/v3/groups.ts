@@ -5,6 +5,7 @@ import { KafkaError } from '../../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Member } from '../../../../client/groups/descriptions.ts';
 import { findGroup, type Group, type Lag, lagsOf, listGroupsForDisplay } from '../../../../client/groups/groups.ts';
+import { totalLag } from '../../../../client/groups/total-lag.ts';
 import type { HttpContext } from '../../context.ts';
 import { RestError } from '../rest-error.ts';
 import type { Resource } from './resource.ts';
@@ -88,7 +89,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       max_lag_topic_name: topic,
       max_lag_partition_id: partition,
       max_lag: lag,
-      total_lag: lags.reduce((sum, each) => sum + each.lag, 0),
+      total_lag: totalLag(lags) ?? 0,
       max_lag_consumer: scope.related('consumer-groups', group, 'consumers', member?.memberId ?? ''),
       max_lag_partition: scope.related('topics', topic, 'partitions', partition),
     });
