@@ -59,7 +59,7 @@ export function QueuePage({ name }: { readonly name: string }) {
                 <h2>Retrying</h2>
                 <span className="muted">
                   {(queue.retrying ?? 0) > queue.deliveredOften.length
-                    ? `top ${queue.deliveredOften.length} by delivery count`
+                    ? `${queue.deliveredOften.length} of them, most attempts first`
                     : 'most attempts first'}
                 </span>
               </div>

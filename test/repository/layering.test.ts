@@ -248,6 +248,7 @@ const fetchers = [
   'client/schemas/schemas-topic.ts',
   'client/share/dead-letters.ts',
   'client/share/backlog.ts',
+  'client/share/pending-retries.ts',
   'client/share/share-consumer.ts',
   // Their callers charge what they keep (`services/http/messages/message-memory.ts`).
   ...['consume/newest-reader.ts', 'consume/topic-reader.ts', 'rest-proxy/v2/consumer-instance.ts'].map(

@@ -20,10 +20,12 @@ import type { Change, TopicImage } from '../metadata/image/image.ts';
 import { cancel, ScheduleOperation, storeCopies } from './decisions.ts';
 import { type DeliveryPorts, isMirrorTopic, type SchedulerStats } from './deliveries.ts';
 import {
+  type ScheduledMessage,
   type SchedulerRecord,
   type SchedulerRequest,
   type SchedulerResponse,
   schedulerRecordSerde,
+  type TargetKey,
 } from './records.ts';
 import { SchedulerShard } from './scheduler-shard.ts';
 import { type Amount, COPIES, refusalOf } from './usage.ts';
@@ -275,6 +277,12 @@ export class MessageScheduler implements Coordinator {
       }
     }
     return { byTopic, overdueMs };
+  }
+
+  /** Reads the target's messages that are due first, if this broker has loaded its scheduler partition. */
+  async nextMessages(key: TargetKey, max: number): Promise<ScheduledMessage[]> {
+    const shard = [...this.#loaded.values()].find(({ state }) => state.find(key) !== undefined);
+    return shard?.nextMessages(key, max) ?? [];
   }
 
   usage(unit: keyof Amount): LimitUsage {

@@ -15,7 +15,7 @@ import {
   type MessageReader,
   type SchedulerLog,
 } from './deliveries.ts';
-import { type ScheduledMessage, type SchedulerRecord, schedulerRecordSerde } from './records.ts';
+import { type ScheduledMessage, type SchedulerRecord, schedulerRecordSerde, type TargetKey } from './records.ts';
 import { SchedulerState } from './scheduler-state.ts';
 
 /**
@@ -23,6 +23,9 @@ import { SchedulerState } from './scheduler-state.ts';
  * disk read.
  */
 const READ_BYTES = 2 * BATCH_BYTES;
+
+/** A listing omits the messages that do not fit in this size. */
+const MAX_LISTED_BYTES = 2 * 1024 ** 2;
 
 export interface ShardHost {
   readonly partition: TopicPartition;
@@ -110,6 +113,28 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
         return records;
       }).catch(reject);
     });
+  }
+
+  /** Reads up to `max` of the target's messages, in the order in which they are due. */
+  async nextMessages(key: TargetKey, max: number): Promise<ScheduledMessage[]> {
+    const { index } = this.state;
+    const target = this.state.find(key);
+    const ids = target === undefined ? [] : index.due(target.number, Number.POSITIVE_INFINITY, max);
+    const messages: ScheduledMessage[] = [];
+    const { read, release } = this.reader();
+    try {
+      let room = MAX_LISTED_BYTES;
+      for (const id of ids) {
+        // A message may be delivered or cancelled while the earlier ones are read.
+        const entry = index.get(id);
+        if (entry === undefined || entry.bytes > room) continue;
+        room -= entry.bytes;
+        messages.push(await read(entry.offset));
+      }
+    } finally {
+      release();
+    }
+    return messages;
   }
 
   async #read(offset: number, maxBytes: number): Promise<readonly Buffer[]> {

@@ -3,6 +3,7 @@ import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Position } from '../consume/fetch.ts';
 import { readAt } from '../share/dead-letter-log.ts';
+import { fromRetry } from '../share/retry-topic.ts';
 import type { Lag } from './groups.ts';
 
 /**
@@ -42,7 +43,8 @@ async function ageAt(cluster: Cluster, position: Position, end: number): Promise
   let { offset } = position;
   for (let reads = 0; reads < MAX_READS && offset < end; reads++) {
     const { messages, nextOffset } = await readAt(cluster, { ...position, offset }, { maxMessages: 1, maxBytes: 4096 });
-    const timestamp = messages[0]?.timestamp;
+    // A job in a retry topic is as old as its original.
+    const timestamp = messages[0] && fromRetry(messages[0]).message.timestamp;
     if (timestamp !== undefined) return timestamp < 0 ? null : Math.max(0, cluster.ports.clock.now() - timestamp);
     offset = nextOffset;
   }

@@ -10,18 +10,11 @@ import { describeConfigs } from '../resources/configs.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { unknown } from './deliveries.ts';
 import { type CountCaveats, caveatsOf, countJobs, type QueueCounts, topicsInUse } from './job-counts.ts';
+import { pendingRetries, type RetryingMessage } from './pending-retries.ts';
 import { CONFIG_OF, isDeclaredQueue, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
 import { shareOffsets } from './share-offsets.ts';
 
 const MAX_LISTED = 20;
-
-export interface RetryingMessage extends TopicPartition {
-  readonly offset: number;
-  readonly deliveryCount: number;
-  readonly state: 'waiting' | 'delayed' | 'inFlight';
-  /** Milliseconds until the delay ends or the lock expires. */
-  readonly dueMs: number | null;
-}
 
 export interface QueueState extends QueueCounts, CountCaveats {
   readonly queue: string;
@@ -43,16 +36,27 @@ export interface QueueState extends QueueCounts, CountCaveats {
     readonly inFlight: number;
   }[];
   readonly partitions: readonly (TopicPartition & QueueCounts & { readonly offset: number | null })[];
-  /** The messages being retried that have been delivered most often. */
+  /** Some of the messages being retried, with the most deliveries first. */
   readonly deliveredOften: readonly RetryingMessage[];
 }
 
 /**
  * Describes a queue. Rejects with GROUP_ID_NOT_FOUND unless the ID belongs to a share group, or to a queue that awaits
  * its first worker.
+ */
+export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
+  const state = await stateAtLeaders(cluster, groupId);
+  const isAllListed = (state.retrying ?? 0) <= state.deliveredOften.length;
+  const pending = isAllListed ? [] : await pendingRetries(cluster, groupId, state.partitions);
+  const retrying = [...state.deliveredOften, ...pending].sort((a, b) => b.deliveryCount - a.deliveryCount);
+  return { ...state, deliveredOften: retrying.slice(0, MAX_LISTED) };
+}
+
+/**
+ * Like `describeQueue`, but `deliveredOften` has only what the partition leaders report, in any order.
  * @param onlyTopic leaves out the queue's other topics, except for its retries
  */
-export async function describeQueue(cluster: Cluster, groupId: string, onlyTopic?: string): Promise<QueueState> {
+async function stateAtLeaders(cluster: Cluster, groupId: string, onlyTopic?: string): Promise<QueueState> {
   const group = await findGroup(cluster, groupId).catch(async (failure: unknown) => {
     const isMissing = failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND';
     if (isMissing && (await isDeclaredQueue(cluster, groupId))) return undefined;
@@ -105,7 +109,7 @@ export async function describeQueue(cluster: Cluster, groupId: string, onlyTopic
         inFlight: held.get(member) ?? 0,
       })),
     partitions,
-    deliveredOften: often.sort((a, b) => b.deliveryCount - a.deliveryCount).slice(0, MAX_LISTED),
+    deliveredOften: often,
   };
 }
 
@@ -122,7 +126,7 @@ export async function summarizeQueues(
   // Closing separate connections ends the requests that are still being retried.
   const child = cluster.createChild();
   const counting = groupIds.map(async (groupId) => {
-    const state = await describeQueue(child, groupId, onlyTopic);
+    const state = await stateAtLeaders(child, groupId, onlyTopic);
     const { waiting, inFlight, delayed, retrying, deadLetterTopic, deadLetters, deleted = 0, approximate } = state;
     const caveats = caveatsOf({ deleted, isExact: approximate !== true });
     summaries.set(groupId, { waiting, inFlight, delayed, retrying, deadLetterTopic, deadLetters, ...caveats });

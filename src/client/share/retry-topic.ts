@@ -2,12 +2,8 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import {
-  isScheduleHeader,
-  RETRY_HEADERS,
-  RETRY_TOPIC_PREFIX,
-  retryTopicOf,
-} from '../../../protocol/samsa/scheduling.ts';
+import { RETRY_HEADER_KEYS, retryOriginOf } from '../../../protocol/samsa/retry-origin.ts';
+import { isScheduleHeader, RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
@@ -18,10 +14,6 @@ import { FIT_KEYS, fitExistingTopic, ifTopicDenied, jobRetention } from './job-r
 import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 
 export { retryTopicOf };
-
-const HEADER_KEYS = Object.values(RETRY_HEADERS);
-/** The longest topic name. A longer value must stay a header, because memory limits do not count a message's topic. */
-const MAX_HEADER_BYTES = 249;
 
 /**
  * Creates the retry topic, or checks the one that exists. Resolves once the topic appears in the brokers' metadata.
@@ -89,7 +81,7 @@ export async function deleteRetryTopic(cluster: Cluster, queue: string): Promise
 export function toRetry(message: ConsumedMessage, deliveries: number): Message {
   const { topic, partition, offset, timestamp, key, value, headers } = message;
   const origin = [topic, partition, offset, timestamp, deliveries];
-  const added = HEADER_KEYS.map((key, at) => ({ key, value: String(origin[at]) }));
+  const added = RETRY_HEADER_KEYS.map((key, at) => ({ key, value: String(origin[at]) }));
   return { key, value, headers: [...headers.filter((header) => !isScheduleHeader(header)), ...added] };
 }
 
@@ -98,15 +90,9 @@ export function toRetry(message: ConsumedMessage, deliveries: number): Message {
  * delivery count of 0.
  */
 export function fromRetry(message: ConsumedMessage): { message: ConsumedMessage; deliveries: number } {
-  const unchanged = { message, deliveries: 0 };
-  if (!message.topic.startsWith(RETRY_TOPIC_PREFIX)) return unchanged;
-  const added = message.headers.slice(-HEADER_KEYS.length);
-  if (!HEADER_KEYS.every((key, at) => added[at]?.key === key)) return unchanged;
-  if (added.some(({ value }) => value !== null && value.length > MAX_HEADER_BYTES)) return unchanged;
-  const [topic = '', ...texts] = added.map(({ value }) => String(value));
-  const numbers = texts.map(Number);
-  if (!numbers.every(Number.isInteger)) return unchanged;
-  const [partition = 0, offset = 0, timestamp = 0, deliveries = 0] = numbers;
-  const headers = message.headers.slice(0, -HEADER_KEYS.length);
+  const origin = message.topic.startsWith(RETRY_TOPIC_PREFIX) ? retryOriginOf(message.headers) : undefined;
+  if (origin === undefined) return { message, deliveries: 0 };
+  const { topic, partition, offset, timestamp, deliveries } = origin;
+  const headers = message.headers.slice(0, -RETRY_HEADER_KEYS.length);
   return { message: { ...message, topic, partition, offset, timestamp, headers }, deliveries };
 }

@@ -214,6 +214,27 @@ describe('queue state', () => {
     expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout).toContain('1 message being retried');
   });
 
+  test('lists a retry at its original position while it is scheduled, due and in flight, with its original age', async () => {
+    await post('settings', { retryDelayMs: 600_000 });
+    await add('first', 'second');
+    for (const message of await awaitMessages(2)) await settle(message, 'release');
+    const listed = async () => (await get('/queues/jobs')).body.deliveredOften.toSorted(byOffset);
+    const byOffset = (a: { offset: number }, b: { offset: number }) => a.offset - b.offset;
+    const both = (job: object) => [0, 1].map((offset) => ({ topic: 'jobs', partition: 0, offset, ...job }));
+    expect(await listed()).toEqual(both({ deliveryCount: 1, state: 'delayed', dueMs: expect.any(Number) }));
+
+    await broker.clock.advance(900_000);
+    await expect.poll(listed).toEqual(both({ deliveryCount: 1, state: 'waiting', dueMs: null }));
+
+    const retried = await awaitMessages(2);
+    expect(await listed()).toMatchObject(both({ deliveryCount: 2, state: 'inFlight' }));
+    const { offsets } = (await get('/groups/jobs?timeLag=true')).body;
+    expect(offsets.at(-1).timeLagMs).toBeGreaterThanOrEqual(900_000);
+
+    await settle(retried[1]);
+    expect(await listed()).toMatchObject([{ offset: retried[0].offset }]);
+  });
+
   test('a reset leaves out the retry topic, unless it is named', async () => {
     await post('settings', { retryDelayMs: 60_000 });
     await add('failing');

@@ -214,7 +214,7 @@ export const queueDetails = withCaveats({
       state: { type: 'string', enum: ['waiting', 'delayed', 'inFlight'] },
       dueMs: { ...knownCount, description: 'Milliseconds until the delay ends or the lock expires' },
     }),
-    description: 'The messages being retried that have had the most delivery attempts. At most 20 are listed',
+    description: 'Up to 20 of the messages being retried, with the most delivery attempts first',
   },
 });
 
