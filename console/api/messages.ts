@@ -45,11 +45,16 @@ export function readMessages(topic: string, request: PageRequest, signal?: Abort
 }
 
 /** Reads one message. Resolves with undefined if the message does not exist or has been deleted. */
-export async function readMessage(topic: string, id: string, signal: AbortSignal): Promise<Message | undefined> {
+export async function readMessage(
+  topic: string,
+  id: string,
+  signal?: AbortSignal,
+  options: Pick<PageRequest, 'raw'> = {},
+): Promise<Message | undefined> {
   const [partition, offset] = id.split(':').map(Number);
   try {
     // A finding can link to a record in an open transaction.
-    const request = { partition, offset: offset ?? '', max: 1, isolation: 'read_uncommitted' } as const;
+    const request = { partition, offset: offset ?? '', max: 1, isolation: 'read_uncommitted', ...options } as const;
     const { messages } = await readMessages(topic, request, signal);
     // If compaction removed the message, the broker returns the next one instead.
     return messages.find((message) => idOf(message) === id);
@@ -57,6 +62,17 @@ export async function readMessage(topic: string, id: string, signal: AbortSignal
     if (failure instanceof ApiError && [400, 404, 416].includes(failure.status)) return undefined;
     throw failure;
   }
+}
+
+/**
+ * Returns the message with its headers in their stored order. A listed message has them in an object, which groups
+ * repeated names and puts numbers first. If the message has been deleted, the listed order is all that is known.
+ */
+export async function withHeadersInOrder(message: Message): Promise<Message> {
+  const { topic, timestamp } = message;
+  if (headersOf(message).length < 2) return message;
+  const stored = await readMessage(topic, idOf(message), undefined, { raw: true });
+  return stored?.timestamp === timestamp ? { ...message, headers: stored.headers } : message;
 }
 
 export type SchemaChoice = FromSchema<typeof schemaChoice>;
@@ -68,7 +84,7 @@ interface SentMessage extends WrittenOffset {
   readonly mayBeDuplicate: boolean;
 }
 
-/** The idempotency keys of the requests whose outcome is unknown, by their body. */
+/** The idempotency keys of the requests whose outcome is unknown, by topic ID and body. */
 const unconfirmedKeys = new Map<string, string>();
 
 /**
@@ -76,9 +92,9 @@ const unconfirmedKeys = new Map<string, string>();
  * does not write it twice. Checks first that the topic exists, because the broker would otherwise create it.
  */
 export async function produce(topic: string, message: NewMessage, partitioner?: Partitioner): Promise<SentMessage> {
-  await describeTopic(topic);
+  const { topicId, partitions } = await describeTopic(topic);
   const body = { topic, partitioner, ...message };
-  const text = JSON.stringify(body);
+  const text = JSON.stringify([topicId, body]);
   const earlierKey = unconfirmedKeys.get(text);
   const key = earlierKey ?? newKey();
   const unknownOutcome = (reason: string): Error => {
@@ -95,6 +111,14 @@ export async function produce(topic: string, message: NewMessage, partitioner?: 
 
   unconfirmedKeys.delete(text);
   if (written.outcome === 'rejected') throw new ApiError(status, written.error ?? '', written.detail ?? '');
+
+  // The broker repeats the first attempt's response, even if the topic has been emptied since.
+  const earliest = partitions.find(({ partition }) => partition === written.partition)?.earliest ?? 0;
+  if (written.offset !== undefined && written.offset < earliest) {
+    throw new Error(
+      `The first attempt was written at offset ${written.offset}, and has since been deleted. Send again to write a new message.`,
+    );
+  }
   return { ...written, mayBeDuplicate: earlierKey !== undefined && !isRecognized };
 }
 

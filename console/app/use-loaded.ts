@@ -1,25 +1,37 @@
 /** A hook that loads data from the broker. */
 import { useCallback, useLayoutEffect, useRef, useState } from 'react';
+import { ApiError } from '../api/request.ts';
 
 export interface LoadState<Data> {
-  /** The most recently loaded data. It stays available while a reload is in progress, and if a reload fails. */
+  /**
+   * The most recently loaded data. It stays available while a reload is in progress, and if a reload fails, unless the
+   * object no longer exists.
+   */
   readonly data: Data | undefined;
   readonly failure: Error | undefined;
   readonly reload: () => void;
 }
 
-/** Caches results, so that a recently visited page renders immediately. */
+interface LoadOptions {
+  /**
+   * Whether to show the result of an earlier visit until the first response, so that the back button restores a list's
+   * scroll position. Never cache a single object: it may have been deleted, or re-created under the same name.
+   */
+  readonly isCached?: boolean;
+}
+
 const cache = new Map<string, unknown>();
 
 /**
  * Loads data when the component mounts and whenever `name` changes, and then reloads it every `everyMs` milliseconds
  * while the page is visible.
- * @param name the cache key
+ * @param name identifies what is loaded
  */
 export function useLoaded<Data>(
   name: string,
   load: (signal: AbortSignal) => Promise<Data>,
   everyMs?: number,
+  { isCached = false }: LoadOptions = {},
 ): LoadState<Data> {
   const [state, setState] = useState<{ name: string; data?: Data; failure?: Error }>({ name });
   const [turn, setTurn] = useState(0);
@@ -35,11 +47,12 @@ export function useLoaded<Data>(
       try {
         const data = await latest.current(controller.signal);
         if (controller.signal.aborted) return;
-        cache.set(name, data);
+        if (isCached) cache.set(name, data);
         setState({ name, data });
       } catch (failure) {
         if (controller.signal.aborted) return;
-        setState((before) => ({ ...(before.name === name ? before : { name }), failure: failure as Error }));
+        const isGone = failure instanceof ApiError && failure.status === 404;
+        setState((before) => ({ ...(before.name === name && !isGone ? before : { name }), failure: failure as Error }));
       }
       if (everyMs !== undefined) timer = setTimeout(again, everyMs);
     };
@@ -58,7 +71,7 @@ export function useLoaded<Data>(
   const reload = useCallback(() => setTurn((before) => before + 1), []);
   const current = state.name === name ? state : undefined;
   return {
-    data: current?.data ?? (cache.get(name) as Data | undefined),
+    data: current?.data ?? (isCached ? (cache.get(name) as Data | undefined) : undefined),
     failure: current?.failure,
     reload,
   };

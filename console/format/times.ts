@@ -52,6 +52,14 @@ export function localInput(ms: number): string {
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}T${two(time.getHours())}:${two(time.getMinutes())}`;
 }
 
+/** Names the time zone of a time in a `datetime-local` input, such as `Europe/Berlin, GMT+2`. */
+export function timeZoneOf(input: string): string {
+  const ms = Date.parse(input);
+  const format = new Intl.DateTimeFormat('en', { timeZoneName: 'shortOffset' });
+  const offset = format.formatToParts(hasDate(ms) ? ms : undefined).find(({ type }) => type === 'timeZoneName');
+  return `${format.resolvedOptions().timeZone}, ${offset?.value}`;
+}
+
 /** Formats a duration: `3 days`, `2 h 5 min`, `40 s`. */
 export function duration(ms: number): string {
   const seconds = Math.floor(ms / 1000);

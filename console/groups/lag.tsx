@@ -45,14 +45,15 @@ export function useGroups(topic?: string): LoadState<readonly LaggingGroup[]> {
       const lag = each.queue === undefined ? each.lag : backlogOf(each.queue);
       return { ...each, lag, samples: sampleLag(each.group, lag, topic) };
     });
-  const groups = useLoaded(`lags ${topic ?? ''}`, load, LIST_REFRESH_MS);
+  const groups = useLoaded(`lags ${topic ?? ''}`, load, LIST_REFRESH_MS, { isCached: true });
   const lagging = (groups.data ?? []).filter(({ lag }) => (lag ?? 0) > 0).sort((a, b) => b.lag! - a.lag!);
   const loadTimes = async (signal: AbortSignal) => {
     const times = new Map<string, TimeLag | undefined>();
-    for (const { group } of lagging.slice(0, MAX_TIMED_GROUPS)) {
+    for (const { group, queue } of lagging.slice(0, MAX_TIMED_GROUPS)) {
       // The request fails if the group has just been deleted. In that case, the group's row shows no time lag.
       const offsets = await describeTimeLags(group, signal).catch(() => undefined);
-      times.set(group, offsets && timeLagOf(offsets.filter((each) => topic === undefined || each.topic === topic)));
+      const shown = offsets?.filter((each) => topic === undefined || each.topic === topic);
+      times.set(group, shown && timeLagOf(shown, (queue?.delayed ?? 0) > 0));
     }
     return times;
   };

@@ -5,7 +5,7 @@ import { type ResetOffset, resetOffsets } from '../api/groups.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { count, counted } from '../format/numbers.ts';
-import { localInput } from '../format/times.ts';
+import { localInput, timeZoneOf } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
@@ -89,6 +89,7 @@ export function ResetOffsets({ group, members, offsets, note, onClose, onDone }:
           {target !== '' && target !== 'earliest' && target !== 'latest' && (
             <TextInput
               label={{ time: 'Time', last: 'Offsets per partition', offset: 'Offset' }[target]}
+              description={target === 'time' && timeZoneOf(value)}
               type={FIELDS[target].type}
               min={0}
               required

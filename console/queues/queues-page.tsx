@@ -18,7 +18,7 @@ queue('emails').process(async (message) => {
 });`;
 
 export function QueuesPage() {
-  const { data: groups, failure, reload } = useLoaded('groups', listGroups, REFRESH_MS);
+  const { data: groups, failure, reload } = useLoaded('groups', listGroups, REFRESH_MS, { isCached: true });
   const queues = groups?.filter(({ type }) => type === 'share');
   const matches = useFilter();
   return (

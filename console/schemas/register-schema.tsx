@@ -96,8 +96,8 @@ export function RegisterSchema({ subject = '', latest, onClose }: RegisterSchema
             </>
           )}
         </div>
-        {isAccepted && latest !== undefined && (
-          <details className="schema">
+        {reasons !== undefined && latest !== undefined && (
+          <details className="schema" open={!isAccepted}>
             <summary>Changes from version {latest.version}</summary>
             <SchemaDiff before={latest.schema} after={draft.schema} />
           </details>

@@ -19,7 +19,7 @@ import { RegisterSchema } from './register-schema.tsx';
 const REFRESH_MS = 15_000;
 
 export function SchemasPage() {
-  const { data: schemas, failure, reload } = useLoaded('schemas', listLatest, REFRESH_MS);
+  const { data: schemas, failure, reload } = useLoaded('schemas', listLatest, REFRESH_MS, { isCached: true });
   const { data: topics } = useLoaded('topic names', listTopicNames);
   const [isRegistering, setIsRegistering] = useState(false);
   const matches = useFilter();

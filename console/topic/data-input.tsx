@@ -1,8 +1,9 @@
 import { NativeSelect, Textarea, TextInput } from '@mantine/core';
-import { useId } from 'react';
+import { useId, useState } from 'react';
 import type { Data, SchemaChoice } from '../api/messages.ts';
 import { readSchema } from '../api/schemas.ts';
 import { useLoaded } from '../app/use-loaded.ts';
+import { hasLineBreak, withLineBreaksOf, withLineFeeds } from '../format/line-breaks.ts';
 import { Schema } from './schema.tsx';
 
 /** If `schema` is set, `data` is JSON, which the broker serializes using that schema. */
@@ -40,15 +41,17 @@ export function DataInput({
   const plainKind = data === null ? 'none' : typeof data === 'string' ? 'text' : 'base64';
   const kind = schema === undefined ? plainKind : SUBJECT + schema.subject;
   const text = data === null ? '' : typeof data === 'string' ? data : data.base64;
+  // A single-line input would remove the line breaks of a key.
+  const [isMultiline] = useState(isLong || hasLineBreak(data));
   const input = {
     id,
     classNames: { input: 'mono' },
-    value: text,
+    value: withLineFeeds(text),
     placeholder: schema && 'JSON',
     'data-autofocus': hasFocus || undefined,
     // If the value is null, typing in the field turns it into a text value.
     onChange: (event: { readonly currentTarget: { readonly value: string } }) => {
-      const { value } = event.currentTarget;
+      const value = withLineBreaksOf(text, event.currentTarget.value);
       onChange({ schema, data: kind === 'base64' ? { base64: value } : value });
     },
   };
@@ -77,7 +80,11 @@ export function DataInput({
             ...(items.length === 0 ? [] : [{ group: 'JSON, encoded with a schema', items }]),
           ]}
         />
-        {isLong ? <Textarea {...input} autosize={false} rows={8} resize="vertical" /> : <TextInput {...input} />}
+        {isMultiline ? (
+          <Textarea {...input} autosize={false} rows={isLong ? 8 : 2} resize="vertical" />
+        ) : (
+          <TextInput {...input} />
+        )}
       </div>
       {schema && <SchemaInput label={label} schema={schema} onChange={(next) => onChange({ data, schema: next })} />}
     </div>

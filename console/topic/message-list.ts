@@ -22,6 +22,8 @@ export interface View {
 }
 
 export interface ListState {
+  /** The topic that `messages` belong to. A re-created topic has other messages at the same offsets. */
+  readonly topicId: string | undefined;
   readonly messages: readonly Message[];
   readonly isLoading: boolean;
   readonly isLive: boolean;
@@ -43,6 +45,7 @@ export interface ListState {
 }
 
 const EMPTY: ListState = {
+  topicId: undefined,
   messages: [],
   isLoading: true,
   isLive: false,
@@ -108,15 +111,23 @@ export class MessageList {
     try {
       const { topicId, partitions } = await describeTopic(this.#topic, signal);
       this.#loaded = { topicId, partitions: partitions.length };
+      if (topicId !== this.#state.topicId) this.#set({ topicId, messages: [] });
       const shown = partitions.filter((each) => partition === undefined || each.partition === partition);
       const end = new Map(shown.flatMap(({ partition: of, latest }) => (latest === null ? [] : [[of, latest]])));
       const skipped = shown.flatMap(({ partition: of, latest }) => (latest === null ? [of] : []));
       if (skipped.length > 0 && end.size === 0) {
-        if (!signal.aborted) this.#set({ ...EMPTY, isLoading: false, skipped });
+        if (!signal.aborted) this.#set({ ...EMPTY, topicId, isLoading: false, skipped });
         return;
       }
       this.#next = { order, partition, ...this.#start(end, shown[0]) };
-      await this.#read(signal, { ...EMPTY, isLive, end, skipped, endNote: openTransactionNote('This list', shown) });
+      await this.#read(signal, {
+        ...EMPTY,
+        topicId,
+        isLive,
+        end,
+        skipped,
+        endNote: openTransactionNote('This list', shown),
+      });
     } catch (failure) {
       this.#fail(failure, signal);
     }

@@ -1,6 +1,6 @@
 /** A topic's Messages tab: the toolbar, the list and the details panel. */
 import { Button } from '@mantine/core';
-import { useEffect, useLayoutEffect, useMemo, useRef, useSyncExternalStore } from 'react';
+import { useEffect, useLayoutEffect, useMemo, useSyncExternalStore } from 'react';
 import { idOf, type Message } from '../api/messages.ts';
 import type { TopicDetails } from '../api/topics.ts';
 import { areBinary } from '../format/binary.ts';
@@ -28,23 +28,16 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   const view = useView(choice);
   const list = useMemo(() => new MessageList(topic, view), [topic, view]);
   const state = useSyncExternalStore(list.subscribe, list.state);
-  /** Whether to start the live tail as soon as the next message list is created. */
-  const followsNext = useRef(false);
-  const previousList = useRef(list);
   const showsNewest = view.order === 'newest' && (view.since ?? view.until) === undefined;
+  const wantsLive = showsNewest && choice.live !== '';
+  const load = (): void => void (wantsLive ? list.follow() : list.open());
   // biome-ignore lint/correctness/useExhaustiveDependencies: reload to show a message sent from this page
-  useLayoutEffect(() => {
-    // The live tail continues when the search or the partition changes.
-    const isLive = followsNext.current || (showsNewest && previousList.current.state().isLive);
-    void (isLive ? list.follow() : list.open());
-    previousList.current = list;
-    followsNext.current = false;
-  }, [list, sent]);
+  useLayoutEffect(load, [list, sent]);
   useLayoutEffect(() => () => list.close(), [list]);
   useEffect(() => void (details && list.keepUpWith(details)), [list, details]);
 
   const { messages, failure } = state;
-  const selected = useOpenMessage(topic, messages);
+  const selected = useOpenMessage(topic, state.topicId, messages);
   const [keys, values] = useMemo(
     () => [areBinary(messages.map(({ key }) => key)), areBinary(messages.map(({ value }) => value))],
     [messages],
@@ -52,12 +45,10 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   const binary = useMemo(() => ({ keys, values }), [keys, values]);
   const fresh = showsNewest && view.search === '' && !state.isLive ? countSince(state.end, details) : 0;
   const setLive = (isLive: boolean): void => {
+    const newest = isLive && !showsNewest ? ({ from: 'newest', offset: '', time: '', until: '' } as const) : {};
+    choose({ ...newest, live: isLive ? 'true' : '' });
     if (!isLive) list.unfollow();
     else if (showsNewest) void list.follow();
-    else {
-      followsNext.current = true;
-      choose({ from: 'newest', offset: '', time: '', until: '' });
-    }
   };
   const at = selected === undefined ? -1 : messages.findIndex((message) => idOf(message) === idOf(selected));
   const [previous, next] = at < 0 ? [] : [messages[at - 1], messages[at + 1]];
@@ -88,11 +79,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
           {hint}
         </p>
       ))}
-      <Skipped
-        partitions={state.skipped}
-        details={details}
-        onReload={() => (state.isLive ? list.follow() : list.open())}
-      />
+      <Skipped partitions={state.skipped} details={details} onReload={load} />
       <div className={selected === undefined ? 'messages' : 'messages with-details'}>
         <div className="message-list">
           <MessageTable
@@ -104,7 +91,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
             fresh={fresh}
             onRefresh={() => list.open()}
           />
-          {failure !== undefined && <Failure failure={failure} retry={() => list.open()} />}
+          {failure !== undefined && <Failure failure={failure} retry={load} />}
           <ListEnd state={state} view={view} topic={details} onMore={() => list.more()} onPause={() => list.pause()} />
         </div>
         {selected !== undefined && (

@@ -15,6 +15,7 @@ import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
+import { hasLineBreak, withLineBreaksOf, withLineFeeds } from '../format/line-breaks.ts';
 import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
 import { type Content, DataInput } from './data-input.tsx';
@@ -163,15 +164,17 @@ interface HeaderValueProps {
 
 function HeaderValue({ content, onChange }: HeaderValueProps) {
   // A single-line input would remove the line breaks of a stack trace.
-  const [isMultiline] = useState(typeof content === 'string' && content.includes('\n'));
+  const [isMultiline] = useState(hasLineBreak(content));
+  const text = typeof content === 'string' ? content : (content?.base64 ?? '');
   const input = {
     className: 'grows',
     'aria-label': 'Header value',
     placeholder: 'Value',
     // Binary header values cannot be edited, only resent unchanged.
     disabled: typeof content === 'object' && content !== null,
-    value: typeof content === 'string' ? content : (content?.base64 ?? ''),
-    onChange: (event: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) => onChange(event.currentTarget.value),
+    value: withLineFeeds(text),
+    onChange: (event: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) =>
+      onChange(withLineBreaksOf(text, event.currentTarget.value)),
   };
   return isMultiline ? <Textarea {...input} rows={4} resize="vertical" /> : <TextInput {...input} />;
 }

@@ -36,6 +36,7 @@ export function Toolbar({ choice, choose, partitions, messages, isLive, onLive, 
       offset: '',
       time: next === 'time' ? (isoOf(localInput(Date.now() - HOUR_MS)) ?? '') : '',
       until: '',
+      live: '',
     });
   // The URL may name a partition that does not exist or has not been loaded yet.
   const numbers = new Set([...partitions.map((each) => `${each.partition}`), partition].filter((each) => each !== ''));

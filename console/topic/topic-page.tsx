@@ -1,10 +1,10 @@
 import { Button, Tabs } from '@mantine/core';
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import type { ApplicationFinding } from '../api/diagnostics.ts';
-import type { Message } from '../api/messages.ts';
+import { type Message, withHeadersInOrder } from '../api/messages.ts';
 import { deleteTopic, describeTopic, emptyTopic, offsetsIn, pathOf, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
-import { go, href } from '../app/navigation.ts';
+import { go, href, place } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
@@ -40,6 +40,17 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   const [sent, setSent] = useState(0);
   const [asked, setAsked] = useState<'empty' | 'delete'>();
   const findings = useFindings({ topic: name });
+  const hasExisted = useRef(false);
+  hasExisted.current ||= topic !== undefined;
+  const isGone = topic === undefined && failure !== undefined;
+  const openTab = (next: string | null): void => {
+    // The query holds the message search, which must survive a visit to another tab.
+    const query = { ...Object.fromEntries(place().query), filter: null };
+    go(['topics', name, ...(next === 'messages' ? [] : [String(next)])], query);
+  };
+  const sendAgain = (message: Message): void => {
+    withHeadersInOrder(message).then(setDraft, (cause: Error) => notify(cause.message));
+  };
   const messages =
     topic === undefined || topic.offline > 0
       ? 'Its messages'
@@ -52,7 +63,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
       {name}
     </PageTitle>
   );
-  if (topic === undefined && failure !== undefined) {
+  if (isGone && !hasExisted.current) {
     return (
       <>
         <div className="page-head">{title}</div>
@@ -66,7 +77,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
         {title}
         <TopicMark topic={topic} />
         <span className="facts">{topic !== undefined && factsOf(topic, findings)}</span>
-        {canWrite && topic?.internal !== true && (
+        {canWrite && !isGone && topic?.internal !== true && (
           <div className="actions">
             <OpenButton isDangerous onClick={() => setAsked('empty')}>
               Empty
@@ -80,11 +91,8 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       <ApplicationFindings findings={findings} />
-      <Tabs
-        value={tab}
-        onChange={(next) => go(['topics', name, ...(next === 'messages' ? [] : [String(next)])])}
-        keepMounted={false}
-      >
+      {/* The tabs of a deleted topic stay mounted, so that an open dialog keeps its input and can report the deletion. */}
+      <Tabs value={tab} onChange={openTab} keepMounted={false} {...(isGone && { display: 'none' })}>
         <Tabs.List>
           <Tabs.Tab value="messages">Messages</Tabs.Tab>
           <Tabs.Tab value="groups">Groups</Tabs.Tab>
@@ -93,19 +101,19 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           <Tabs.Tab value="configs">Configs</Tabs.Tab>
         </Tabs.List>
         <Tabs.Panel value="messages">
-          <Messages topic={name} details={topic} sent={sent} onSendAgain={setDraft} />
+          <Messages topic={name} details={topic} sent={sent} onSendAgain={sendAgain} />
         </Tabs.Panel>
         <Tabs.Panel value="groups">
           <Readers topic={name} />
         </Tabs.Panel>
         <Tabs.Panel value="partitions">
-          {topic !== undefined && <Partitions topic={topic} onChanged={reload} />}
+          {topic !== undefined && <Partitions key={topic.topicId} topic={topic} onChanged={reload} />}
         </Tabs.Panel>
         <Tabs.Panel value="schemas">
           <TopicSchemas topic={name} />
         </Tabs.Panel>
         <Tabs.Panel value="configs">
-          <Configs owner={pathOf(name)} name={name} />
+          {topic !== undefined && <Configs key={topic.topicId} owner={pathOf(name)} name={name} />}
         </Tabs.Panel>
       </Tabs>
       {draft !== undefined && (

@@ -7,6 +7,12 @@ import { idOf, type Message, readMessage } from '../api/messages.ts';
 import { adjust, enter, leave, place, usePlace } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 
+/** A message with the ID of its topic, because a re-created topic has other messages at the same offsets. */
+interface Kept {
+  readonly topicId: string | undefined;
+  readonly message: Message;
+}
+
 /**
  * Opens a message in the details panel. A history entry is added only if the panel was closed, so that one press of the
  * back button always closes it.
@@ -22,29 +28,36 @@ export function closeMessage(): void {
 }
 
 /**
+ * @param topicId the ID of the topic that `listed` belongs to, or undefined until the list has loaded
  * @param listed the messages that are already loaded; the message is requested from the broker only if it is not among
  * them
  */
-export function useOpenMessage(topic: string, listed: readonly Message[]): Message | undefined {
+export function useOpenMessage(
+  topic: string,
+  topicId: string | undefined,
+  listed: readonly Message[],
+): Message | undefined {
   const id = usePlace().query.get('message');
-  const [read, setRead] = useState<Message>();
+  const [read, setRead] = useState<Kept>();
   // Keep the message open after a live tail drops it from the list.
-  const last = useRef<Message>(undefined);
-  const isIt = (message: Message | undefined): boolean => message !== undefined && idOf(message) === id;
-  last.current = [last.current, read].find(isIt) ?? listed.find(isIt);
-  const isMissing = id !== null && last.current === undefined;
+  const last = useRef<Kept>(undefined);
+  const isIt = (kept: Kept | undefined): boolean =>
+    kept !== undefined && kept.topicId === topicId && idOf(kept.message) === id;
+  const inList = listed.find((message) => idOf(message) === id);
+  last.current = [last.current, read].find(isIt) ?? (inList && { topicId, message: inList });
+  const isMissing = id !== null && topicId !== undefined && last.current === undefined;
   useEffect(() => {
     if (!isMissing) return;
     const controller = new AbortController();
     const open = async (): Promise<void> => {
       const message = await readMessage(topic, id, controller.signal);
-      if (message !== undefined) return setRead(message);
+      if (message !== undefined) return setRead({ topicId, message });
       notify(`Message ${id} not found`);
       closeMessage();
     };
     // Ignore the error, because the message list already reports read failures.
     open().catch(() => undefined);
     return () => controller.abort();
-  }, [topic, id, isMissing]);
-  return last.current;
+  }, [topic, topicId, id, isMissing]);
+  return last.current?.message;
 }

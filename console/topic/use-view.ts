@@ -13,6 +13,8 @@ export interface Choice {
   readonly time: string;
   readonly until: string;
   readonly search: string;
+  /** `true` if the user has turned Live on, and otherwise empty. */
+  readonly live: string;
 }
 
 const FROM: readonly string[] = ['newest', 'oldest', 'offset', 'time'];
@@ -27,6 +29,7 @@ export function useChoice(): [Choice, (change: Partial<Choice>) => void] {
     time: query.get('time') ?? '',
     until: query.get('until') ?? '',
     search: query.get('search') ?? '',
+    live: query.get('live') ?? '',
   };
   return [choice, adjust];
 }

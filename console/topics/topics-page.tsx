@@ -19,7 +19,7 @@ import { useRates } from './use-rates.ts';
 const REFRESH_MS = 3000;
 
 export function TopicsPage() {
-  const { data: topics, failure, reload } = useLoaded('topics', listTopics, REFRESH_MS);
+  const { data: topics, failure, reload } = useLoaded('topics', listTopics, REFRESH_MS, { isCached: true });
   const rates = useRates(topics);
   const { query } = usePlace();
   const [isCreating, setIsCreating] = useState(false);

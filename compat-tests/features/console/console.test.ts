@@ -141,6 +141,7 @@ fullTest('a schema is checked before it is registered, and its versions can be c
 
       await page.getByRole('button', { name: 'New version' }).click();
       await check(cart(id, { name: 'total', type: 'int' }), /^Version 1: .*total/);
+      await dialog.locator('ins').getByText('"name": "total"').waitFor();
       await seriousOn(page, 'an incompatible schema');
       await check(cart(id, { name: 'total', type: 'int', default: 0 }), 'The schema is valid');
       await fitsWindow(page, 'a compatible schema');

@@ -315,3 +315,164 @@ test('throttled clients are listed under their heading', () =>
     await page.goto(`${url}/#/access/quotas`);
     await page.getByRole('heading', { name: 'Throttled clients', exact: true }).waitFor();
   }));
+
+test('a deleted topic shows no messages, and its successor shows and resends only its own', async () => {
+  await produce('again', ['OLD']);
+  const work = async (page: Page) => {
+    const details = page.getByRole('complementary');
+    await page.locator('.row-link').click();
+    await details.getByText('OLD').waitFor();
+
+    await fetch(`${url}/topics/again`, { method: 'DELETE' });
+    await details.waitFor({ state: 'hidden' });
+    assert.equal(await button(page, 'Send message').count(), 0);
+
+    await produce('again', ['NEW']);
+    await details.getByText('NEW').waitFor();
+    await button(page, 'Send again').click();
+    assert.equal(await page.getByRole('textbox', { name: 'Value', exact: true }).inputValue(), 'NEW');
+  };
+  await onPage(`${url}/#/topics/again`, work, permitsFailures);
+});
+
+test('a resend after a lost response reports that the topic was emptied, and writes to a recreated one', async () => {
+  await post(`${url}/topics`, { name: 'lost', partitions: 1 });
+  const work = async (page: Page) => {
+    const loseResponse = async (value: string) => {
+      await button(page, 'Send message').click();
+      await page.getByRole('textbox', { name: 'Value', exact: true }).fill(value);
+      await page.route('**/produce', (route) => route.fetch().then(() => route.abort()), { times: 1 });
+      await button(page, 'Send').click();
+      await page.getByText('may have been written').waitFor();
+    };
+
+    await loseResponse('emptied');
+    await fetch(`${url}/topics/lost/messages`, { method: 'DELETE' });
+    await button(page, 'Send').click();
+    await page.getByText('was written at offset 0, and has since been deleted').waitFor();
+    await button(page, 'Send').click();
+    await page.getByText('Sent to partition 0, offset 1').waitFor();
+
+    await loseResponse('recreated');
+    await fetch(`${url}/topics/lost`, { method: 'DELETE' });
+    await post(`${url}/topics`, { name: 'lost', partitions: 1 });
+    await button(page, 'Send').click();
+    await page.getByRole('cell', { name: 'recreated' }).waitFor();
+    assert.equal(await endOf('lost'), 1);
+  };
+  await onPage(`${url}/#/topics/lost`, work, permitsFailures);
+});
+
+test('a deleted group shows no offsets or buttons, after the back button or while it is open', async () => {
+  await produce('left', ['a']);
+  const create = () => post(`${url}/groups/leaver/offsets`, { topic: 'left', to: 'earliest' });
+  await create();
+  const work = async (page: Page) => {
+    const offsets = page.getByRole('table', { name: 'Offsets' });
+    const isGone = async () => {
+      await page.getByText('group leaver not found').waitFor();
+      assert.equal(await offsets.or(button(page, 'Reset offsets')).count(), 0);
+    };
+
+    await button(page, 'Delete').click();
+    await button(page, 'Delete group').click();
+    await page.getByRole('heading', { name: 'Groups', exact: true }).waitFor();
+    await page.goBack();
+    await isGone();
+
+    await create();
+    await offsets.waitFor();
+    await fetch(`${url}/groups/leaver`, { method: 'DELETE' });
+    await isGone();
+  };
+  await onPage(`${url}/#/groups/leaver`, work, permitsFailures);
+});
+
+test('Live and the search survive a search that changes while the list loads, and a visit to another tab', async () => {
+  await produce('steady', ['one', 'two']);
+  await onPage(`${url}/#/topics/steady`, async (page) => {
+    const live = page.locator('[aria-pressed=true]');
+    const search = async (text: string) => {
+      await page.getByRole('searchbox').fill(text);
+      await page.keyboard.press('Enter');
+    };
+    await button(page, 'Live').click();
+    await live.waitFor();
+
+    await page.route(/search=one/, () => {});
+    await Promise.all([page.waitForRequest(/search=one/), search('one')]);
+    await search('two');
+    await live.waitFor();
+
+    await page.getByRole('tab', { name: 'Configs' }).click();
+    await page.getByRole('tab', { name: 'Messages' }).click();
+    await live.waitFor();
+    await produce('steady', ['three', 'two more']);
+    await page.getByRole('cell', { name: 'two more' }).waitFor();
+    assert.deepEqual(await page.locator('td.value').allTextContents(), ['two more', 'two']);
+  });
+});
+
+test('Send again keeps the order of headers, and an edit keeps CRLF', async () => {
+  const headers = ['a', 'b', 'a', '7'].map((key, at) => ({ key, value: `${at}\r\n` }));
+  await post(`${url}/produce`, { topic: 'crlf', key: 'k\r\nk', value: 'x\r\ny', headers });
+  await onPage(`${url}/#/topics/crlf?message=0:0`, async (page) => {
+    await button(page, 'Send again').click();
+    const fields = ['Key', 'Value', 'Header value'].map((name) => page.getByRole('textbox', { name, exact: true }));
+    for (const field of fields) {
+      await field.first().press('Control+Home');
+      await page.keyboard.type('<>');
+    }
+    await button(page, 'Send').click();
+    await page.getByText('Sent to partition 0, offset 1').waitFor();
+  });
+
+  const { messages } = await fetchJson<BodyOf<'page'>>(`${url}/consume?topic=crlf&partition=0&offset=1&raw=true`);
+  assert.partialDeepStrictEqual(messages, [{ key: '<>k\r\nk', value: '<>x\r\ny' }]);
+  assert.deepEqual(messages[0]!.headers, headers.with(0, { key: 'a', value: '<>0\r\n' }));
+});
+
+test('a queue lists the jobs that await a retry', async () => {
+  await settleJobs('sms', 3, { outcome: 'release', delayMs: 600_000 });
+  await onPage(`${url}/#/queues/sms`, async (page) => {
+    for (const offset of [0, 1, 2]) {
+      await page.getByRole('row', { name: new RegExp(`^sms 0:${offset} 1 .*next attempt in`) }).waitFor();
+    }
+  });
+});
+
+test('a reset names the time zone of its time', async () => {
+  await produce('zoned', ['a']);
+  await post(`${url}/groups/zoned/offsets`, { topic: 'zoned', to: 'earliest' });
+  const work = async (page: Page) => {
+    await button(page, 'Reset offsets').click();
+    await page.getByLabel('To', { exact: true }).selectOption('time');
+    await page.locator('[type=datetime-local]').fill('2026-07-01T12:00');
+    await page.getByText('Europe/Berlin, GMT+2').waitFor();
+  };
+  await onPage(`${url}/#/groups/zoned`, work, { timezoneId: 'Europe/Berlin' });
+});
+
+test('the access pages refuse a quota and a user that match nobody, and correct an evident one', () =>
+  onPage(
+    `${url}/#/access/quotas`,
+    async (page) => {
+      const dialog = page.getByRole('dialog');
+      await button(page, 'New quota').click();
+      await dialog.getByLabel('User', { exact: true }).fill('default');
+      await dialog.getByLabel('Writes').fill('10 MB');
+      await button(page, 'Save').click();
+      await dialog.getByText('For the default quota, write <default>').waitFor();
+      await dialog.getByLabel('User', { exact: true }).fill('User:carol ');
+      await button(page, 'Save').click();
+      await page.getByRole('cell', { name: 'user carol', exact: true }).waitFor();
+
+      await page.getByRole('tab', { name: 'Users' }).click();
+      await button(page, 'New user').click();
+      await dialog.getByLabel('Name').fill('carol ');
+      await dialog.getByLabel('Password').fill('secret');
+      await button(page, 'Create').click();
+      await dialog.getByText('Write it as "carol"').waitFor();
+    },
+    permitsFailures,
+  ));
