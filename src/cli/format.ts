@@ -21,14 +21,13 @@ import {
   lockDirectories,
 } from '../broker/log/directories/directory-lock.ts';
 import type { ScramUpsertion } from '../broker/metadata/controller-requests.ts';
-import { refuseForeignContent } from '../broker/metadata/directories/foreign-content.ts';
 import { formatDirectories, type InitialQuorum } from '../broker/metadata/directories/format.ts';
 import {
   DirectoryError,
   type MetaProperties,
   readMetaProperties,
 } from '../broker/metadata/directories/meta-properties.ts';
-import { refuseUnmounted } from '../broker/metadata/directories/unmounted.ts';
+import { refuseUnsafeFormat } from '../broker/metadata/directories/unsafe-format.ts';
 import { voterAt } from '../broker/metadata/directories/write-metadata.ts';
 import {
   FeatureLevelError,
@@ -154,8 +153,7 @@ function systemPorts() {
 async function withLockedDirectories<T>(config: StorageConfig, work: () => Promise<T>): Promise<T> {
   const fs = new NodeFileSystem();
   const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
-  refuseUnmounted(fs, paths, config);
-  refuseForeignContent(fs, paths);
+  refuseUnsafeFormat(fs, paths, config);
 
   const isThere = await Promise.all(paths.map((path) => fs.exists(path)));
   // Lock the existing directories first, so that no new directory is created if one of them turns out to be in use.

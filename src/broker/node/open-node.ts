@@ -48,8 +48,7 @@ import { DiskSpace } from '../log/directories/disk-space.ts';
 import { DiskStalls } from '../log/directories/disk-stalls.ts';
 import { WatchedFileSystem } from '../log/directories/watched-file-system.ts';
 import { ExpiryClock } from '../log/expiry-clock.ts';
-import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
-import { refuseUnmounted } from '../metadata/directories/unmounted.ts';
+import { refuseUnsafeFormat } from '../metadata/directories/unsafe-format.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { securityRecords } from '../metadata/image/security-records.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -470,8 +469,7 @@ async function openDirectories(
 
   // Check before locking, so that not even a lock file is written to a directory that is used for something else.
   const directories = [...config.logDirs, config.metadataLogDir];
-  refuseUnmounted(fs, directories, config);
-  refuseForeignContent(fs, directories);
+  refuseUnsafeFormat(fs, directories, config);
 
   const locked = await lockDirectories(directories, fs, logger);
   running.add('locks', () => locked.release());

@@ -4,10 +4,9 @@
 
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { refuseForeignContent } from '../../broker/metadata/directories/foreign-content.ts';
 import { type FormatOptions, formatDirectories } from '../../broker/metadata/directories/format.ts';
 import { DirectoryError, readMetaProperties } from '../../broker/metadata/directories/meta-properties.ts';
-import { refuseUnmounted } from '../../broker/metadata/directories/unmounted.ts';
+import { refuseUnsafeFormat } from '../../broker/metadata/directories/unsafe-format.ts';
 import { voterAt } from '../../broker/metadata/directories/write-metadata.ts';
 import { NEW_CLUSTER_VERSION } from '../../broker/metadata/releases.ts';
 import { controllerCount } from '../../common/config/cluster-size.ts';
@@ -48,8 +47,7 @@ export function checkNoForeignContent(fs: FileSystem, config: BrokerConfig): voi
   if (storedNodes(fs, config).length > 0) return;
   const isOwn = (name: string): boolean => nodeIdOf(name) !== undefined || (replacedBy(name) ?? name) === MACHINE_FILE;
   const paths = [...config.logDirs, config.metadataLogDir];
-  refuseUnmounted(fs, paths, config);
-  refuseForeignContent(fs, paths, isOwn);
+  refuseUnsafeFormat(fs, paths, config, isOwn);
 }
 
 /**
@@ -159,8 +157,7 @@ export async function formatNodes(
 
   for (const { logDirs, metadataLogDir } of nodes) {
     const paths = [...logDirs, metadataLogDir];
-    refuseUnmounted(ports.fs, paths, config);
-    refuseForeignContent(ports.fs, paths);
+    refuseUnsafeFormat(ports.fs, paths, config);
   }
 
   const isBootstrapping = known.length === 0 && (machine?.controllers ?? []).length === 0;
