@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import * as api from '../../support/apis.ts';
+import { eventually } from '../../support/eventually.ts';
 import { ALICE, allowAlice, BOB, basic, sharedSasl, WITH_ACLS } from './logins.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 
@@ -251,6 +252,30 @@ describe('with authentication and ACLs', () => {
       acls: [{ name: 'pay.*' }],
       warnings: [expect.stringContaining('"pay.*"')],
     });
+    const [stored] = (await admin('GET', '/acls')).body.acls;
+    expect((await admin('DELETE', `/acls?${new URLSearchParams(stored)}`)).status).toBe(204);
+  });
+
+  test("a queue's retries are listed only for a user who may read its retry topic", async () => {
+    const http = await startSasl(WITH_ACLS);
+    const admin = as(BOB, http);
+    await admin('POST', '/queues/jobs/settings', { retryDelayMs: 3_600_000 });
+    await admin('POST', '/produce', { topic: 'jobs', value: 'x' });
+    const { receipt } = await eventually(async () => {
+      const { messages } = (await admin('POST', '/queues/jobs/receive?wait=1000')).body;
+      expect(messages).toHaveLength(1);
+      return messages[0];
+    });
+    await admin('POST', '/queues/jobs/acknowledge', { receipts: [receipt], outcome: 'release' });
+
+    const queue = async () => (await as(ALICE, http)('GET', '/queues/jobs')).body;
+    await allowAlice(http, [
+      [ResourceType.GROUP, 'jobs', AclOperation.DESCRIBE],
+      [ResourceType.TOPIC, '*', AclOperation.DESCRIBE],
+    ]);
+    await expect.poll(queue).toMatchObject({ retrying: 1, deliveredOften: [] });
+    await allowAlice(http, [[ResourceType.TOPIC, 'samsa.retry.jobs', AclOperation.READ]]);
+    await expect.poll(queue).toMatchObject({ deliveredOften: [{ topic: 'jobs', offset: 0 }] });
   });
 
   test('a user with the DESCRIBE permission on the cluster can preview operations but not start them', async () => {
