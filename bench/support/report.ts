@@ -251,9 +251,9 @@ const MIN_ROUNDS = 3;
 /** A faster flood is neither a win nor a loss, so it appears only in the full table. */
 const NEUTRAL: Metric = 'floodPerSecond';
 
-const SECTIONS = { summary, defaults: allResults, losses, results: allResults, peak, interfaces };
+const SECTIONS = { summary, defaults: allResults, defaultLosses: losses, losses, results: allResults, peak, interfaces };
 /** These sections show the run with default settings, and the others the one in memory. */
-const OF_DEFAULTS = ['summary', 'defaults', 'interfaces'];
+const OF_DEFAULTS = ['summary', 'defaults', 'defaultLosses', 'interfaces'];
 
 /** @throws if the results are not one complete run of one commit */
 export function checkPublishable({ commit, startedAt, scenarios }: Results, names = Object.keys(WORKLOADS)): void {
