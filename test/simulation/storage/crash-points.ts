@@ -42,6 +42,7 @@ import {
   deleteBelow,
   deleteOfflineBelow,
   derivedFiles,
+  moveDirectory,
   offline,
   removeJournal,
   restoreSegment,
@@ -491,20 +492,15 @@ async function failLogs(seed: number, state: State, findings: Findings, stride: 
 /** A removed partition directory keeps the broker unhealthy, until it is put back or its loss is accepted. */
 async function removeLog(seed: number, state: State, directory: string): Promise<void> {
   const aside = `${dirname(directory)}/aside`;
-  const move = ({ machine: { disk } }: Bench, from: string, to: string) =>
-    offline(disk, `${from}/partition.metadata`, async (copy) => {
-      await copy.rename(from, to);
-      await copy.syncDirectory(dirname(to));
-    });
   const removed = new Bench(seed, state);
-  await move(removed, directory, aside);
+  await moveDirectory(removed.machine.disk, directory, aside);
   for (const _ of [1, 2]) {
     await removed.boot();
     await removed.run(SETTLE_MS);
     await removed.untilHealthy(false);
   }
   const restored = new Bench(seed, removed.capture());
-  await move(restored, aside, directory);
+  await moveDirectory(restored.machine.disk, aside, directory);
   await restored.boot();
   await restored.check();
   const [topic, partition] = basename(directory).split('-');

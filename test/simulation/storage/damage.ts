@@ -112,6 +112,14 @@ export function removeJournal(disk: MemoryFileSystem, logDir: string): Promise<v
   });
 }
 
+export function moveDirectory(disk: MemoryFileSystem, from: string, to: string): Promise<void> {
+  return offline(disk, `${from}/partition.metadata`, async (copy) => {
+    await copy.remove(to);
+    await copy.rename(from, to);
+    await copy.syncDirectory(dirname(to));
+  });
+}
+
 /** The base offsets of a log's segments, in ascending order. */
 export function baseOffsetsIn({ startup }: MemoryFileSystem, directory: string): number[] {
   const names = startup.list(directory).map(({ name }) => name);

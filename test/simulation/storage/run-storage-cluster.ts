@@ -1,8 +1,10 @@
 /**
- * Runs the storage workload on three brokers with two disks each. Machines crash, flushes fail, and segment files are
- * lost or damaged. No loss is excused, so unless the brokers are durable, one disk per round may lose unflushed data.
+ * Runs the storage workload on three brokers with two disks each. Machines crash, flushes fail, and segments,
+ * journals and partition directories are lost or damaged. No loss is excused, so unless the brokers are durable, one
+ * disk per round may lose unflushed data.
  */
 
+import { dirname } from 'node:path/posix';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -17,7 +19,16 @@ import { watchHighWatermarks } from '../cluster/durability-watch.ts';
 import { differentEnds, incomplete, SETTINGS } from '../cluster/run-cluster.ts';
 import { Checker } from './check.ts';
 import { type FaultCounts, loggerOf } from './crash-points.ts';
-import { baseOffsetsIn, DAMAGES, damageFile, deleteBelow, deleteOfflineBelow, segmentFiles } from './damage.ts';
+import {
+  baseOffsetsIn,
+  DAMAGES,
+  damageFile,
+  deleteBelow,
+  deleteOfflineBelow,
+  moveDirectory,
+  removeJournal,
+  segmentFiles,
+} from './damage.ts';
 import { existingPartitions, type Ledger, newLedger } from './ledger.ts';
 import { featuresOf, LOG_DIRS, settingsFor, Workload } from './workload.ts';
 
@@ -139,6 +150,37 @@ class StorageCluster extends BrokerCluster {
     await this.recover();
     const body = { electionType: 0, topicPartitions: [{ topic, partitions: [partition] }], timeoutMs: 1000 };
     await this.finish((await this.finish(this.newClient().any())).send(api.electLeaders, body));
+    await this.recover();
+  }
+
+  /**
+   * Cuts one replica's power right after some appends. It then starts without its journal, or once without the
+   * partition's directory.
+   */
+  async startWithout(what: 'journal' | 'directory', ledger: Ledger, workload: Workload): Promise<void> {
+    const place = this.pick(existingPartitions(ledger));
+    if (place === undefined) return;
+    // Let the moves end.
+    await this.run(1000);
+    for (let left = this.count(1, 4); left > 0; left--) await this.finish(workload.produce(place));
+    // A checkpoint of the high watermark may or may not include those appends.
+    await this.run(this.between([0, 500]));
+    const { machine, broker } = this.pick(this.nodes)!;
+    const { directory } = broker.replicas.get(place).log;
+    machine.losePower();
+    this.tell(`${machine.name} starts without the ${what} of ${directory}`);
+    if (what === 'journal') await removeJournal(machine.disk, dirname(directory));
+    else {
+      const aside = `${dirname(directory)}/aside`;
+      await moveDirectory(machine.disk, directory, aside);
+      await this.recover();
+      const restarted = this.nodes.find((node) => node.machine === machine)!.broker;
+      const refetched = restarted.replicas.get(place).log.directory;
+      await this.finish(restarted.stop());
+      machine.kill();
+      this.tell(`the old directory replaces ${refetched}`);
+      await moveDirectory(machine.disk, aside, refetched);
+    }
     await this.recover();
   }
 
@@ -326,6 +368,8 @@ export async function runStorageCluster(seed: number, rounds = 4): Promise<Fault
     await world.damageOne(ledger);
     await check();
   }
+  await world.startWithout(features.isDurable && world.chance(0.5) ? 'journal' : 'directory', ledger, workload);
+  await check();
   if (world.chance(0.5)) {
     await world.deleteOnOne(ledger);
     await check();
