@@ -1,4 +1,4 @@
-/** Checks that the tests and suites that docs/concepts/guarantees.md cites as evidence exist. */
+/** Checks that docs/maintainers/evidence.md cites existing tests and suites for docs/concepts/guarantees.md. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -6,25 +6,42 @@ import { suites } from '../../compat-tests/suites.ts';
 
 const root = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
-const rows = read('docs/concepts/guarantees.md')
-  .split('| fault | promise | shown by |\n| --- | --- | --- |\n')
-  .slice(1)
-  .flatMap((rest) => rest.split('\n\n')[0]!.trim().split('\n'))
-  .map((row) => row.split('|').map((cell) => cell.trim()))
-  .map(([, fault, promise, evidence]) => ({ fault: fault!, promise: promise!, evidence: evidence! }));
+
+/** The second column of a page's tables of faults, by section and fault. */
+function faultsOf(page: string): Map<string, string> {
+  const sections = read(page).split(/^## /m);
+  const rows = sections.flatMap((section) => {
+    const [heading] = section.split('\n');
+    const [, table = ''] = /^\| Fault \|.*\n.*\n((?:\|.*\n)+)/m.exec(section) ?? [];
+    const cells = table.matchAll(/^\| (.*?) \| (.*) \|$/gm);
+    return Array.from(cells, ([, fault, text]) => [`${heading}: ${fault}`, text!] as const);
+  });
+  return new Map(rows);
+}
+
+const promises = faultsOf('docs/concepts/guarantees.md');
+const evidence = faultsOf('docs/maintainers/evidence.md');
 const cited = (pattern: RegExp): string[][] =>
-  rows.flatMap(({ evidence }) => Array.from(evidence.matchAll(pattern), (match) => match.slice(1)));
+  [...evidence.values()].flatMap((tests) => Array.from(tests.matchAll(pattern), (match) => match.slice(1)));
 
 test('each documented guarantee cites a test as evidence', () => {
-  const unproven = rows.filter(({ evidence }) => !/`|\.test\.ts\)/.test(evidence));
+  const unproven = [...promises].filter(([fault]) => !/`|\.test\.ts\): "/.test(evidence.get(fault) ?? ''));
   // A row needs no evidence if it only warns of a loss, in bold, or refers to another section.
-  expect(unproven.filter(({ promise }) => !/^\*\*[^*]+\*\*$|^[^.]*\]\(#[\w-]+\)\.$/.test(promise))).toEqual([]);
+  expect(unproven.filter(([, promise]) => !/^\*\*[^*]+\*\*$|^[^.]*\]\(#[\w-]+\)\.$/.test(promise))).toEqual([]);
+});
+
+test('all evidence belongs to a documented guarantee', () => {
+  expect([...evidence.keys()].filter((fault) => !promises.has(fault))).toEqual([]);
+});
+
+test('the guarantees link to no test, because their readers are users', () => {
+  expect(read('docs/concepts/guarantees.md')).not.toMatch(/\]\([./]*(test|compat-tests)\//);
 });
 
 test('each cited test title appears in the cited test file', () => {
-  const links = cited(/\[([^\]]+)\]\(\.\.\/\.\.\/([^)]+)\)/g);
+  const links = cited(/\]\(\.\.\/\.\.\/([^)]+)\): "([^"]+)"/g);
   expect(links).not.toEqual([]);
-  expect(links.filter(([title, file]) => !read(file!).includes(title!))).toEqual([]);
+  expect(links.filter(([file, title]) => !read(file!).includes(title!))).toEqual([]);
 });
 
 test('each cited suite exists', () => {
