@@ -8,4 +8,6 @@
 if (process.env.npm_command === 'install' && process.env.npm_config_global !== 'true') {
   process.argv.push('--types');
   await import('./build.mjs');
+  // npm sets this only in its temporary clone. In any other clone, the README must stay as it is.
+  if (process.env._PACOTE_NO_PREPARE_ !== undefined) await import('./package-docs.mjs');
 }

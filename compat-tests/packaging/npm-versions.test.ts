@@ -6,6 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, test } from 'vitest';
 import { root } from '../../scripts/common/project.mjs';
 import { version } from '../../scripts/release/program.mjs';
+import { deadLinks } from '../../test/support/markdown-links.ts';
 import { temporaryDirectory } from '../harness/cleanup.ts';
 import { run } from '../harness/install.ts';
 import { blockOf } from './sample-output.ts';
@@ -77,5 +78,6 @@ describe.each(['11.19.1', '12.2.3'])('npm %s', (npmVersion) => {
     for (const file of ['NOTICE', 'dist/THIRD-PARTY-LICENSES.txt', 'dist/index.d.ts', 'dist/console/index.html']) {
       assert.ok(existsSync(join(project, 'node_modules', 'samsa-kafka', file)), `${file} is missing`);
     }
+    assert.deepEqual(deadLinks(join(project, 'node_modules', 'samsa-kafka'), ['README.md', 'MANUAL.md']), []);
   }
 });

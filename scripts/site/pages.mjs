@@ -6,10 +6,9 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { root } from '../common/bootstrap.mjs';
+import { replaceLinks } from '../common/markdown.mjs';
 
 const IMAGE = /\.(png|svg)$/;
-/** Matches either code or a Markdown link. Code is tried first, so that text inside code is not mistaken for a link. */
-const CODE_OR_LINK = /^(`{3,})[\s\S]*?^\1$|`[^`\n]*`|\]\(([^)\s#:]+)(#[^)\s]*)?\)/gm;
 /** @type {Record<string, string>} */
 const LANGUAGES = {
   mjs: 'js',
@@ -49,11 +48,12 @@ export function collectPages() {
       continue;
     }
     const base = files.has(source) ? posix.dirname(source) : source;
-    const text = markdownOf(source, files).replace(CODE_OR_LINK, (match, _fence, path, anchor = '') => {
-      if (path === undefined) return match;
-      const target = posix.join(base, path).replace(/\/$/, '');
+    const text = replaceLinks(markdownOf(source, files), (link) => {
+      if (link.path === '') return link.source;
+      const target = posix.join(base, link.path).replace(/\/$/, '');
       sources.add(target);
-      return `](./${posix.relative(posix.dirname(pageOf(source)), pageOf(target))}${anchor})`;
+      const path = posix.relative(posix.dirname(pageOf(source)), pageOf(target));
+      return `${link.isImage ? '!' : ''}[${link.text}](./${path}${link.fragment})`;
     });
     pages.push([pageOf(source), text]);
   }

@@ -62,7 +62,7 @@ try {
   await browser.close();
   await broker.close();
 }
-// The README's screenshot is part of the npm package, which has a size limit.
+// Every version of a screenshot stays in the repository's history, so keep them small.
 run('pngquant', ['--force', '--strip', '--ext', '.png', ...readdirSync(folder).map((name) => join(folder, name))]);
 
 /** A mock `/cluster` response in which one of three nodes is catching up. */

@@ -13,6 +13,7 @@ import { basename, join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { test } from 'vitest';
 import { root } from '../../../scripts/common/project.mjs';
+import { deadLinks } from '../../../test/support/markdown-links.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import type { Command } from '../../harness/commands.ts';
 import { folder, installNode, npmInstall, run } from '../../harness/install.ts';
@@ -39,6 +40,10 @@ let tarball: string;
 test('npm pack: the tarball has the expected contents and size', pack);
 
 test('npm install: succeeds in an empty project with install scripts disabled and the engines check enabled', install);
+
+test('the installed docs have no dead link', () => {
+  assert.deepEqual(deadLinks(join(project, 'node_modules', 'samsa-kafka'), ['README.md', 'MANUAL.md']), []);
+});
 
 test('docs/getting-started/quick-start-node.md: the example passes with vitest', () =>
   runExample('docs/getting-started/quick-start-node.md', 'greetings.test.mjs', vitest));
@@ -123,20 +128,19 @@ function pack() {
     cpSync(join(root, name), join(clone, name), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
+  const readme = readFileSync(join(clone, 'README.md'), 'utf8');
   const [packed]: [{ filename: string; size: number; files: { path: string }[] }] = JSON.parse(
     run('npm', ['pack', '--json', '--silent', '--pack-destination', project], { cwd: clone }).replace(/^[^[]*/, ''),
   );
   const paths = packed.files.map(({ path }) => path);
-  const linked = readFileSync(join(root, 'README.md'), 'utf8').match(/(?<=\]\()[^)#:]+(?=[)#])/g)!;
-  for (const path of linked) assert.ok(paths.includes(path), `the README links to ${path}, which is not packed`);
   const stray = paths.filter(
     (path) =>
-      !linked.includes(path) &&
-      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|README\.md|CHANGELOG\.md|LICENSE|package\.json)$/.test(
+      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|README\.md|MANUAL\.md|LICENSE|NOTICE|package\.json)$/.test(
         path,
       ),
   );
   assert.deepEqual(stray, []);
+  assert.equal(readFileSync(join(clone, 'README.md'), 'utf8'), readme, "npm pack has not restored the clone's README");
   for (const path of ['dist/samsa-worker.js', 'dist/samsa-sandbox.js', 'dist/console/index.html']) {
     assert.ok(paths.includes(path));
   }
