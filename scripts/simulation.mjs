@@ -39,8 +39,6 @@ if (!Object.hasOwn(simulations, kind)) {
   process.exit(1);
 }
 ensureInstalled();
-await import('./common/typescript.mjs');
-const { installNode } = await import('../compat-tests/harness/install.ts');
 const { build } = await import('esbuild');
 const directory = join(root, '.cache', 'simulation');
 const outfile = join(directory, 'simulate.mjs');
@@ -61,8 +59,6 @@ const coverage = values.coverage
 
 /** The maximum number of seeds per OS process, which bounds any memory that killed brokers leave behind. */
 const SEEDS_A_PROCESS = 250;
-/** One pinned version, so that a seed replays alike everywhere. */
-const node = installNode('newest');
 const V8_FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;
@@ -97,7 +93,7 @@ function simulate(first, count) {
   const args = [...V8_FLAGS, ...(isOne ? ['--enable-source-maps'] : []), outfile, kind, String(first), String(count)];
   /** @type {import('node:child_process').StdioOptions} */
   const stdio = ['inherit', 'inherit', 'inherit', 'ipc'];
-  const child = spawn(node, args, { cwd: root, stdio, env, serialization: 'advanced' });
+  const child = spawn(process.execPath, args, { cwd: root, stdio, env, serialization: 'advanced' });
   child.on('message', (/** @type {Report} */ { counts, faults }) => {
     for (const [name, total] of Object.entries(totals)) totals[name] = total + (counts[name] ?? 0);
     for (const { faults: byKind, states } of faults) {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'vitest';
 import { root } from '../../scripts/common/project.mjs';
 import { outputOf } from '../harness/commands.ts';
-import { installNode } from '../harness/install.ts';
+import { installShippedNode } from '../harness/install.ts';
 
 const FILES = [
   'test/common/records/temporary-records.test.ts',
@@ -16,6 +16,6 @@ const FILES = [
 
 test('the codec tests pass', async () => {
   const script = join(root, 'scripts', 'test.mjs');
-  const output = await outputOf([installNode('shipped'), script, ...FILES, '--reporter=verbose'], { cwd: root });
+  const output = await outputOf([installShippedNode(), script, ...FILES, '--reporter=verbose'], { cwd: root });
   assert.match(output, /zstd in Node.*decodes the same whatever came before it/);
 });

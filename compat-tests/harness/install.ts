@@ -63,17 +63,11 @@ export function npmInstall(path: string): void {
   );
 }
 
-/** Installs one of the Node versions in `harness/node/`. Returns the path of the binary. */
-export function installNode(version: 'shipped' | 'newest'): string {
-  npmInstall(`harness/node/${version}`);
-  return folder(
-    'harness/node',
-    version,
-    'node_modules',
-    'node',
-    'bin',
-    process.platform === 'win32' ? 'node.exe' : 'node',
-  );
+/** Installs the line of Node that the executables contain (ADR 0050). Returns the path of the binary. */
+export function installShippedNode(): string {
+  const path = 'harness/node/shipped';
+  npmInstall(path);
+  return folder(path, 'node_modules', 'node', 'bin', process.platform === 'win32' ? 'node.exe' : 'node');
 }
 
 /** Creates a Python virtual environment with a client's requirements. Returns the interpreter's path. */

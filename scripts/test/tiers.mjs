@@ -35,7 +35,6 @@ export const tiers = {
       alone('gate:compat', COMPAT),
       alone('long', 'scripts/test.mjs --long'),
       alone('shipped-node', 'scripts/shipped-node.mjs'),
-      alone('newest-node', 'scripts/newest-node.mjs'),
       alone('fuzz', `FUZZ_SEED=${FIRST_SEED} FUZZ_SECONDS=3 scripts/fuzz.mjs`),
       ...Object.entries(simulations).map(([name, { short }]) =>
         simulation(name, `${name} --first ${FIRST_SEED} ${short}`),
@@ -61,7 +60,6 @@ export const tiers = {
     jobs: [
       alone('long', 'scripts/test.mjs --long'),
       alone('properties', 'scripts/test.mjs --properties'),
-      alone('newest-node', 'scripts/newest-node.mjs'),
       alone('fuzz', 'scripts/fuzz.mjs'),
       ...Object.entries(simulations).map(([name, { seeds }]) => simulation(name, `${name} --seeds ${seeds}`)),
       ...DISKS.flatMap((disk) => [

@@ -14,7 +14,7 @@ import { readFileSync } from 'node:fs';
 import kafkajs from 'kafkajs';
 import { test } from 'vitest';
 import { kindOf } from '../../harness/broker-process.ts';
-import { installNode } from '../../harness/install.ts';
+import { installShippedNode } from '../../harness/install.ts';
 import { fresh } from '../../harness/random.ts';
 import { suiteOptions, useBroker } from '../../harness/suite.ts';
 import { tlsListener } from '../../harness/tls.ts';
@@ -31,7 +31,7 @@ const options = suiteOptions({
   'node-shipped': { type: 'boolean' },
 });
 const tls = options.tls ? await tlsListener() : undefined;
-const node = options['node-shipped'] ? installNode('shipped') : undefined;
+const node = options['node-shipped'] ? installShippedNode() : undefined;
 const broker = await useBroker({ kind: kindOf(options.against), node, ...tls });
 
 await registerCodecs();

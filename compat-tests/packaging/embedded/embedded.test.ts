@@ -16,7 +16,7 @@ import { root } from '../../../scripts/common/project.mjs';
 import { deadLinks } from '../../../test/support/markdown-links.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import type { Command } from '../../harness/commands.ts';
-import { folder, installNode, npmInstall, run } from '../../harness/install.ts';
+import { folder, npmInstall, run } from '../../harness/install.ts';
 import { freePort } from '../../harness/ports.ts';
 import { isShort } from '../../harness/suite.ts';
 import { codeBlock, started } from '../support.ts';
@@ -31,9 +31,7 @@ const MAX_FILES = 300;
 const MAX_PACKAGES = 30;
 
 const project = temporaryDirectory('project');
-/**
- * The location of the npm installation that started this run. The same npm is used with every Node version under test.
- */
+/** The location of the npm installation that started this run. */
 const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
 let tarball: string;
 
@@ -109,7 +107,7 @@ for (const [runner, runIt, ending, short] of [
 }
 test('npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM', () => npxStart(project, ['npx'], process.env));
 
-testOnNode('26', 'newest');
+testWithoutCompiler();
 
 /** Packs a copy of the repository, because packing writes type declarations that would interfere with other suites. */
 function pack() {
@@ -177,19 +175,19 @@ function furnish(directory: string): void {
 }
 
 /**
- * Does a fresh install with the given Node, with install scripts enabled but no compiler or Python available. Then runs
+ * Does a fresh install with install scripts enabled but no compiler or Python available. Then runs
  * the examples and the CLI.
  */
-function testOnNode(name: string, version: 'newest'): void {
-  const directory = temporaryDirectory(`node-${name}`);
+function testWithoutCompiler(): void {
+  const directory = temporaryDirectory('no-compiler');
   const PATH = join(directory, 'bin');
   const node = join(PATH, 'node');
   const env = { ...environment(), PATH };
   const there = (...args: string[]) => runIn(directory, node, args, env);
 
-  test(`Node ${name}: npm install succeeds in an empty project without a compiler`, () => {
+  test('without a compiler: npm install succeeds in an empty project', () => {
     mkdirSync(PATH);
-    symlinkSync(installNode(version), node);
+    symlinkSync(process.execPath, node);
     symlinkSync('/bin/sh', join(PATH, 'sh'));
     // Copy the lockfile too, so that npm does not have to resolve the dependency versions again.
     for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
@@ -200,12 +198,12 @@ function testOnNode(name: string, version: 'newest'): void {
     cpSync(join(project, 'greetings.test.js'), join(directory, 'greetings.test.js'));
   });
 
-  test(`Node ${name}: the documented jest example and the dependency-free tests pass`, () => {
+  test('without a compiler: the documented jest example and the dependency-free tests pass', () => {
     there('--test', 'node-test.test.mjs', 'common-js.test.cjs');
     there(join(tools, 'jest', 'bin', 'jest.js'), '--rootDir', directory, '--runTestsByPath', 'greetings.test.js');
   });
 
-  test(`Node ${name}: npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM`, () =>
+  test('without a compiler: npx samsa-kafka start: serves HTTP and TLS, and exits on SIGTERM', () =>
     npxStart(directory, [node, join(npm, 'npx-cli.js')], env));
 }
 
