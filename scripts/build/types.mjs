@@ -1,6 +1,6 @@
 /** Builds the type declarations: one file per entry point, as `.d.ts` and `.d.cts`, plus files for shared types. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { cached, root } from '../common/project.mjs';
@@ -37,8 +37,8 @@ async function bundleTypes(entries, dir) {
   const require = createRequire(join(await releaseTools(), 'package.json'));
   // The temporary directory is inside the repository, so that the compiler can resolve package types.
   mkdirSync(join(root, '.cache'), { recursive: true });
-  const single = mkdtempSync(join(root, '.cache', 'types-'));
-  try {
+  using temporary = mkdtempDisposableSync(join(root, '.cache', 'types-'));
+  const single = temporary.path;
     emit(Object.values(entries), single);
     /** @param {string} source */
     const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
@@ -60,9 +60,6 @@ async function bundleTypes(entries, dir) {
       const names = { entryFileNames: `[name].${extension}`, chunkFileNames: `types/shared-[hash].${extension}` };
       refuseLibraries((await bundle.write({ dir, banner, minifyInternalExports: false, ...names })).output);
     }
-  } finally {
-    rmSync(single, { recursive: true, force: true });
-  }
 }
 
 /**
@@ -71,7 +68,9 @@ async function bundleTypes(entries, dir) {
  */
 function emit(sources, outDir) {
   const declarations = { declaration: true, emitDeclarationOnly: true, stripInternal: true };
-  const compilerOptions = { ...declarations, noEmit: false, incremental: false, rootDir: root, outDir };
+  // The bundler reads this config with TypeScript 5, which has no name for our target.
+  const language = { target: 'esnext', lib: ['esnext'] };
+  const compilerOptions = { ...declarations, ...language, noEmit: false, incremental: false, rootDir: root, outDir };
   const files = sources.map((source) => join(root, source));
   const config = join(outDir, 'tsconfig.json');
   writeFileSync(config, JSON.stringify({ extends: join(root, 'tsconfig.json'), compilerOptions, files, include: [] }));

@@ -248,7 +248,7 @@ function listenerNames({ boundListeners }: RunningBroker): string[] {
  * terminates the process immediately.
  */
 function endOf({ signals, stdout }: StartOptions, logger: Logger) {
-  const { promise, resolve } = withResolvers<Error | undefined>();
+  const { promise, resolve } = Promise.withResolvers<Error | undefined>();
   const starting = new AbortController();
   const following = new StopSignals(
     signals,
@@ -271,12 +271,4 @@ function endOf({ signals, stdout }: StartOptions, logger: Logger) {
     },
     dispose: () => following.dispose(),
   };
-}
-
-function withResolvers<T>(): { promise: Promise<T>; resolve: (value: T) => void } {
-  let resolve!: (value: T) => void;
-  const promise = new Promise<T>((fulfil) => {
-    resolve = fulfil;
-  });
-  return { promise, resolve };
 }

@@ -88,7 +88,7 @@ function hasZstd(zlib: object): zlib is ZlibWithZstd {
 }
 
 /**
- * Returns Node's built-in zstd implementation, or undefined if this version of Node does not have one.
+ * Returns Node's built-in zstd implementation, or undefined in a runtime that lacks it.
  * @param wasm decompresses the frames that Node's stream cannot, or must not
  */
 export function nodeZstd(wasm = wasmZstd()): Zstd | undefined {

@@ -156,7 +156,7 @@ export class Authorizer {
     };
     const rules = rulesAt(host);
     const otherRules = rulesAt(otherHost);
-    return rules.size === otherRules.size && [...rules].every((rule) => otherRules.has(rule));
+    return rules.size === otherRules.size && rules.isSubsetOf(otherRules);
   }
 
   #follow(): void {

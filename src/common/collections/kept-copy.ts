@@ -1,6 +1,6 @@
 /**
  * Copies bytes into a buffer of their own, for data that outlives its request. `Buffer.from` would allocate from Node's
- * shared pool, where retaining a few bytes keeps a whole 8 KiB block alive (64 KiB since Node 24).
+ * shared pool, where retaining a few bytes keeps a whole 64 KiB block alive.
  */
 export function keptCopy(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);

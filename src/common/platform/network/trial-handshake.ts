@@ -1,6 +1,6 @@
 /** Runs a TLS handshake in memory, with the same certificate and truststore on both sides. */
 import { once } from 'node:events';
-import { Duplex } from 'node:stream';
+import { duplexPair } from 'node:stream';
 import { connect, createServer, type SecureContextOptions } from 'node:tls';
 import type { ClientTls } from './network.ts';
 import { setPartialTrustChain } from './node-internals.ts';
@@ -27,7 +27,7 @@ export async function trialHandshake(
     clientAuth: 'requested',
   });
 
-  const [socket, serverSocket] = streamPair();
+  const [socket, serverSocket] = duplexPair();
   const server = createServer(options);
   setPartialTrustChain(server, options);
   const client = connect({ ...options, socket, checkServerIdentity: () => undefined });
@@ -46,22 +46,4 @@ export async function trialHandshake(
     client.destroy();
     serverSocket.destroy();
   }
-}
-
-/** Two connected streams. Those of `Duplex.from` end with an error when destroyed, which Node 20.19 does not catch. */
-function streamPair(): [Duplex, Duplex] {
-  const writingTo = (peer: () => Duplex): Duplex =>
-    new Duplex({
-      read() {},
-      write(chunk, _encoding, done) {
-        // OpenSSL must not receive data while it is still writing.
-        process.nextTick(() => {
-          peer().push(chunk);
-          done();
-        });
-      },
-    });
-  const first: Duplex = writingTo(() => second);
-  const second: Duplex = writingTo(() => first);
-  return [first, second];
 }

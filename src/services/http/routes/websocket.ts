@@ -106,51 +106,23 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
   );
 }
 
-/** The headers that Java's HttpClient and `curl --http2` send to request an upgrade to HTTP/2. */
-const OF_UPGRADES: ReadonlySet<string> = new Set(['upgrade', 'http2-settings']);
-
 /**
- * Separates WebSocket upgrade requests from other upgrade requests, which are served as plain HTTP (RFC 9110, 7.8).
- * Once a server has an `upgrade` listener, Node bypasses normal handling for every request with an `Upgrade` header.
- * Since Node 24.9, `shouldUpgradeCallback` prevents that; on earlier versions, the request is parsed again without the
- * header. Returns a server to which WebSocket libraries should attach instead of `server`.
+ * Lets only WebSocket requests upgrade. Others are served as plain HTTP (RFC 9110, 7.8), such as the request for HTTP/2
+ * that Java's HttpClient and `curl --http2` send. Returns a server to which WebSocket libraries should attach instead
+ * of `server`.
  */
 function webSocketUpgrades(server: Server): Server {
   const upgrades = createServer();
   Object.assign(server, { shouldUpgradeCallback: isWebSocket });
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-    if (isWebSocket(request)) {
-      // Close the socket if the upgrade request is pipelined behind an unfinished response: the WebSocket library would
-      // ignore the request, and no timeout would close the connection. Also close it during shutdown, when the
-      // `upgrade` listener has been removed.
-      if (hasUnfinishedResponse(socket) || !upgrades.emit('upgrade', request, socket, head)) socket.destroy();
-      return;
-    }
-    socket.unshift(Buffer.concat([headWithoutUpgrade(request), head]));
-    server.emit('encrypted' in socket ? 'secureConnection' : 'connection', socket);
+    // Close the socket if the upgrade request is pipelined behind an unfinished response: the WebSocket library would
+    // ignore the request, and no timeout would close the connection. Also close it during shutdown, when the
+    // `upgrade` listener has been removed.
+    if (hasUnfinishedResponse(socket) || !upgrades.emit('upgrade', request, socket, head)) socket.destroy();
   });
   return upgrades;
 }
 
 function isWebSocket({ method, headers }: IncomingMessage): boolean {
   return method === 'GET' && headers.upgrade?.toLowerCase() === 'websocket';
-}
-
-function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
-  const lines = [`${method} ${url} HTTP/${httpVersion}`];
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    const name = rawHeaders[at]!;
-    const value = rawHeaders[at + 1]!;
-    if (OF_UPGRADES.has(name.toLowerCase())) continue;
-    lines.push(`${name}: ${name.toLowerCase() === 'connection' ? withoutUpgrade(value) : value}`);
-  }
-  // Encode as Latin-1 to restore the original bytes, because that is how Node decoded the headers.
-  return Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1');
-}
-
-function withoutUpgrade(connection: string): string {
-  return connection
-    .split(',')
-    .filter((option) => !OF_UPGRADES.has(option.trim().toLowerCase()))
-    .join(',');
 }

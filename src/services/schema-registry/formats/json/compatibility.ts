@@ -75,8 +75,8 @@ function ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibilit
     case 'const': {
       const values = valuesOf(reader);
       const before = valuesOf(writer);
-      if ([...before].every((each) => values.has(each))) return [];
-      const type = [...values].every((each) => before.has(each)) ? 'ENUM_ARRAY_NARROWED' : 'ENUM_ARRAY_CHANGED';
+      if (before.isSubsetOf(values)) return [];
+      const type = values.isSubsetOf(before) ? 'ENUM_ARRAY_NARROWED' : 'ENUM_ARRAY_CHANGED';
       return [problem(type, `/${reader.kind}`, 'Some values allowed by {writer} are missing from {reader}')];
     }
     case 'not': {

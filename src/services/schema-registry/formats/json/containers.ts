@@ -141,8 +141,8 @@ function dependencyProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompa
       const why = `${name} has more dependencies in {reader} than in {writer}`;
       if (then === undefined) problems.push(problem(`DEPENDENCY_${kind}_ADDED`, path, why));
       else if (kind === 'SCHEMA') problems.push(...pairs.of(reader.inner(now), writer.inner(then), path));
-      else if ([...names].some((each) => !namesBefore.has(each))) {
-        const change = [...namesBefore].every((each) => names.has(each)) ? 'EXTENDED' : 'CHANGED';
+      else if (!names.isSubsetOf(namesBefore)) {
+        const change = namesBefore.isSubsetOf(names) ? 'EXTENDED' : 'CHANGED';
         problems.push(problem(`DEPENDENCY_ARRAY_${change}`, path, why));
       }
     }
