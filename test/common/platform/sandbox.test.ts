@@ -80,15 +80,14 @@ test('tasks still run, and their timeouts still apply, if a shortage of file des
   expect(await sandbox.run(echo, 1, alice)).toBe(1);
 });
 
-test('time during which the process is stalled does not count towards the timeout', async () => {
+test("neither waiting nor another thread's work counts towards the timeout", async () => {
   const sandbox = workers();
-  await sandbox.run(stall, 0, alice);
-  const before = process.cpuUsage();
-  const outcome = await sandbox.run(stall, 400, { ...alice, timeoutMs: 200 }).catch(() => 'terminated');
-  const { user, system } = process.cpuUsage(before);
-  // Check the outcome only if the process used little CPU time, because the test runner's own threads also count
-  // towards the task's limit.
-  if (user + system < 200_000) expect(outcome).toBe('timed-out');
+  await Promise.all([sandbox.run(stall, 0, alice), sandbox.run(echo, 0, mallory)]);
+  const waiting = sandbox.run(stall, NEVER_MS, { ...alice, timeoutMs: 200 }).catch((thrown: unknown) => thrown);
+
+  await expect(sandbox.run(spin, null, { ...mallory, timeoutMs: 600 })).rejects.toMatchObject({ code: 'TIMEOUT' });
+  await sandbox.close();
+  expect(await waiting).toMatchObject({ code: 'EXECUTOR_CLOSED' });
 });
 
 test('a client with non-terminating tasks occupies only one thread and fills only its own queue', async () => {

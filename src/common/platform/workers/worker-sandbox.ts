@@ -104,7 +104,8 @@ export class WorkerSandbox implements Sandbox {
         await thread.worker.run<LoadInput, void>({ name: LOAD }, { name: task.name, usedMb: thread.usedMb });
       }
       thread.loaded.add(task.name);
-      stopWatching = watch(timeoutMs, this.#options.maxMemoryMb, (error) => void this.#end(thread, error));
+      const limits = { timeoutMs, maxMemoryMb: this.#options.maxMemoryMb };
+      stopWatching = watch(thread.worker, limits, (error) => void this.#end(thread, error));
       return await thread.worker.run<Input, Output>({ name: task.name }, input);
     } finally {
       stopWatching?.();
@@ -146,27 +147,41 @@ export class WorkerSandbox implements Sandbox {
  * Watches a running task and calls `terminate` if it exceeds its time or memory limit. Returns a function that stops
  * watching.
  *
- * Both measurements cover the whole process. Time is measured as CPU time,
- * and each check adds at most one check interval, so that time during which the process is stalled does not count.
- * Memory is measured as the growth of the process's memory outside the main thread.
+ * Time is the CPU time of the task's own thread. Memory is the growth of the process's memory outside the main thread.
  */
-function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: SandboxError) => void): () => void {
+function watch(
+  worker: WorkerThread,
+  { timeoutMs, maxMemoryMb }: { readonly timeoutMs: number; readonly maxMemoryMb: number },
+  terminate: (error: SandboxError) => void,
+): () => void {
+  let isWatching = true;
+  let startMs: number | undefined;
   let start = memoryUsage();
-  let lastCpu = process.cpuUsage();
-  let usedMs = 0;
+
+  async function checkTime(): Promise<void> {
+    const nowMs = (await worker.cpuTimeMs()) ?? performance.now();
+    // Reading the time interrupts the thread, so short tasks are spared that, and the first interval counts in full.
+    startMs ??= nowMs;
+    if (isWatching && TICK_MS + (nowMs - startMs) >= timeoutMs) {
+      terminate(new SandboxError('TIMEOUT', `it takes more than ${timeoutMs} ms`));
+    }
+  }
+
   const timer = setTimeout(() => {
-    const { user, system } = process.cpuUsage(lastCpu);
-    lastCpu = process.cpuUsage();
-    usedMs += Math.min((user + system) / 1000, TICK_MS);
+    // A thread in native code reports its time late, which must not delay the check of its memory.
+    void checkTime();
     const now = memoryUsage();
     start ??= now;
     const grownBytes = now && start ? now.rss - start.rss - Math.max(now.mainThread - start.mainThread, 0) : 0;
-    if (usedMs >= timeoutMs) terminate(new SandboxError('TIMEOUT', `it takes more than ${timeoutMs} ms`));
-    else if (grownBytes > maxMemoryMb * 1024 * 1024) {
+    if (grownBytes > maxMemoryMb * 1024 * 1024) {
       terminate(new SandboxError('OUT_OF_MEMORY', `it needs more than ${maxMemoryMb} MB of memory`));
     } else timer.refresh();
   }, TICK_MS);
-  return () => clearTimeout(timer);
+
+  return () => {
+    isWatching = false;
+    clearTimeout(timer);
+  };
 }
 
 /**

@@ -75,6 +75,16 @@ export class WorkerThread {
     });
   }
 
+  /** The CPU time that this thread has used. Undefined if it has exited, or in a runtime that cannot measure it. */
+  async cpuTimeMs(): Promise<number | undefined> {
+    try {
+      const { user, system } = await this.#worker.cpuUsage();
+      return (user + system) / 1000;
+    } catch {
+      return undefined;
+    }
+  }
+
   /** Terminates the thread immediately. Its job fails with `reason`. */
   async end(reason: Error): Promise<void> {
     this.#take()?.reject(reason);
