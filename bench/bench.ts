@@ -2,7 +2,7 @@
  * `npm run bench -- [SCENARIO…]`: measures the built broker beside Apache Kafka. See bench/README.md.
  *
  *   --in-memory          isolates CPU cost: keeps the data in /dev/shm, turns Samsa's flushing off, and runs all scenarios
- *   --against NAME,NAME  `kafka` (default), the directory of another built checkout, or `none`
+ *   --against NAME,NAME  `kafka` (default), `shipped-node`, the directory of another built checkout, or `none`
  *   --rounds N           measured runs per broker (5)
  *   --seconds S          length of a measured run (3), unless the scenario sets its own
  *   --warmup S           unmeasured start of each run (1); 0 also skips the warm-up of the brokers

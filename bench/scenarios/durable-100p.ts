@@ -2,7 +2,7 @@
  * Compares Samsa with disk flushing enabled against Samsa and Apache Kafka with flushing disabled. It flushes even in a
  * run with `--in-memory`.
  */
-import { isCheckout, startOnDisk } from '../support/brokers.ts';
+import { startOnDisk } from '../support/brokers.ts';
 import { produceScenario } from '../support/produce.ts';
 import type { Scenario } from '../support/scenarios.ts';
 
@@ -18,7 +18,7 @@ export default {
   }),
   alsoAgainst: ['unflushed'],
   start(name, where) {
-    const isDurable = name === 'samsa' || isCheckout(name);
+    const isDurable = name !== 'unflushed';
     return startOnDisk(name, { ...where, isDurable });
   },
 } satisfies Scenario;

@@ -14,7 +14,7 @@ import { httpPaths } from '../interfaces/http-paths.ts';
 import { type Shape, writeInput } from '../interfaces/inputs.ts';
 import { libraryPaths } from '../interfaces/library-paths.ts';
 import type { Job, Path } from '../interfaces/path.ts';
-import { isCheckout } from '../support/brokers.ts';
+import { isCheckout, nodeOf } from '../support/brokers.ts';
 import { cpuSeconds, treeCpuSeconds } from '../support/proc.ts';
 import type { ColdScenario } from '../support/scenarios.ts';
 import type { Figures } from '../support/table.ts';
@@ -32,14 +32,15 @@ export default {
     if (name === 'kafka') return {};
     aptInstall('kcat');
     const checkout = isCheckout(name) ? name : root;
+    const node = nodeOf(name);
     const nodeArgs = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(profile)}`];
     const settings = [`samsa.durable=${isDurable}`];
     const library: typeof Samsa = await import(pathToFileURL(resolve(checkout, 'dist', 'index.js')).href);
 
     const browser = await launchChromium();
     const embedded = await library.startBroker();
-    const broker = await startBroker({ http: true, under: folder, settings, checkout, nodeArgs });
-    const samsa = `"${process.execPath}" ${nodeArgs.join(' ')} "${samsaScript(checkout)}"`;
+    const broker = await startBroker({ http: true, under: folder, settings, checkout, node, nodeArgs });
+    const samsa = `"${node}" ${nodeArgs.join(' ')} "${samsaScript(checkout)}"`;
     const jobOf = (label: string, shape: Shape, count: number): Job => {
       const directory = join(broker.home, `${label}-${shape}`);
       mkdirSync(directory);

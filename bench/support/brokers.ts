@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type Listener, startBroker as startProcess } from '../../compat-tests/harness/broker.ts';
 import { Cluster } from '../../compat-tests/harness/cluster.ts';
+import { installShippedNode } from '../../compat-tests/harness/install.ts';
 import { tlsListener } from '../../compat-tests/harness/tls.ts';
 import { Topics } from './topics.ts';
 
@@ -44,6 +45,12 @@ export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
 /** Whether the broker to compare against is another built checkout of Samsa, for before/after comparisons. */
 export const isCheckout = (name: string): boolean => name.includes('/');
 
+/** The name of this checkout on the Node that the executables contain. */
+const SHIPPED_NODE = 'shipped-node';
+
+/** The Node that runs a Samsa broker. */
+export const nodeOf = (name: string): string => (name === SHIPPED_NODE ? installShippedNode() : process.execPath);
+
 const kindOf = (name: string) => (name === 'kafka' ? 'kafka' : 'samsa');
 const checkoutOf = (name: string) => (isCheckout(name) ? name : undefined);
 
@@ -57,6 +64,7 @@ export async function startBroker(
   const broker = await startProcess({
     kind: kindOf(name),
     checkout: checkoutOf(name),
+    node: nodeOf(name),
     java: kafkaHeap,
     nodeArgs: profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(profile)}`],
     under: folder,
@@ -79,6 +87,7 @@ export async function startCluster(name: string, { folder, isDurable }: Where, s
     under: folder,
     java: kafkaHeap,
     checkout: checkoutOf(name),
+    node: nodeOf(name),
   });
   await cluster.start(...Array.from({ length: size }, () => kindOf(name)));
   return cluster;

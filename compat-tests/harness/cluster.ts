@@ -44,6 +44,8 @@ export interface ClusterOptions {
   readonly java?: string[] | undefined;
   /** Another built checkout for the Samsa nodes to run. */
   readonly checkout?: string | undefined;
+  /** The Node binary of the Samsa nodes. Default: this one. */
+  readonly node?: string | undefined;
   /** The parent of the cluster's temporary directory. Default: in memory. */
   readonly under?: string | undefined;
   /** Default: loopback addresses. `namespaces.ts` has an alternative. */
@@ -233,10 +235,10 @@ export class ClusterNode extends BrokerProcess {
   }
 
   protected command(): Command {
-    const { checkout, java = quickJvm } = this.#options;
+    const { checkout, node = process.execPath, java = quickJvm } = this.#options;
     const command: Command =
       this.kind === 'samsa'
-        ? [process.execPath, samsaScript(checkout), 'start']
+        ? [node, samsaScript(checkout), 'start']
         : kafkaCommand(this.kind, 'kafka.Kafka', [...java, TIMED_LOG]);
     return this.#network.command(this.id, [...this.prefix, ...command, this.properties]);
   }
