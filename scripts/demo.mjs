@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled, root } from './common/bootstrap.mjs';
 
 const CHAOS = 'chaos --config examples/node/samsa-chaos.yaml';
-const FIXED_SERVICE = 'node --import tsx billing-fixed.ts';
+const FIXED_SERVICE = 'node billing-fixed.ts';
 const BUG = {
   command: CHAOS,
   exitCode: 1,

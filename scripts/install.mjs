@@ -2,6 +2,5 @@
 import { ensureInstalled } from './common/bootstrap.mjs';
 
 ensureInstalled();
-await import('./common/typescript.mjs');
 const { npmInstall } = await import('../compat-tests/harness/install.ts');
 for (const path of ['.', '../bench/bullmq']) npmInstall(path);

@@ -1,4 +1,4 @@
-/** `node scripts/run.mjs FILE [ARGUMENT…]`: installs, builds, and runs a program that needs TypeScript. */
+/** `node scripts/run.mjs FILE [ARGUMENT…]`: installs, builds, and runs a program that needs the built package. */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled } from './common/bootstrap.mjs';

@@ -1,5 +1,5 @@
 /**
- * Bundles the broker's sources into one module, because tsx adds work to the creation of each closure.
+ * Bundles the broker's sources into one module, as the build does, because calls between modules cost more.
  * Worker thread code comes from `dist/`.
  */
 import { join } from 'node:path';

@@ -6,7 +6,7 @@ import { root } from '../../scripts/common/project.mjs';
 
 export type Command = [program: string, ...args: string[]];
 
-/** The Node options with which a process or worker thread can run TypeScript. */
+/** The Node options with which a process or worker thread can run TypeScript that imports `samsa-kafka`. */
 export const TYPESCRIPT = ['--import', pathToFileURL(join(root, 'scripts', 'common', 'typescript.mjs')).href];
 
 /** The command that runs a TypeScript program. */

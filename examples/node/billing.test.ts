@@ -7,7 +7,7 @@ import { startBroker } from 'samsa-kafka';
 test('an order is invoiced', async (t) => {
   const broker = await startBroker({ topics: { orders: 1, invoices: 1 } });
   const env = { ...process.env, KAFKA_BOOTSTRAP_SERVERS: broker.bootstrapServers };
-  const service = fork(new URL('billing.ts', import.meta.url), { env, execArgv: ['--import', 'tsx'] });
+  const service = fork(new URL('billing.ts', import.meta.url), { env });
   t.after(() => service.kill());
   t.after(() => broker.close());
 

@@ -1,4 +1,4 @@
-command: node --no-warnings --import tsx billing.ts
+command: node --no-warnings billing.ts
 topics:
   - name: orders
     records:

@@ -1,4 +1,4 @@
-command: node --no-warnings --import tsx payments.ts
+command: node --no-warnings payments.ts
 api: 18080
 api-response: '201 {"status":"succeeded"}'
 exactly-once: true # a repeated call is a bug

@@ -1,6 +1,12 @@
-/** Importing this module lets the thread import TypeScript that uses the built package. It also works with `node --import`. */
-import { join } from 'node:path';
-import { register } from 'tsx/esm/api';
-import { root } from './project.mjs';
+/**
+ * Importing this module, also with `node --import`, lets the TypeScript of the suites and benchmarks import the built
+ * package by its name. Node finds that name only through the nearest package.json, and their folders have their own.
+ */
+import { registerHooks } from 'node:module';
 
-register({ tsconfig: join(root, 'compat-tests', 'harness', 'tsconfig.built.json') });
+const OWN_PACKAGE = /^samsa-kafka(\/\w+)?$/;
+
+registerHooks({
+  resolve: (specifier, context, next) =>
+    next(specifier, OWN_PACKAGE.test(specifier) ? { ...context, parentURL: import.meta.url } : context),
+});

@@ -5,7 +5,6 @@ import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { suites } from '../../suites.ts';
 import { folder } from '../install.ts';
-import built from '../tsconfig.built.json' with { type: 'json' };
 import { pool } from './pool.ts';
 
 export interface Selection {
@@ -42,10 +41,7 @@ function projectOf(name: string): TestProjectInlineConfiguration {
       maxWorkers: runsAlone ? 1 : Math.max(2, availableParallelism()),
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
-      alias: Object.entries(built.compilerOptions.paths).map(([specifier, [path]]) => ({
-        find: new RegExp(`^${specifier}$`),
-        replacement: folder('harness', path!),
-      })),
+      alias: [{ find: /^samsa-kafka(\/\w+)?$/, replacement: folder('..', 'dist$1', 'index.js') }],
       server: { deps: { external: [/\/dist\//] } },
     },
   };
