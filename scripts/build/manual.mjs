@@ -83,7 +83,9 @@ export function packageDocs(repository) {
 function outsideLink({ text, fragment, isImage }, path, repository) {
   if (repository !== undefined) {
     const tag = `v${manifest.version}`;
-    return isImage ? `![${text}](${repository}/raw/${tag}/${path})` : `[${text}](${repository}/blob/${tag}/${path}${fragment})`;
+    return isImage
+      ? `![${text}](${repository}/raw/${tag}/${path})`
+      : `[${text}](${repository}/blob/${tag}/${path}${fragment})`;
   }
   if (isImage) return '';
   if (['LICENSE', 'NOTICE'].includes(path)) return `[${text}](${path})`;

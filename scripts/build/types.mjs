@@ -39,27 +39,23 @@ async function bundleTypes(entries, dir) {
   mkdirSync(join(root, '.cache'), { recursive: true });
   using temporary = mkdtempDisposableSync(join(root, '.cache', 'types-'));
   const single = temporary.path;
-    emit(Object.values(entries), single);
-    /** @param {string} source */
-    const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
-    const bundle = await require('rollup').rollup({
-      input: Object.fromEntries(Object.entries(entries).map(([name, source]) => [name, declaration(source)])),
-      plugins: [
-        require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }),
-        twoSpaces,
-        noFileComments,
-      ],
-      /** @param {string} name */
-      external: (name) => /^[@\w][^:]*$|^node:/.test(name),
-      treeshake: { moduleSideEffects: false },
-      // Ignore the dts plugin's warnings about types that entry points share without exporting them.
-      /** @type {(warning: { plugin?: string }, warn: (warning: object) => void) => unknown} */
-      onwarn: (warning, warn) => warning.plugin === 'dts' || warn(warning),
-    });
-    for (const extension of ['d.ts', 'd.cts']) {
-      const names = { entryFileNames: `[name].${extension}`, chunkFileNames: `types/shared-[hash].${extension}` };
-      refuseLibraries((await bundle.write({ dir, banner, minifyInternalExports: false, ...names })).output);
-    }
+  emit(Object.values(entries), single);
+  /** @param {string} source */
+  const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
+  const bundle = await require('rollup').rollup({
+    input: Object.fromEntries(Object.entries(entries).map(([name, source]) => [name, declaration(source)])),
+    plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }), twoSpaces, noFileComments],
+    /** @param {string} name */
+    external: (name) => /^[@\w][^:]*$|^node:/.test(name),
+    treeshake: { moduleSideEffects: false },
+    // Ignore the dts plugin's warnings about types that entry points share without exporting them.
+    /** @type {(warning: { plugin?: string }, warn: (warning: object) => void) => unknown} */
+    onwarn: (warning, warn) => warning.plugin === 'dts' || warn(warning),
+  });
+  for (const extension of ['d.ts', 'd.cts']) {
+    const names = { entryFileNames: `[name].${extension}`, chunkFileNames: `types/shared-[hash].${extension}` };
+    refuseLibraries((await bundle.write({ dir, banner, minifyInternalExports: false, ...names })).output);
+  }
 }
 
 /**

@@ -26,7 +26,9 @@ test('every page that a message, a comment or an alert names exists', () => {
     .flatMap((folder) => filesIn(folder, /\.(tsx?|mjs|py|java|yaml|txt|service)$|^Dockerfile$/))
     .flatMap((file) => [...readFileSync(join(root, file), 'utf8').matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)]);
   expect(mentions).not.toEqual([]);
-  expect(mentions.filter(([, page, anchor]) => isDead(join(root, page!), anchor)).map(([mention]) => mention)).toEqual([]);
+  expect(mentions.filter(([, page, anchor]) => isDead(join(root, page!), anchor)).map(([mention]) => mention)).toEqual(
+    [],
+  );
 });
 
 test('docs/README.md lists every page', () => {
