@@ -201,9 +201,10 @@ export async function build({ assetsOnly }) {
   for (const { path, text } of outputs) {
     mkdirSync(dirname(path), { recursive: true });
     let code = withoutDocComments(path.endsWith('.cjs') ? text : withLazyBuiltins(text));
-    // This file is a second copy of the whole broker, and a quarter of the package. As in the libraries, names stay.
-    if (path === join(root, 'dist', 'index.cjs')) {
-      ({ code } = await esbuild.transform(code, { minifyWhitespace: true, lineLimit: 200 }));
+    // These files are a second copy of the code, and a quarter of the package. Stack traces keep the names of classes,
+    // public methods and top-level functions.
+    if (path.endsWith('.cjs')) {
+      ({ code } = await esbuild.transform(code, { minifyWhitespace: true, minifyIdentifiers: true, lineLimit: 200 }));
     }
     writeFileSync(path, inAscii(code), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
   }

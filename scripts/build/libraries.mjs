@@ -33,6 +33,9 @@ const REQUIRE = /(__toESM\()?\b(require\d*)\("([^".][^"\n]*)"\)(, 1\))?/g;
  */
 const BY_NAME = 'samsa-kafka/libraries';
 
+/** CommonJS packages that Samsa does not import, and of which the S3 client and the MSK signer would each have a copy. */
+const SHARED = ['@aws-sdk/core', '@aws-sdk/nested-clients', '@smithy/core'];
+
 /** @param {string} specifier */
 const packageName = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier;
 /** @param {string} specifier */
@@ -101,7 +104,7 @@ function loader(name, file, directory = '.', requires = 'require') {
  */
 async function buildLibraries(esbuild, specifiers, into) {
   /** @type {Imported} */
-  const imported = new Map(specifiers.map((specifier) => [packageName(specifier), new Set()]));
+  const imported = new Map([...specifiers, ...SHARED].map((specifier) => [packageName(specifier), new Set()]));
   /** @type {Record<string, Module>} */
   const modules = {};
   for (const specifier of specifiers) {
@@ -207,7 +210,7 @@ function sharing(imported) {
         const { path } = await build.resolve(specifier, { resolveDir, kind, pluginData: 'again' });
         // Bundle a separate copy instead of sharing the library if the import resolves to a different version of the
         // package, or expects an ES module.
-        if (isForeign(name, path) || kind !== 'require-call') return undefined;
+        if (isForeign(name, path) || (kind !== 'require-call' && !SHARED.includes(name))) return undefined;
         imported.get(name)?.add(fileIn(name, path));
         return { path: loader(name, fileIn(name, path)), namespace: 'shared' };
       });

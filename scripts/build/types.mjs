@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { cached, root } from '../common/project.mjs';
 import { releaseTools } from '../release/install.mjs';
+import { compactTypes } from './compact-types.mjs';
 
 /** @param {Record<string, string>} entries maps each entry point's path in `dist/`, without an extension, to its source file */
 export async function buildTypes(entries) {
@@ -14,20 +15,6 @@ export async function buildTypes(entries) {
 
 /** Since TypeScript 6, a project loads `@types/node` only if its `types` option or a declaration file refers to it. */
 const banner = '/// <reference types="node" />';
-
-/** Re-indents the compiler's output from four spaces to the two that the sources use. */
-const twoSpaces = {
-  name: 'two-spaces',
-  /** @param {string} code */
-  renderChunk: (code) => code.replace(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2)),
-};
-
-/** Removes the comments that open source files. In a bundle, they describe nothing. */
-const noFileComments = {
-  name: 'no-file-comments',
-  /** @param {string} code */
-  renderChunk: (code) => code.replace(/^\/\*\*(?:(?!\*\/).)*\*\/\n(?:\n|(?=\/\*\*))/gms, ''),
-};
 
 /**
  * @param {Record<string, string>} entries
@@ -44,7 +31,7 @@ async function bundleTypes(entries, dir) {
   const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
   const bundle = await require('rollup').rollup({
     input: Object.fromEntries(Object.entries(entries).map(([name, source]) => [name, declaration(source)])),
-    plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }), twoSpaces, noFileComments],
+    plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }), { name: 'compact', renderChunk: compactTypes }],
     /** @param {string} name */
     external: (name) => /^[@\w][^:]*$|^node:/.test(name),
     treeshake: { moduleSideEffects: false },
@@ -64,12 +51,13 @@ async function bundleTypes(entries, dir) {
  */
 function emit(sources, outDir) {
   const declarations = { declaration: true, emitDeclarationOnly: true, stripInternal: true };
-  // The bundler reads this config with TypeScript 5, which has no name for our target.
-  const language = { target: 'esnext', lib: ['esnext'] };
-  const compilerOptions = { ...declarations, ...language, noEmit: false, incremental: false, rootDir: root, outDir };
+  const own = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).compilerOptions;
+  // The bundler reads this config with TypeScript 5, which has no name for our target, so it cannot extend ours.
+  const language = { ...own, target: 'esnext', lib: ['esnext'], paths: undefined, tsBuildInfoFile: undefined };
+  const compilerOptions = { ...language, ...declarations, noEmit: false, incremental: false, rootDir: root, outDir };
   const files = sources.map((source) => join(root, source));
   const config = join(outDir, 'tsconfig.json');
-  writeFileSync(config, JSON.stringify({ extends: join(root, 'tsconfig.json'), compilerOptions, files, include: [] }));
+  writeFileSync(config, JSON.stringify({ compilerOptions, files }));
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   // Skip type checking, which `npm run check` already does.
   execFileSync(process.execPath, [tsc, '-p', config, '--noCheck'], { stdio: ['ignore', 2, 2] });

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { IMPLEMENTED_KEYS, IMPLEMENTED_TOPIC_KEYS } from '../../src/common/config/catalogue/implemented.ts';
 
 const root = join(import.meta.dirname, '../..');
 const MAX_BYTES = 80_000;
@@ -115,6 +116,14 @@ test('all examples type-check against the published declarations', async () => {
     const source = [`import { ${names.join(', ')} } from '${entry}';`, ...examples].join('\n');
     writeFileSync(join(project, `${entry.replace('/', '-')}.mts`), source);
   }
+  // The build rewrites the unions of config keys.
+  const withKeys = (keys: readonly string[]) => JSON.stringify(Object.fromEntries(keys.map((key) => [key, 1])));
+  const configs = `import type { InitState } from 'samsa-kafka';
+    ({ configs: ${withKeys(IMPLEMENTED_KEYS)} }) satisfies InitState;
+    ({ topics: [{ name: 't', configs: ${withKeys(IMPLEMENTED_TOPIC_KEYS)} }] }) satisfies InitState;
+    // @ts-expect-error
+    ({ configs: { 'log.cleaner.dirs': 1 } }) satisfies InitState;`;
+  writeFileSync(join(project, 'configs.mts'), configs);
   writeFileSync(join(project, 'globals.d.ts'), EXAMPLE_GLOBALS);
   const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', lib: ['esnext'], types: ['node'] };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
