@@ -107,6 +107,15 @@ test('queued tasks from different owners run in round-robin order', async () => 
   expect(order.join('')).toBe('abcaba');
 });
 
+test('tasks get their own results in an application that runs with node --watch', async () => {
+  // This variable makes Node report each module that a thread loads, as a message of that thread.
+  vi.stubEnv('WATCH_REPORT_DEPENDENCIES', '1');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const sandbox = workers();
+
+  for (const value of [1, 2, 3]) expect(await sandbox.run(echo, value, alice)).toBe(value);
+});
+
 test('a thread starts with the first task and exits when idle', async () => {
   const sandbox = workers({ idleMs: 1 });
   expect(sandbox.threadCount).toBe(0);

@@ -44,7 +44,10 @@ export class WorkerThread {
     });
     this.#worker.unref();
     let failure: unknown;
-    this.#worker.on('message', (outcome: OutcomeMessage) => this.#settle(outcome));
+    this.#worker.on('message', (message: OutcomeMessage) => {
+      // Under `node --watch`, Node also sends a message for each module that the thread loads.
+      if ('output' in message || 'error' in message) this.#settle(message);
+    });
     this.#worker.on('messageerror', (error) => this.#fail(error));
     this.#worker.on('error', (error) => {
       failure = error;
