@@ -46,8 +46,7 @@ export function traced(
   const { api, request, response } = observed;
   const ending = observed.is(END_TXN) ? { committed: observed.request.committed } : {};
   const bodies = { request: body(api.request, request), response: body(api.response, response) };
-  // With spread syntax, Node 20 would create new hidden classes for each request (ADR 0006).
-  return Object.assign(Object.assign({}, summary), when, ending, bodies);
+  return { ...summary, ...when, ...ending, ...bodies };
 }
 
 /** The fields of Kafka's request log (KIP-673), without its breakdown of the time. A body that is not shown is empty. */

@@ -58,7 +58,6 @@ export class SummaryBuilder {
   }
 
   build(header: Pick<RequestSummary, 'api' | 'apiVersion' | 'correlationId' | 'client' | 'outcome'>): RequestSummary {
-    // If the literal began with a spread, Node 20 would create new hidden classes for each summary (ADR 0006).
     const { api, apiVersion, correlationId, client, outcome } = header;
     return {
       api,

@@ -193,7 +193,7 @@ describe('the in-memory file system', () => {
 });
 
 it('creating a directory on a read-only file system reports the real cause, even though Node reports a different error', async () => {
-  // Mimics Node 20 to 24 on a tmpfs that is mounted read-only.
+  // Mimics Node 24 on a tmpfs that is mounted read-only.
   const mkdir = vi.spyOn(promises, 'mkdir').mockImplementation(async (path, options) => {
     const code = typeof options === 'object' && options?.recursive ? 'ENOENT' : 'EROFS';
     throw Object.assign(new Error(`${code}, mkdir '${path}'`), { code, path });

@@ -97,7 +97,7 @@ export function tlsOptions(host: string, port: number, tls: ClientTls): Connecti
         if (mismatch !== undefined && tls.ca !== undefined && hasShortWildcard(certificate, name)) return undefined;
         return mismatch;
       } catch (cause) {
-        // Node 20 does not catch exceptions from this callback.
+        // Node does not catch exceptions from this callback.
         return new Error("the names in the server's certificate cannot be parsed", { cause });
       }
     },

@@ -53,8 +53,6 @@ async function download(firstUrl: URL, request: WebRequest): Promise<string> {
   const timeout = AbortSignal.timeout(request.timeoutMs);
   const signal = request.signal === undefined ? timeout : AbortSignal.any([timeout, request.signal]);
   for (let url = firstUrl, redirects = 0; ; redirects++) {
-    // Also keeps `timeout` referenced: Node 20 garbage-collects a timeout signal that only `AbortSignal.any` holds.
-    timeout.throwIfAborted();
     const response = await send(url, request, signal);
     const { statusCode: status = 0, headers } = response;
     const text = await textOf(response);
