@@ -61,6 +61,14 @@ export class JsonScanner {
     return Token.END;
   }
 
+  /** Like `next() === mark`, but faster for a punctuation mark that follows without a space. */
+  nextIs(mark: number): boolean {
+    if (this.#peek(this.end) !== mark) return this.next() === mark;
+    this.start = this.end++;
+    this.isScalar = false;
+    return true;
+  }
+
   #afterString(from: number): number {
     const bytes = this.#bytes;
     const limit = this.#limit;
@@ -75,7 +83,7 @@ export class JsonScanner {
       if (byte < 0x20) isValid = false;
       else if (byte === 0x5c) {
         hasEscapes = true;
-        if (!this.#isEscape(++at)) isValid = false;
+        if (bytes[++at] !== 0x22 && !this.#isEscape(at)) isValid = false;
       }
     }
     this.isScalar = isValid && at < limit;

@@ -156,7 +156,7 @@ export class JsonIndex {
     for (let token = scanner.next(); token !== close; token = scanner.next()) {
       if (size++ > 0) token = token === Token.COMMA ? scanner.next() : Token.END;
       if (isObject) {
-        if (token !== Token.STRING || !this.#string(scanner) || scanner.next() !== Token.COLON) return false;
+        if (token !== Token.STRING || !this.#string(scanner) || !scanner.nextIs(Token.COLON)) return false;
         token = scanner.next();
       }
       if (token === Token.END || !this.#value(scanner, token, depth + 1)) return false;
