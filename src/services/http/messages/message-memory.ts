@@ -70,15 +70,16 @@ export function reserve(messages: readonly ConsumedMessage[], memory: Memory, by
   return reserved;
 }
 
-/**
- * Like `reserve`, for messages that are released together. They need no copies if the buffers that they share hold
- * little else.
- */
+/** Like `reserve`, for messages that are released together. */
 export function reserveTogether(messages: readonly ConsumedMessage[], memory: Memory): number[] {
   const reserved = charge(messages, memory, sentBytes);
-  const fitting = messages.slice(0, reserved.length);
-  if (sharedBytes(fitting) > fitting.reduce((sum, each) => sum + keptBytes(each), 0)) fitting.forEach(detach);
+  detachTogether(messages.slice(0, reserved.length));
   return reserved;
+}
+
+/** Detaches messages that are released together, unless the buffers that they share hold little else. */
+export function detachTogether(messages: readonly ConsumedMessage[]): void {
+  if (sharedBytes(messages) > messages.reduce((sum, each) => sum + keptBytes(each), 0)) messages.forEach(detach);
 }
 
 function charge(messages: readonly ConsumedMessage[], memory: Memory, bytesOf: typeof sentBytes): number[] {

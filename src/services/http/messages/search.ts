@@ -12,7 +12,7 @@ import { type Content, contentOf } from '../../records/search/searched-message.t
 import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts';
 import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { Reservation } from '../server/admission.ts';
-import { detach, NoMemory } from './message-memory.ts';
+import { detachTogether, NoMemory } from './message-memory.ts';
 
 /**
  * The maximum time and number of bytes that one request may scan. The client continues the search from the `next`
@@ -120,6 +120,7 @@ export async function search(
 
     for (let at = 0; at < piece.length;) {
       const first = at;
+      const foundBefore = found.length;
       const { matches, tooLarge, seen } = await examine(piece.slice(first));
       resultHints.markSeen(seen);
       for (const isMatch of matches) {
@@ -130,12 +131,12 @@ export async function search(
         if (!isMatch) continue;
 
         const message = examined.stored ?? withoutSearchTexts(examined);
-        detach(message);
         found.push(message);
         foundBytes += messageBytes(message);
         foundKeptBytes += keptBytes(message);
         if (isFull()) break;
       }
+      detachTogether(found.slice(foundBefore));
 
       if (!isFull() && !isOver()) continue;
       reader.unread(piece.slice(at));
@@ -161,11 +162,9 @@ function firstContents(messages: readonly ConsumedMessage[]): Content[] {
 }
 
 /** Drops the texts that only matching needs, because no memory is reserved for them. */
-function withoutSearchTexts({
-  keyAsDeclared: _key,
-  valueAsDeclared: _value,
-  ...message
-}: DecodedMessage): DecodedMessage {
+function withoutSearchTexts(examined: DecodedMessage): DecodedMessage {
+  if ((examined.keyAsDeclared ?? examined.valueAsDeclared) === undefined) return examined;
+  const { keyAsDeclared: _key, valueAsDeclared: _value, ...message } = examined;
   return message;
 }
 
