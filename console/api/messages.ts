@@ -3,7 +3,18 @@ import type { consumeQuery, page } from '../../src/services/http/open-api/consum
 import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { fromBase64 } from '../format/hex.ts';
-import { ApiError, apiErrorOf, get, mayHaveRun, newKey, postWithKey, propertiesOf } from './request.ts';
+import { splitList } from '../format/json-lines.ts';
+import {
+  ApiError,
+  apiErrorOf,
+  type Bytes,
+  get,
+  getBytes,
+  mayHaveRun,
+  newKey,
+  postWithKey,
+  propertiesOf,
+} from './request.ts';
 import { describeTopic } from './topics.ts';
 
 /** Removes the `{"json": …}` variant from a type, since the console reads and writes only text and bytes. */
@@ -42,6 +53,14 @@ export type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'par
 
 export function readMessages(topic: string, request: PageRequest, signal?: AbortSignal): Promise<Page> {
   return get('consume', { query: { topic, decode: true, ...request }, signal });
+}
+
+export type PageOf<Item> = Omit<Page, 'messages'> & { readonly messages: readonly Item[] };
+
+/** Like `readMessages`, but returns each message as a line of JSON. */
+export async function readLines(topic: string, request: PageRequest, signal: AbortSignal): Promise<PageOf<Bytes>> {
+  const { lines, rest } = splitList(await getBytes('consume', { query: { topic, decode: true, ...request }, signal }));
+  return { ...(JSON.parse(rest) as Page), messages: lines };
 }
 
 /** Reads one message. Resolves with undefined if the message does not exist or has been deleted. */

@@ -20,6 +20,8 @@ export class ApiError extends Error {
 
 export type Parameters = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
+export type Bytes = Uint8Array<ArrayBuffer>;
+
 export interface Options {
   readonly query?: Parameters;
   readonly signal?: AbortSignal | undefined;
@@ -27,6 +29,13 @@ export interface Options {
 
 export function get<Result>(path: string, { query = {}, signal }: Options = {}): Promise<Result> {
   return send(withQuery(path, query), { signal: signal ?? null });
+}
+
+/** Like `get`, but does not parse the body. */
+export async function getBytes(path: string, { query = {}, signal }: Options): Promise<Bytes> {
+  const response = await fetchOrThrow(withQuery(path, query), { signal: signal ?? null });
+  if (!response.ok) throw apiErrorOf(response);
+  return response.body;
 }
 
 export const post = withBody('POST');
@@ -73,19 +82,24 @@ export function withQuery(path: string, query: Parameters): string {
 async function send<Result>(path: string, init: RequestInit): Promise<Result> {
   const response = await fetchOrThrow(path, init);
   if (!response.ok) throw apiErrorOf(response);
-  return response.status === 204 ? (undefined as Result) : JSON.parse(response.text);
+  return response.status === 204 ? (undefined as Result) : parseJson(response.body);
+}
+
+export function parseJson<Result>(bytes: Bytes): Result {
+  return JSON.parse(new TextDecoder().decode(bytes));
 }
 
 /** A response with its whole body. */
 interface Received extends Pick<Response, 'ok' | 'status' | 'headers'> {
-  readonly text: string;
+  readonly body: Bytes;
 }
 
 /** Also receives the body, so that a connection that breaks in the middle of it is reported like any other. */
 async function fetchOrThrow(path: string, init: RequestInit): Promise<Received> {
   try {
     const response = await fetch(path, init);
-    return { ok: response.ok, status: response.status, headers: response.headers, text: await response.text() };
+    const body = new Uint8Array(await response.arrayBuffer());
+    return { ok: response.ok, status: response.status, headers: response.headers, body };
   } catch (failure) {
     if (init.signal?.aborted) throw failure;
     throw new ApiError(0, 'DISCONNECTED', 'The broker is not responding. Is it still running?');
@@ -93,9 +107,9 @@ async function fetchOrThrow(path: string, init: RequestInit): Promise<Received> 
 }
 
 /** The properties of a JSON body. It has none if a proxy has responded with something else. */
-export function propertiesOf<Body>({ text }: Received): Partial<Body> {
+export function propertiesOf<Body>({ body }: Received): Partial<Body> {
   try {
-    return JSON.parse(text) ?? {};
+    return parseJson<Partial<Body> | null>(body) ?? {};
   } catch {
     return {};
   }

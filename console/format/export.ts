@@ -2,11 +2,6 @@
 import type { Data, Message } from '../api/messages.ts';
 import { isoTime } from './times.ts';
 
-/** Formats messages as JSON Lines: one line per message, in the format used by the HTTP API. */
-export function jsonLines(messages: readonly Message[]): string {
-  return messages.map((message) => `${JSON.stringify(message)}\n`).join('');
-}
-
 /** RFC 4180 CSV. The byte order mark makes spreadsheets read it as UTF-8. */
 export function csv(messages: readonly Message[], isFirstPage = true): string {
   const rows = messages.map(({ timestamp, partition, offset, key, value, headers }) => [

@@ -1,19 +1,21 @@
 /** Reads all messages of a view in offset order, one page at a time, for an export or a redrive (ADR 0261). */
-import { type Message, type PageRequest, readMessages } from '../api/messages.ts';
-import { ApiError } from '../api/request.ts';
+import { type Message, type PageOf, type PageRequest, readLines, readMessages } from '../api/messages.ts';
+import { ApiError, type Bytes, parseJson } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
 import { describeTopic, type Partition } from '../api/topics.ts';
 import { count, counted } from '../format/numbers.ts';
 
 const PAGE = 1000;
+/** The default of `http.consume.max.records`. Lines are cheap, so the cost of each request would dominate. */
+const PAGE_OF_LINES = 10_000;
 
 /** The part of a view that selects its messages. */
 type Selection = Pick<PageRequest, 'search' | 'partition' | 'since' | 'until'> & {
   readonly offset?: number | undefined;
 };
 
-interface Page {
-  readonly messages: readonly Message[];
+export interface Page<Item> {
+  readonly messages: readonly Item[];
   /** How much of the offset range has been read. */
   readonly percent: number;
   /** Describes the offsets that were deleted before they could be read, if any. */
@@ -27,8 +29,13 @@ interface Matches {
   /** The partitions of the view, as they were when the end offsets were fixed. */
   readonly partitions: readonly Partition[];
   /** Retries transient failures, such as a leader change. */
-  readonly read: (form: 'raw' | 'decoded', options: RetryOptions) => AsyncGenerator<Page>;
+  readonly read: (form: 'raw' | 'decoded', options: RetryOptions) => AsyncGenerator<Page<Message>>;
+  /** Like a raw `read`, but returns each message as a line of JSON. */
+  readonly readLines: (options: RetryOptions) => AsyncGenerator<Page<Bytes>>;
 }
+
+/** Reads a page in which the messages have some form. */
+type Load<Item> = (request: PageRequest, signal: AbortSignal) => Promise<PageOf<Item>>;
 
 /** Fixes the end offsets, so that no read includes later messages, such as dead letters that have failed again. */
 export async function allMatches(topic: string, view: Selection): Promise<Matches> {
@@ -43,21 +50,28 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
   });
   const ranges = bounds.filter(({ start, end }) => start < end);
 
-  const read: Matches['read'] = async function* (form, options) {
+  async function* pages<Item>(load: Load<Item>, offsetOf: (item: Item) => number, options: RetryOptions, size = PAGE) {
+    let max = size;
     for (const [done, { partition, start, end }] of ranges.entries()) {
       for (let next = start; next < end;) {
         // Without an offset, the broker looks up where the time range starts.
         const position = since !== undefined && next === start ? {} : { offset: next };
-        const request = { ...position, partition, search, since, until, max: PAGE, raw: form === 'raw' };
-        let messages: readonly Message[] = [];
+        const request = { ...position, partition, search, since, until, max };
+        let messages: readonly Item[] = [];
         let deleted: string | undefined;
         let undecoded = 0;
         try {
-          const page = await retrying(() => readPage(topic, request, end, options.signal), options);
-          messages = page.messages.filter((message) => message.offset < end);
+          const page = await retrying(() => readPage(load, request, end, options.signal), options);
+          const isPastEnd = Number(page.next.offset) > end;
+          messages = isPastEnd ? page.messages.filter((message) => offsetOf(message) < end) : page.messages;
           undecoded = page.undecoded ?? 0;
           next = page.more ? Math.min(end, Number(page.next.offset)) : end;
         } catch (failure) {
+          if (max > PAGE && failure instanceof ApiError && failure.status === 400) {
+            // The broker may have a lower limit.
+            max = PAGE;
+            continue;
+          }
           const first = next;
           next = Math.min(end, await offsetAfterDeletion(failure, topic, partition, first));
           deleted = `offsets ${count(first)} to ${count(next - 1)} of partition ${partition}`;
@@ -67,8 +81,20 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
         yield { messages, deleted, undecoded, percent: Math.floor((100 * (done + fraction)) / ranges.length) };
       }
     }
+  }
+
+  return {
+    topicId: details.topicId,
+    partitions,
+    read(form, options) {
+      const load: Load<Message> = (request, signal) => readMessages(topic, { ...request, raw: form === 'raw' }, signal);
+      return pages(load, (message) => message.offset, options);
+    },
+    readLines(options) {
+      const load: Load<Bytes> = (request, signal) => readLines(topic, { ...request, raw: true }, signal);
+      return pages(load, (line) => parseJson<Message>(line).offset, options, PAGE_OF_LINES);
+    },
   };
-  return { topicId: details.topicId, partitions, read };
 }
 
 /** Warns that the matches are unreliable, or returns undefined if the search could decode all messages. */
@@ -80,8 +106,8 @@ export function undecodedNote(undecoded: number): string | undefined {
 }
 
 /** Fails if the partition ends too early, because a new leader's high watermark can briefly lag behind the old one's. */
-async function readPage(topic: string, request: PageRequest, end: number, signal: AbortSignal) {
-  const page = await readMessages(topic, request, signal);
+async function readPage<Item>(load: Load<Item>, request: PageRequest, end: number, signal: AbortSignal) {
+  const page = await load(request, signal);
   const reached = Number(page.next.offset);
   if (!page.more && reached < end) {
     const sentence = `Partition ${request.partition} now ends at offset ${count(reached)} instead of ${count(end)}.`;

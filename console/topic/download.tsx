@@ -2,10 +2,10 @@ import { Button } from '@mantine/core';
 import { useEffect, useRef, useState } from 'react';
 import { someOf } from '../../src/common/text/wording.ts';
 import { canWrite } from '../app/mode.ts';
-import { csv, FORMULA_NOTE, hasFormula, jsonLines } from '../format/export.ts';
+import { csv, FORMULA_NOTE, hasFormula } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
-import { allMatches, undecodedNote } from './all-matches.ts';
+import { allMatches, type Page, undecodedNote } from './all-matches.ts';
 import type { View } from './message-list.ts';
 import { openTransactionNote } from './open-transactions.ts';
 import { Redrive } from './redrive.tsx';
@@ -34,7 +34,7 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
     setNote('');
     setProgress('Exporting');
     try {
-      const { read, partitions } = await allMatches(topic, view);
+      const { read, readLines, partitions } = await allMatches(topic, view);
       // The browser can move blobs to disk, which it cannot do with strings.
       const parts: Blob[] = [];
       const gaps: string[] = [];
@@ -42,16 +42,23 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
       let totalUndecoded = 0;
       let isGuarded = false;
       const onRetry = ({ message }: Error): void => setProgress(`Retrying: ${message}`);
-      const pages = read(extension === 'csv' ? 'decoded' : 'raw', { signal, onRetry });
-      for await (const { messages, percent, deleted, undecoded } of pages) {
-        parts.push(new Blob([extension === 'csv' ? csv(messages, parts.length === 0) : jsonLines(messages)]));
+      const add = (content: BlobPart[], { messages, percent, deleted, undecoded }: Page<unknown>): void => {
+        parts.push(new Blob(content));
         found += messages.length;
-        isGuarded ||= extension === 'csv' && messages.some(hasFormula);
         totalUndecoded += undecoded;
         if (deleted !== undefined) {
           gaps.push(deleted);
         }
         setProgress(`Exporting: ${counted(found, 'message')}, ${percent}%`);
+      };
+
+      if (extension === 'jsonl') {
+        for await (const page of readLines({ signal, onRetry })) add([...page.messages], page);
+      } else {
+        for await (const page of read('decoded', { signal, onRetry })) {
+          isGuarded ||= page.messages.some(hasFormula);
+          add([csv(page.messages, parts.length === 0)], page);
+        }
       }
 
       save(`${topic}.${extension}`, parts);

@@ -219,7 +219,7 @@ test('nothing overtakes a rejected message, which can be retried or skipped', as
     await page.getByRole('switch', { name: 'Skip rejected messages' }).check();
     await page.getByRole('button', { name: 'Send the remaining' }).click();
     await page.getByText(/Sent 1,199 messages to small.*Skipped 1 .*0:1000/).waitFor();
-    assert.deepEqual(await written(), numbers.toSpliced(1000, 1));
+    assert.deepEqual(await written(), numbers.toSpliced(10_000, 1));
   };
   await onPage(pageOf('large'), work, { permits: (fault) => fault.includes('413') });
 });
@@ -246,16 +246,18 @@ test('the list, an export and a redrive say that they end at an open transaction
 });
 
 test('an export continues after deleted messages, and names them', async () => {
-  const offsets = Array.from({ length: 1200 }, (_, at) => at);
-  await post(`${broker.url}/produce`, { topic: 'expiring', records: offsets.map(() => ({ value: 'v' })) });
+  const offsets = Array.from({ length: 10_200 }, (_, at) => at);
+  const half = { topic: 'expiring', records: Array(offsets.length / 2).fill({ value: 'v' }) };
+  await post(`${broker.url}/produce`, half);
+  await post(`${broker.url}/produce`, half);
 
   const work = async (page: Page) => {
-    await page.route(/consume.*offset=1000&/, async (route) => {
-      await fetch(`${broker.url}/topics/expiring/messages?partition=0&before=1100`, { method: 'DELETE' });
+    await page.route(/consume.*offset=10000&/, async (route) => {
+      await fetch(`${broker.url}/topics/expiring/messages?partition=0&before=10100`, { method: 'DELETE' });
       await route.continue();
     });
     assert.deepEqual(await exportedOffsets(page), offsets.toSpliced(1000, 100));
-    await page.getByText(/deleted.*offsets 1,000 to 1,099 of partition 0/).waitFor();
+    await page.getByText(/deleted.*offsets 10,000 to 10,099 of partition 0/).waitFor();
   };
   await onPage(pageOf('expiring'), work, { permits: (fault) => fault.includes('416') });
 });

@@ -1,5 +1,6 @@
 /** JSON with 64-bit integers, which `JSON.stringify` rejects and `JSON.parse` rounds. */
-import { TextScanner, Token } from './json-scanner.ts';
+import { Token } from './json-scanner.ts';
+import { TextScanner } from './text-scanner.ts';
 import { parseRecordJson } from './untrusted-json.ts';
 
 /** 2^53 has this many digits. */

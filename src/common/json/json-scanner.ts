@@ -1,4 +1,7 @@
-/** The tokenizer for all code that needs the text of JSON and not only its value, which `JSON.parse` would lose. */
+/**
+ * The tokenizer for all code that needs the text of JSON and not only its value, which `JSON.parse` would lose. The
+ * console uses it too, so it must not depend on Node.
+ */
 
 /** The first character of a token. Any other code starts a number or a literal, or is invalid. */
 export const Token = {
@@ -138,33 +141,10 @@ export class JsonScanner {
   }
 }
 
-/** Scans a string. Positions count its characters. */
-export class TextScanner extends JsonScanner {
-  readonly #json: string;
-
-  constructor(json: string) {
-    super(oneByteEach(json));
-    this.#json = json;
-  }
-
-  get text(): string {
-    return this.#json.slice(this.start, this.end);
-  }
-}
-
 /** Returns 1 for a token that opens an object or array, -1 for one that closes it, and otherwise 0. */
 export function depthChange(token: number): number {
   if (token === Token.BRACE || token === Token.BRACKET) return 1;
   return token === Token.END_BRACE || token === Token.END_BRACKET ? -1 : 0;
-}
-
-/** JSON's syntax is all ASCII, so any other byte can stand for a character that does not fit into one. */
-function oneByteEach(text: string): Buffer {
-  const bytes = Buffer.from(text, 'latin1');
-  for (let at = text.search(/[^\0-\xff]/); at >= 0 && at < text.length; at++) {
-    if (text.charCodeAt(at) > 0xff) bytes[at] = 0xff;
-  }
-  return bytes;
 }
 
 function tableOf(characters: RegExp): Uint8Array {

@@ -4,7 +4,8 @@
  */
 
 import { MAX_KEY_LENGTH } from '../collections/safe-keys.ts';
-import { TextScanner, Token } from './json-scanner.ts';
+import { Token } from './json-scanner.ts';
+import { TextScanner } from './text-scanner.ts';
 
 /** Thrown if a JSON property name exceeds the length limit. */
 export class PropertyNameTooLong extends SyntaxError {

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { TextScanner, Token } from '../../../src/common/json/json-scanner.ts';
+import { Token } from '../../../src/common/json/json-scanner.ts';
+import { TextScanner } from '../../../src/common/json/text-scanner.ts';
 
 function tokensOf(json: string): [text: string, isScalar: boolean][] {
   const scanner = new TextScanner(json);

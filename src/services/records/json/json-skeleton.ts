@@ -2,7 +2,8 @@
  * Parses JSON without building its record data, which is kept as text. `JSON.parse` cannot pause, and blocks the event
  * loop for half a second on 4 MB of tiny values, so it gets only the skeleton: the JSON without that data.
  */
-import { depthChange, TextScanner, Token } from '../../../common/json/json-scanner.ts';
+import { depthChange, Token } from '../../../common/json/json-scanner.ts';
+import { TextScanner } from '../../../common/json/text-scanner.ts';
 import { type IsKept, type JsonPath, JsonText } from './json-text.ts';
 
 /** A computation written as a generator, so that the caller can yield to the event loop between steps. */

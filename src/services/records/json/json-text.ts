@@ -4,7 +4,8 @@
  * properties (ADR 0074).
  */
 import { RawJson } from '../../../common/json/json-bytes.ts';
-import { depthChange, JsonScanner, TextScanner, Token } from '../../../common/json/json-scanner.ts';
+import { depthChange, JsonScanner, Token } from '../../../common/json/json-scanner.ts';
+import { TextScanner } from '../../../common/json/text-scanner.ts';
 
 /** Valid single-line JSON, without whitespace between tokens. */
 export class JsonText extends RawJson {

@@ -1,6 +1,6 @@
 /** A lossless JSON tree for schemas and values. `JSON.parse` would round numbers and reorder numeric property names. */
 import { RawJson, stringify } from '../../../common/json/json-bytes.ts';
-import { TextScanner } from '../../../common/json/json-scanner.ts';
+import { TextScanner } from '../../../common/json/text-scanner.ts';
 import { invalidSchema, invalidValue } from '../errors.ts';
 import { checkDepth } from './format.ts';
 

@@ -1,4 +1,5 @@
-import { depthChange, TextScanner, Token } from '../../../../common/json/json-scanner.ts';
+import { depthChange, Token } from '../../../../common/json/json-scanner.ts';
+import { TextScanner } from '../../../../common/json/text-scanner.ts';
 import { EncodingError, InputDecoder } from '../../../../common/platform/decode-text.ts';
 
 /** Thrown if an object is too large or the input is not a JSON object. */
