@@ -131,7 +131,8 @@ export function fieldsIn(content: Content, terms: readonly FieldTerm[]): Sightin
   const message = new SearchedMessage(content);
   return terms.flatMap(({ field, wanted, written, words, nearMiss }): Sighting[] => {
     const compare = wanted.kind === 'comparison' ? comparerOf(wanted.bound) : () => 0;
-    if (message.field(field).some((each) => compare(each) !== undefined) || message.isTooLarge) return [{ written }];
+    for (const each of message.field(field)) if (compare(each) !== undefined) return [{ written }];
+    if (message.isTooLarge) return [{ written }];
 
     // A term such as `urn:order:7` only looks like a field filter, and is found as plain text.
     const literal = (words[0] ?? written).toLowerCase();
