@@ -6,7 +6,8 @@ import { JsonNumber } from './formats/json-tree.ts';
 /** Only dates that start with the year can be read without guessing. */
 const DATE_TIME =
   /^(\d{4})(?:[-/](\d\d?)[-/](\d\d?)|(\d\d)(\d\d))(?:[T ](\d\d?:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/;
-const NUMBER = /^[-+]?[\d.,]+(?:e[-+]?\d+)?$/i;
+const YEAR_LAST = /^\d\d?[-/.]\d\d?[-/.]\d\d/;
+const NUMBER = /^[-+]?\d+(?:[.,]\d+)?(?:e[-+]?\d+)?$/i;
 /** Seconds since 1970 have this many digits from 2001 to 2286. */
 const EPOCH_DIGITS = 10;
 const DAY_MS = 86_400_000;
@@ -34,6 +35,7 @@ export class TimeCells {
   /** Throws if the cell is ambiguous. A cell that is no time at all is returned as it is, for the encoder to report. */
   convert(text: string, type: TimeType, column: string): string | JsonNumber {
     const match = type.name === 'time' ? null : DATE_TIME.exec(text);
+    if (type.name !== 'time' && YEAR_LAST.test(text)) throw ambiguous(column, 'may start with the day or the month', type);
     if (match === null) return NUMBER.test(text) ? sinceEpoch(text, type, column) : withTwoDigitHour(text);
 
     const [, year, month = match[4]!, day = match[5]!, , , time = '00:00', zone] = match;
@@ -69,11 +71,15 @@ export class TimeCells {
 }
 
 /** A number is taken only if its size shows that it is in the unit of the field. */
-function sinceEpoch(text: string, { name, digits }: TimeType, column: string): JsonNumber {
+function sinceEpoch(text: string, type: TimeType, column: string): JsonNumber {
+  const { name, digits } = type;
   const isTimestamp = name === 'timestamp' || name === 'local-timestamp';
   if (isTimestamp && /^[1-9]\d*$/.test(text) && text.length === EPOCH_DIGITS + digits) return new JsonNumber(text);
-  const cause = "is a number of unknown unit, such as a spreadsheet's serial number";
-  throw invalidValue(`${column} ${cause}: format the column as ${FORMATS[name]}, and save the file again`);
+  throw ambiguous(column, "is a number of unknown unit, such as a spreadsheet's serial number", type);
+}
+
+function ambiguous(column: string, why: string, { name }: TimeType): Error {
+  return invalidValue(`${column} ${why}: format the column as ${FORMATS[name]}, and save the file again`);
 }
 
 function withTwoDigitHour(time: string): string {

@@ -108,8 +108,12 @@ export class CellConverter {
     if (text === '') return kinds.includes('null') ? null : undefined;
     if (type.time !== undefined) return this.#times.convert(text, type.time, column);
 
-    const number = kinds.includes('number') || kinds.includes('integer') ? looseNumber(text) : undefined;
+    const isNumeric = kinds.includes('number') || kinds.includes('integer');
+    const number = isNumeric ? looseNumber(text) : undefined;
     if (number !== undefined) return kinds.includes('number') ? number : integerOf(number, column);
+    if (isNumeric && /\d,\d/.test(text)) {
+      throw invalidValue(`${column} has a comma, which may separate decimals or thousands: write it like 1234.5`);
+    }
     if (kinds.includes('boolean') && (TRUE.test(text) || FALSE.test(text))) return TRUE.test(text);
     if (kinds.includes('bytes') && HEX.test(text)) return Buffer.from(text.slice(2), 'hex').toString('base64');
     // The encoder reports a cell that does not fit.
