@@ -92,5 +92,17 @@ function registryOf({ settings, timeBudget, sandbox }: Broker): SchemaRegistry {
  * it stands for a missing key or a tombstone.
  */
 function jsonOf(data: Message['value']): Message['value'] {
-  return data === undefined || data === null || ArrayBuffer.isView(data) ? data : stringifyExactly(data);
+  if (data === undefined || data === null || ArrayBuffer.isView(data)) return data;
+  const json = stringifyExactly(data);
+  if (json.includes('null')) rejectNonFinite(data);
+  return json;
+}
+
+/** `JSON.stringify` writes NaN and the infinities as null, which an optional field would accept. */
+function rejectNonFinite(data: unknown): void {
+  if (typeof data === 'number' && !Number.isFinite(data)) {
+    throw new TypeError(`JSON cannot hold the number ${data}: for a float or double, pass the string '${data}'`);
+  }
+  if (typeof data !== 'object' || data === null || 'toJSON' in data) return;
+  for (const each of Object.values(data)) rejectNonFinite(each);
 }

@@ -34,6 +34,14 @@ describe('reads with decode', () => {
     expect((await broker.records('orders'))[0]!.value![0]).toBe(0);
   });
 
+  test('return a large double as a number, and NaN is never stored as null', async () => {
+    await using broker = await startBroker();
+    const valueSchema = { schema: { type: 'array', items: ['null', 'double'] } };
+    await expect(broker.produce('t', { value: [Number.NaN] }, { valueSchema })).rejects.toThrow("the string 'NaN'");
+    await broker.produce('t', { value: [1e20, null, 'NaN'] }, { valueSchema });
+    expect(await broker.records('t', { decode: true })).toMatchObject([{ value: [1e20, null, 'NaN'] }]);
+  });
+
   test('decode keys, also in a cluster, and leave records alone if there are no schemas', async () => {
     await using cluster = await startCluster();
     await cluster.produce('plain', { value: Buffer.from([0, 0, 0, 0, 1, 2]) });
