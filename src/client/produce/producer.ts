@@ -64,7 +64,8 @@ export class Producer {
   readonly #options: ProducerOptions;
   readonly #sticky: StickyPartitions;
   readonly #partitionCounts = new Map<string, { readonly count: number; readonly expiresMs: number }>();
-  #identity: IdempotentProducer | undefined;
+  /** Concurrent sends need one identity each, because they would otherwise use the same sequence numbers. */
+  readonly #idleIdentities: IdempotentProducer[] = [];
 
   constructor(cluster: Cluster, options: ProducerOptions = {}) {
     this.#cluster = cluster;
@@ -74,31 +75,37 @@ export class Producer {
 
   /**
    * Appends messages to a topic, preserving order within each partition. Returns a result for each message. Retries
-   * transient errors idempotently. Rejects on topic-level errors. Await each call before making the next, since
-   * concurrent calls would use the same sequence numbers.
+   * transient errors idempotently. Rejects on topic-level errors. Concurrent calls are written in any order.
    */
-  async send(topic: string, messages: readonly Message[]): Promise<ProduceOutcome[]> {
-    const delivery = await this.prepare(topic, messages);
-    const identity = this.#identity ?? (await IdempotentProducer.init(this.#cluster));
-    this.#identity = undefined;
-    const outcomes = await this.settle(delivery, identity);
+  async send(
+    topic: string,
+    messages: readonly Message[],
+    options: DeliveryOptions = this.#options,
+  ): Promise<ProduceOutcome[]> {
+    const delivery = await this.prepare(topic, messages, options);
+    const identity = this.#idleIdentities.pop() ?? (await IdempotentProducer.init(this.#cluster));
+    const outcomes = await this.settle(delivery, identity, options);
     // Do not reuse a producer whose last batch has an unknown outcome: a new batch with the same sequence could be
     // dropped as a duplicate.
-    if (!delivery.isUnsettled) this.#identity = identity;
+    if (!delivery.isUnsettled) this.#idleIdentities.push(identity);
     return outcomes;
   }
 
   /** Sends all records, and retries any without a final result until the retry timeout expires. */
-  async settle(delivery: Delivery, identity: IdempotentProducer): Promise<ProduceOutcome[]> {
+  async settle(
+    delivery: Delivery,
+    identity: IdempotentProducer,
+    options: DeliveryOptions = this.#options,
+  ): Promise<ProduceOutcome[]> {
     let outcomes: ProduceOutcome[] = [];
     try {
       await this.#cluster.retrying(async () => {
-        outcomes = await this.deliver(delivery, this.#options, identity);
+        outcomes = await this.deliver(delivery, options, identity);
         const { retriableError } = delivery;
         // The topic may have been deleted since its partition count was cached. Request its metadata, which recreates
         // the topic if auto-creation is enabled.
         if (retriableError?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic)) {
-          await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
+          await this.#cluster.topic(delivery.topic, options.allowAutoTopicCreation ?? true);
         }
         if (retriableError !== null) {
           throw retriableError.cause instanceof ConnectionError ? retriableError.cause : retriableError;

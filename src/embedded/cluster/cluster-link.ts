@@ -7,7 +7,6 @@ import { type Isolation, listOffsets } from '../../client/consume/offsets.ts';
 import { type LocalApi, schemasOf } from '../../client/local/local-requests.ts';
 import type { Message } from '../../client/messages.ts';
 import type { ProduceOutcome } from '../../client/produce/delivery.ts';
-import { IdempotentProducer } from '../../client/produce/idempotent-producer.ts';
 import { type ProduceOptions, Producer } from '../../client/produce/producer.ts';
 import {
   type CreatedTopic,
@@ -26,12 +25,12 @@ export class ClusterLink implements EmbeddedLink {
   readonly cluster: Cluster;
   /** The fetcher has its own connections, so that long-polling fetches do not block other requests. */
   readonly #fetcher: Fetcher;
-  /** A pool of idle producers. Several are needed, because each producer handles only one delivery at a time. */
-  readonly #idleProducers: IdempotentProducer[] = [];
+  readonly #producer: Producer;
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
     this.#fetcher = new Fetcher(cluster.createChild());
+    this.#producer = new Producer(cluster);
   }
 
   /** Sends a request to any broker, without retries. */
@@ -60,15 +59,7 @@ export class ClusterLink implements EmbeddedLink {
 
   /** Produces idempotently, so retries never write a message twice. */
   async produce(topic: string, messages: readonly Message[], options: ProduceOptions = {}): Promise<ProduceOutcome[]> {
-    if (messages.length === 0) return [];
-    const producer = new Producer(this.cluster, options);
-    const delivery = await producer.prepare(topic, messages);
-    const identity = this.#idleProducers.pop() ?? (await IdempotentProducer.init(this.cluster));
-    const outcomes = await producer.settle(delivery, identity);
-    // Do not reuse a producer whose last batch has an unknown outcome: a new batch with the same sequence could be
-    // dropped as a duplicate.
-    if (!delivery.isUnsettled) this.#idleProducers.push(identity);
-    return outcomes;
+    return messages.length === 0 ? [] : this.#producer.send(topic, messages, options);
   }
 
   fetch(options: FetchOptions): Promise<FetchedPartition[]> {
