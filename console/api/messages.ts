@@ -27,6 +27,8 @@ type WithoutJson<T> = T extends { readonly json: unknown }
 type Query = FromSchema<ReturnType<typeof consumeQuery>>;
 export type Page = WithoutJson<FromSchema<typeof page>>;
 export type Message = Page['messages'][number];
+/** A message that is too large for the HTTP API. */
+export type Oversized = NonNullable<Page['oversized']>[number];
 /** A message key or value: either text, raw bytes (if they are not valid UTF-8), or null. */
 export type Data = Message['value'];
 
@@ -49,7 +51,8 @@ export function headersOf({ headers }: Message): Header[] {
 /** Where a message listing starts, and whether it runs from oldest to newest or the reverse. */
 export type Position = Partial<Pick<Query, 'order' | 'partition' | 'since' | 'until'> & Page['next']>;
 
-export type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions' | 'isolation' | 'raw'>>;
+export type PageRequest = Position &
+  Partial<Pick<Query, 'max' | 'search' | 'partitions' | 'isolation' | 'raw' | 'oversized'>>;
 
 export function readMessages(topic: string, request: PageRequest, signal?: AbortSignal): Promise<Page> {
   return get('consume', { query: { topic, decode: true, ...request }, signal });

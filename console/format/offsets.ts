@@ -1,11 +1,14 @@
-/** Per-partition offsets in the API's format: `0:42,1:7`. */
+/** Per-partition offsets in the API's format: `0:42,1:7`. An event ID also has `@` and a topic ID. */
 
 import { count } from './numbers.ts';
 
 export type Offsets = ReadonlyMap<number, number>;
 
 export function parseOffsets(text: string): Map<number, number> {
-  const pairs = text.split(',').map((pair) => pair.split(':').map(Number));
+  const pairs = text
+    .split('@')[0]!
+    .split(',')
+    .map((pair) => pair.split(':').map(Number));
   return new Map(pairs.map(([partition = 0, offset = 0]) => [partition, offset]));
 }
 

@@ -13,12 +13,12 @@ interface ListEndProps {
 
 /** The list footer, which shows search progress, a button to load more, or the reason the list is empty. */
 export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
-  const { messages, isLoading, isLive, more, searched, undecoded, failure, end, skipped, endNote } = state;
+  const { messages, isLoading, isLive, more, searched, undecoded, failure, end, skipped, endNote, oversized } = state;
   if (failure !== undefined || (skipped.length > 0 && end === undefined)) return null;
   if (view.search !== '') {
     const total = messagesToSearch(view, topic);
     const isDone = !isLoading && !more;
-    const isComplete = isDone && skipped.length === 0 && endNote === undefined;
+    const isComplete = isDone && skipped.length === 0 && oversized.length === 0 && endNote === undefined;
     const progress = isDone || total === undefined ? count(searched) : `${count(searched)} of ${count(total)}`;
     return (
       <div className="list-end">
@@ -55,7 +55,7 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   if (isLoading) return <div className="list-end late">{<Loader size="sm" aria-label="Loading" />}</div>;
   const empty = skipped.length > 0 ? 'No messages in the other partitions.' : 'No messages here yet.';
   const none = (view.since ?? view.until) === undefined ? empty : 'No messages in this time range.';
-  if (messages.length === 0 && (isLive || !more)) {
+  if (messages.length === 0 && oversized.length === 0 && (isLive || !more)) {
     return <p className="empty">{isLive ? 'Waiting for new messages.' : none}</p>;
   }
   if (!more) return null;

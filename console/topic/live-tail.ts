@@ -3,7 +3,7 @@
  * few times per second.
  */
 import { sleep } from '../../src/common/async/sleep.ts';
-import { type Message, type Page, readMessages } from '../api/messages.ts';
+import { type Message, type Oversized, type Page, readMessages } from '../api/messages.ts';
 import { withQuery } from '../api/request.ts';
 import { browserClock, retrying } from '../api/retry.ts';
 import { pathOf } from '../api/topics.ts';
@@ -29,15 +29,16 @@ export interface LiveTailOptions {
   /** If more messages than this arrive between two updates, only the newest `max` are kept. */
   readonly max: number;
   readonly onArrived: (arrived: NewMessages) => void;
+  readonly onOversized: (skipped: Oversized) => void;
   readonly onFailure: (sentence: string) => void;
 }
 
 /** Starts tailing a topic, and returns a function that stops it. */
-export function followTopic({ topic, from, max, onArrived, onFailure }: LiveTailOptions): () => void {
-  const query = { offset: formatOffsets(from), partition: [...from.keys()].join(','), decode: true };
+export function followTopic({ topic, from, max, onArrived, onOversized, onFailure }: LiveTailOptions): () => void {
+  const query = { offset: formatOffsets(from), partition: [...from.keys()].join(','), decode: true, oversized: 'skip' };
   const source = new EventSource(withQuery(`${pathOf(topic)}/stream`, query));
   // Events are kept unparsed until they are displayed, because most messages on a busy topic are never shown.
-  let waiting: MessageEvent<string>[] = [];
+  let waiting: Pick<MessageEvent, 'data' | 'lastEventId'>[] = [];
   let skippedTo: Offsets | undefined;
   const timer = setInterval(() => {
     if (waiting.length === 0) return;
@@ -46,12 +47,13 @@ export function followTopic({ topic, from, max, onArrived, onFailure }: LiveTail
     waiting = [];
     skippedTo = undefined;
   }, FLUSH_MS);
-  source.onmessage = (event: MessageEvent<string>) => {
+  source.onmessage = (event) => {
     waiting.push(event);
     if (waiting.length < 2 * max) return;
     const skipped = waiting.splice(0, waiting.length - max);
     skippedTo = parseOffsets(skipped.at(-1)!.lastEventId);
   };
+  source.addEventListener('oversized', (event) => onOversized(JSON.parse((event as MessageEvent).data) as Oversized));
   // An `error` event sent by the broker carries a problem document (RFC 9457). The browser also fires `error`, without
   // any data, when it is about to reconnect.
   source.onerror = (event: Event & { readonly data?: string }) => {
@@ -67,7 +69,7 @@ export function followTopic({ topic, from, max, onArrived, onFailure }: LiveTail
   return stop;
 }
 
-interface LiveSearchOptions extends Omit<LiveTailOptions, 'onArrived'> {
+interface LiveSearchOptions extends Omit<LiveTailOptions, 'onArrived' | 'onOversized'> {
   readonly search: string;
   /** Receives each page of the search, with its oldest match first. */
   readonly onPage: (page: Page) => void;
@@ -83,13 +85,13 @@ export function followSearch({ topic, from, max, search, onPage, onFailure }: Li
   const partitions = [...from.keys()].join(',');
 
   const poll = async (): Promise<void> => {
-    let offset: Page['next']['offset'] = formatOffsets(from);
+    let next: Page['next'] = { offset: formatOffsets(from) };
     for (;;) {
-      const request = { offset, partitions, search, max };
+      const request = { ...next, partitions, search, max, oversized: 'skip' } as const;
       const page: Page = await retrying(() => readMessages(topic, request, signal), { signal });
       signal.throwIfAborted();
-      if (page.searched !== 0) onPage(page);
-      offset = page.next.offset;
+      if (page.searched !== 0 || page.oversized !== undefined) onPage(page);
+      next = page.next;
       await sleep(browserClock, page.more ? FLUSH_MS : POLL_MS, signal);
     }
   };

@@ -1,5 +1,13 @@
 /** The model behind the message list: pagination, search and live tail. */
-import { headersOf, type Message, type Page, type Position, readMessages } from '../api/messages.ts';
+import {
+  headersOf,
+  idOf,
+  type Message,
+  type Oversized,
+  type Page,
+  type Position,
+  readMessages,
+} from '../api/messages.ts';
 import { describeTopic, type Partition, type TopicDetails } from '../api/topics.ts';
 import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
 import { followSearch, followTopic, type NewMessages } from './live-tail.ts';
@@ -35,8 +43,10 @@ export interface ListState {
   readonly undecoded: number;
   /** Likely mistakes in the search. */
   readonly hints: readonly string[];
+  /** The messages that were too large to list or search. */
+  readonly oversized: readonly Oversized[];
   readonly failure: Error | undefined;
-  /** The end offsets at the time the list was loaded. */
+  /** The last stable offsets at the time the list was loaded. Open transactions have their messages after them. */
   readonly end: Offsets | undefined;
   /** The partitions that were left out because they had no leader. */
   readonly skipped: readonly number[];
@@ -53,6 +63,7 @@ const EMPTY: ListState = {
   searched: 0,
   undecoded: 0,
   hints: [],
+  oversized: [],
   failure: undefined,
   end: undefined,
   skipped: [],
@@ -113,7 +124,9 @@ export class MessageList {
       this.#loaded = { topicId, partitions: partitions.length };
       if (topicId !== this.#state.topicId) this.#set({ topicId, messages: [] });
       const shown = partitions.filter((each) => partition === undefined || each.partition === partition);
-      const end = new Map(shown.flatMap(({ partition: of, latest }) => (latest === null ? [] : [[of, latest]])));
+      const end = new Map(
+        shown.flatMap(({ partition: of, lastStable }) => (lastStable === null ? [] : [[of, lastStable]])),
+      );
       const skipped = shown.flatMap(({ partition: of, latest }) => (latest === null ? [of] : []));
       if (skipped.length > 0 && end.size === 0) {
         if (!signal.aborted) this.#set({ ...EMPTY, topicId, isLoading: false, skipped });
@@ -169,7 +182,8 @@ export class MessageList {
     const onFailure = (sentence: string): void => this.#set({ isLive: false, failure: new Error(sentence) });
     const options = { topic: this.#topic, from, max: MAX_LIVE_MESSAGES, onFailure };
     if (search === '') {
-      this.#unfollow = followTopic({ ...options, onArrived: (arrived) => this.#add(arrived) });
+      const onOversized = (skipped: Oversized): void => this.#set({ oversized: withOversized(this.#state, [skipped]) });
+      this.#unfollow = followTopic({ ...options, onOversized, onArrived: (arrived) => this.#add(arrived) });
       return;
     }
 
@@ -199,7 +213,7 @@ export class MessageList {
     let found = 0;
     let replacement = start;
     for (let isLoading = true; isLoading;) {
-      const request = { ...this.#next, ...partitions, until, max: PAGE - found, search };
+      const request = { ...this.#next, ...partitions, until, max: PAGE - found, search, oversized: 'skip' } as const;
       const page = await readMessages(this.#topic, request, signal);
       if (signal.aborted) return;
       this.#next = { order, ...page.next };
@@ -208,7 +222,7 @@ export class MessageList {
       // Start the tail after the first response, because a search may take long to fill the page.
       if (replacement?.isLive && end !== undefined) this.#startTail(end);
       replacement = undefined;
-      found += page.messages.length;
+      found += page.messages.length + (page.oversized?.length ?? 0);
       isLoading = page.more && (search === '' && until === undefined ? found === 0 : found < PAGE);
       this.#set({
         ...before,
@@ -259,16 +273,22 @@ export class MessageList {
   }
 }
 
-type Progress = Pick<ListState, 'searched' | 'undecoded' | 'hints'>;
+type Progress = Pick<ListState, 'searched' | 'undecoded' | 'hints' | 'oversized'>;
 
-function progressAfter(before: Progress, { searched = 0, undecoded = 0, hints = [] }: Page): Progress {
+function progressAfter(before: Progress, { searched = 0, undecoded = 0, hints = [], oversized = [] }: Page): Progress {
   // A hint describes one page, so it holds for the whole search only if every page that scanned messages has it.
   const common = searched === 0 ? before.hints : before.hints.filter((hint) => hints.includes(hint));
   return {
     searched: before.searched + searched,
     undecoded: before.undecoded + undecoded,
     hints: before.searched === 0 ? hints : common,
+    oversized: withOversized(before, oversized),
   };
+}
+
+/** Two pages can report the same message. */
+function withOversized({ oversized }: Progress, more: readonly Oversized[]): Oversized[] {
+  return [...new Map([...oversized, ...more].map((each) => [idOf(each), each])).values()];
 }
 
 function sizeOf(message: Message): number {

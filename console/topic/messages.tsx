@@ -1,7 +1,8 @@
 /** A topic's Messages tab: the toolbar, the list and the details panel. */
 import { Button } from '@mantine/core';
 import { useEffect, useLayoutEffect, useMemo, useSyncExternalStore } from 'react';
-import { idOf, type Message } from '../api/messages.ts';
+import { someOf } from '../../src/common/text/wording.ts';
+import { idOf, type Message, type Oversized } from '../api/messages.ts';
 import type { TopicDetails } from '../api/topics.ts';
 import { areBinary } from '../format/binary.ts';
 import { Failure } from '../parts/failure.tsx';
@@ -79,6 +80,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
           {hint}
         </p>
       ))}
+      <TooLarge topic={topic} messages={state.oversized} />
       <Skipped partitions={state.skipped} details={details} onReload={load} />
       <div className={selected === undefined ? 'messages' : 'messages with-details'}>
         <div className="message-list">
@@ -106,6 +108,17 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
         )}
       </div>
     </>
+  );
+}
+
+function TooLarge({ topic, messages }: { readonly topic: string; readonly messages: readonly Oversized[] }) {
+  const [first] = messages;
+  if (first === undefined) return null;
+  return (
+    <p className="alarm warning list-note" role="status">
+      Too large to list or search (partition:offset): {someOf(messages.map(idOf))}. To read such a message, run{' '}
+      <code>{`samsa consume ${topic} -p ${first.partition} -o ${first.offset} -c 1`}</code>.
+    </p>
   );
 }
 
@@ -142,8 +155,8 @@ function Skipped({ partitions, details, onReload }: SkippedProps) {
 /** The number of messages written since the list was loaded. */
 function countSince(end: ReadonlyMap<number, number> | undefined, details: TopicDetails | undefined): number {
   if (end === undefined || details === undefined) return 0;
-  return details.partitions.reduce((sum, { partition, latest }) => {
+  return details.partitions.reduce((sum, { partition, lastStable }) => {
     const seen = end.get(partition);
-    return seen === undefined || latest === null ? sum : sum + Math.max(0, latest - seen);
+    return seen === undefined || lastStable === null ? sum : sum + Math.max(0, lastStable - seen);
   }, 0);
 }

@@ -199,6 +199,13 @@ export function keptBytes({ key, value, headers }: ConsumedMessage): number {
   return bytes;
 }
 
+/** The size of a message's key, value and headers, with an overhead of 32 bytes per header. */
+export function messageBytes({ key, value, headers }: ConsumedMessage): number {
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += 32 + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
 export interface FetchedRecords {
   /** Stored batches, starting with the batch that contains `fetchOffset`. */
   readonly bytes: Buffer;

@@ -14,6 +14,7 @@ import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-message.ts';
 import type { Isolation } from '../client/consume/offsets.ts';
+import type { PartitionReader } from '../client/consume/partition-reader.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import { withRetriesDeleted } from '../client/groups/groups.ts';
 import type { ConsumedMessage as FetchedMessage, Message } from '../client/messages.ts';
@@ -44,12 +45,12 @@ import {
   withMalformedRecord,
 } from './findings.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
-import { amountOf, booleanOf, integerOf, isolationOf, type Long } from './read-options.ts';
+import { amountOf, booleanOf, integerOf, isolationOf, type Long, startOf } from './read-options.ts';
 import type { KafkaRelease } from './releases/kafka-release.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
 import { Signal } from './signal.ts';
 import { checkTopicOptions, type TopicOptions } from './start-topics.ts';
-import { type MessageStream, messageStream, type StartOffset, type StreamOptions, startOffset } from './stream.ts';
+import { type MessageStream, messageStream, type StartOffset, type StreamOptions } from './stream.ts';
 import { EmbeddedTransaction, type Transaction } from './transaction.ts';
 
 const DEFAULT_MAX_MESSAGES = 500;
@@ -238,25 +239,11 @@ export abstract class EmbeddedClient {
     const partition = integerOf('partition', options.partition ?? 0);
     const maxMessages = amountOf('maxMessages', options.maxMessages ?? DEFAULT_MAX_MESSAGES);
     const isolation = isolationOf(options.isolation);
-    const deadlineMs = this.brokerClock.monotonic() + amountOf('maxWaitMs', options.maxWaitMs ?? 0);
-    const found: FetchedMessage[] = [];
-    let position = await startOffset(this.openLink(), { topic, partition }, offset, isolation);
-    while (found.length < maxMessages) {
-      const leftMs = found.length > 0 ? 0 : Math.max(0, Math.ceil(deadlineMs - this.brokerClock.monotonic()));
-      const [read] = await this.openLink().fetch({
-        partitions: [{ topic, partition, offset: position }],
-        maxMessages: maxMessages - found.length,
-        maxWaitMs: leftMs,
-        isolation,
-      });
-      if (read === undefined) break;
-      if (read.error !== null) throw read.error;
-      for (const message of read.messages) found.push(message);
-      // `samsa.fetch.max.wait.ms` can complete a fetch early, so keep fetching until the deadline.
-      if (read.nextOffset === position && leftMs === 0) break;
-      position = read.nextOffset;
-    }
-    return found;
+    const maxWaitMs = amountOf('maxWaitMs', options.maxWaitMs ?? 0);
+    const deadlineMs = this.brokerClock.monotonic() + maxWaitMs;
+    const reader = this.openLink().reader({ isolation, clock: this.brokerClock });
+    await reader.open(topic, startOf(offset), { partitions: [partition] });
+    return readToEnd(reader, maxMessages, deadlineMs - this.brokerClock.monotonic());
   }
 
   #converter({ decode }: MaybeDecoding): (messages: readonly FetchedMessage[]) => Promise<DecodedMessage[]> {
@@ -309,12 +296,10 @@ export abstract class EmbeddedClient {
 
   async #readAll(topic: string): Promise<FetchedMessage[]> {
     const { topics } = await this.client.metadata([topic]);
-    const partitions = topics.flatMap((each) => each.partitions.map(({ partitionIndex }) => partitionIndex));
-    const found: FetchedMessage[][] = [];
-    for (const partition of partitions.sort((a, b) => a - b)) {
-      found.push(await this.#read(topic, { partition, maxMessages: Number.POSITIVE_INFINITY }));
-    }
-    return found.flat();
+    if (topics.every(({ partitions }) => partitions.length === 0)) return [];
+    const reader = this.openLink().reader({ isolation: 'read_committed' });
+    await reader.open(topic, { kind: 'earliest' });
+    return (await readToEnd(reader)).sort((a, b) => a.partition - b.partition);
   }
 
   /**
@@ -564,6 +549,20 @@ export abstract class EmbeddedClient {
       stopWatching();
     }
   }
+}
+
+/** @param maxWaitMs how long to wait for the first message */
+async function readToEnd(reader: PartitionReader, maxMessages = Infinity, maxWaitMs = 0): Promise<FetchedMessage[]> {
+  const found: FetchedMessage[] = [];
+  while (found.length < maxMessages) {
+    const page = await reader.read({
+      maxMessages: maxMessages - found.length,
+      maxWaitMs: found.length > 0 ? 0 : maxWaitMs,
+    });
+    for (const message of page) found.push(message);
+    if (page.length === 0 || reader.isAtEnd) break;
+  }
+  return found;
 }
 
 async function outcomeOf<T>(callback: () => T | Promise<T>): Promise<{ value: T } | { failure: unknown }> {

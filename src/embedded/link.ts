@@ -17,6 +17,7 @@ export type EmbeddedLink = Pick<
   | 'metadata'
   | 'topicMetadata'
   | 'produce'
+  | 'reader'
   | 'fetch'
   | 'listOffset'
   | 'createTopics'

@@ -1,6 +1,7 @@
 /** Validates the values of options, for callers that do not use TypeScript. Each function throws a `TypeError`. */
 import { inspect } from 'node:util';
 import type { Isolation } from '../client/consume/offsets.ts';
+import type { Start } from '../client/consume/start.ts';
 
 /** A 64-bit integer in any form in which Kafka clients return one. kafkajs uses strings. */
 export type Long = number | bigint | string;
@@ -22,6 +23,11 @@ export function amountOf(name: string, given: unknown): number {
 export function isolationOf(given: unknown = 'read_committed'): Isolation {
   if (given === 'read_committed' || given === 'read_uncommitted') return given;
   return reject('isolation', "'read_committed' or 'read_uncommitted'", given);
+}
+
+export function startOf(given: unknown): Start {
+  if (given === 'earliest' || given === 'latest') return { kind: given };
+  return { kind: 'exact', offset: integerOf('offset', given, "'earliest', 'latest' or ") };
 }
 
 export function booleanOf(name: string, given: unknown = false): boolean {

@@ -1,13 +1,11 @@
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
-import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import type { Isolation } from '../client/consume/offsets.ts';
 import type { ConsumedMessage as FetchedMessage } from '../client/messages.ts';
 import type { EmbeddedLink } from './link.ts';
-import { integerOf, isolationOf } from './read-options.ts';
+import { integerOf, isolationOf, startOf } from './read-options.ts';
 
-/** The maximum time that each of the stream's fetch requests waits for new messages. */
-const WAIT_MS = 5_000;
+/** How long each fetch waits for new messages, which limits how late an added partition is noticed. */
+const WAIT_MS = 1_000;
 
 /**
  * An offset as a number, a bigint or a string of digits, or the current start or end of a partition.
@@ -20,7 +18,7 @@ export type StartOffset = number | bigint | 'earliest' | 'latest' | (string & {}
  * @example broker.stream('orders', { offset: 'latest', signal: AbortSignal.timeout(1_000) });
  */
 export interface StreamOptions {
-  /** Default: all partitions. */
+  /** Default: all partitions, including any that are added later. */
   readonly partition?: number;
   /** Default: `earliest`. */
   readonly offset?: StartOffset;
@@ -75,42 +73,17 @@ async function* read<M>(
   signal: AbortSignal,
   convert: Convert<M>,
 ): AsyncGenerator<M, undefined> {
-  const isolation = isolationOf(options.isolation);
+  const reader = client.reader({ isolation: isolationOf(options.isolation) });
+  const partitions = partition === undefined ? undefined : [integerOf('partition', partition)];
   try {
-    const partitions =
-      partition === undefined ? await partitionsOf(client, topic) : [integerOf('partition', partition)];
-    const next = new Map<number, number>();
-    for (const each of partitions) {
-      next.set(each, await startOffset(client, { topic, partition: each }, offset, isolation));
-    }
+    await reader.open(topic, startOf(offset), { partitions, allowAutoTopicCreation: partition === undefined });
     while (!signal.aborted) {
-      const positions = [...next].map(([each, position]) => ({ topic, partition: each, offset: position }));
-      const fetched = await client.fetch({ partitions: positions, maxWaitMs: WAIT_MS, isolation, signal });
-      for (const { partition: from, error, messages, nextOffset } of fetched) {
-        if (error !== null) throw error;
-        for (const message of await convert(messages)) {
-          if (signal.aborted) return;
-          yield message;
-        }
-        next.set(from, nextOffset);
+      for (const message of await convert(await reader.read({ maxWaitMs: WAIT_MS, signal }))) {
+        if (signal.aborted) return;
+        yield message;
       }
     }
   } catch (failure) {
     if (!signal.aborted) throw failure;
   }
-}
-
-async function partitionsOf(client: EmbeddedLink, topic: string): Promise<number[]> {
-  const { partitions } = await client.topicMetadata(topic);
-  return partitions.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
-}
-
-export async function startOffset(
-  client: EmbeddedLink,
-  { topic, partition }: TopicPartition,
-  offset: StartOffset,
-  isolation: Isolation,
-): Promise<number> {
-  if (offset !== 'earliest' && offset !== 'latest') return integerOf('offset', offset, "'earliest', 'latest' or ");
-  return client.listOffset(topic, partition, offset === 'latest' ? LATEST_TIMESTAMP : EARLIEST_TIMESTAMP, isolation);
 }

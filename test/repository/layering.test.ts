@@ -251,9 +251,10 @@ const fetchers = [
   'client/share/pending-retries.ts',
   'client/share/share-consumer.ts',
   // Their callers charge what they keep (`services/http/messages/message-memory.ts`).
-  ...['consume/newest-reader.ts', 'consume/topic-reader.ts', 'rest-proxy/v2/consumer-instance.ts'].map(
-    (file) => `services/http/${file}`,
-  ),
+  'client/consume/time-order.ts',
+  'services/http/consume/open-reader.ts',
+  'services/http/websocket/member.ts',
+  'services/http/rest-proxy/v2/consumer-instance.ts',
   // Runs before the broker is ready.
   'services/init/seed-records.ts',
   // Reads a registry that an administrator has chosen to copy.
@@ -670,7 +671,7 @@ function restrictedExportUses(path: string, source: string): string[] {
       .flatMap(([target, names]) => (names[0] === '*' ? target : names.filter((each) => each === (name ?? each)))),
   );
   if (!isIn(path, decompressors)) used.push(...(source.match(/(?<=\.)legacyMessages|(?<=Module\(')node:zlib/g) ?? []));
-  if (!isIn(path, fetchers)) used.push(...(source.match(/(?<=\.)fetch(?=\()/g) ?? []));
+  if (!isIn(path, fetchers)) used.push(...(source.match(/(?<=\.)fetch(?=\()|(?<=client\.)reader(?=\()/g) ?? []));
   if (!isIn(path, jsonParsers)) used.push(...(source.match(/JSON\.parse(?!`)/g) ?? []));
   return used.map((name) => `${path} uses ${name}`);
 }

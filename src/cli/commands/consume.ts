@@ -2,13 +2,14 @@
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { isBeingRestored } from '../../../protocol/samsa/mirror.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { UNFINISHED_RESTORE_ADVICE } from '../../admin/mirror/mirror-status.ts';
 import { listMirrorTopics } from '../../admin/mirror/mirror-topics.ts';
 import { isTransientFailure } from '../../client/cluster.ts';
-import { type OffsetSpec, resolveOffsets } from '../../client/consume/offset-spec.ts';
+import { Fetcher } from '../../client/consume/fetch.ts';
 import type { Isolation } from '../../client/consume/offsets.ts';
 import { PartitionReader, type ReadBatch } from '../../client/consume/partition-reader.ts';
+import { MissingPartitionError } from '../../client/consume/start.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { count } from '../../common/text/wording.ts';
@@ -64,7 +65,7 @@ export async function consume(given: Session, topics: readonly string[], flags: 
   const target = startExport(session, flags);
   await reportRestores(session, topics, flags);
   if (flags.group !== undefined) return consumeAsMember(session, topics, { ...flags, group: flags.group }, target);
-  return consumePartitions(session, await partitionsOf(session, topics, flags), flags, target);
+  return consumePartitions(session, topics, flags, target);
 }
 
 function startExport(session: Session, flags: ConsumeFlags): Export {
@@ -133,41 +134,36 @@ export function tail(session: Session, topics: readonly string[], flags: TailFla
   return consume(session, topics, options);
 }
 
-async function partitionsOf(
-  { cluster }: Session,
-  topics: readonly string[],
-  { partition: wanted }: ConsumeFlags,
-): Promise<TopicPartition[]> {
-  const found: TopicPartition[] = [];
-  for (const topic of topics) {
-    const { partitions } = await cluster.topic(topic);
-    const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
-    for (const partition of wanted ?? indexes) {
-      if (!indexes.includes(partition)) {
-        throw new UsageError(`${topic} has no partition ${partition}: valid partitions are 0 to ${indexes.length - 1}`);
-      }
-      found.push({ topic, partition });
-    }
+async function openReader(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<PartitionReader> {
+  const { cluster, stderr } = session;
+  const start = parseOffset(flags.offset ?? 'earliest');
+  const onRecreated = (topic: string): void =>
+    void stderr.write(`samsa: ${topic} was deleted and created again; reading it from the beginning\n`);
+  const options = { isolation: isolationOf(session, flags), onRecreated, ...timeoutOf(session, flags) };
+
+  // Fetches get their own connections, so that lookups do not queue behind a long poll.
+  const fetcher = new Fetcher(cluster.createChild());
+  const reader = new PartitionReader(cluster, { ...options, offsetReset: 'earliest' }, fetcher);
+  try {
+    for (const topic of topics) await reader.open(topic, start, { partitions: flags.partition });
+  } catch (failure) {
+    throw failure instanceof MissingPartitionError ? new UsageError(failure.message) : failure;
   }
-  return found;
+  return reader;
 }
 
 async function consumePartitions(
   session: Session,
-  partitions: readonly TopicPartition[],
+  topics: readonly string[],
   flags: ConsumeFlags,
   target: Export,
 ): Promise<number> {
-  const { cluster } = session;
+  const reader = await openReader(session, topics, flags);
+  const offsets = new Map(reader.positions().map((each) => [partitionName(each), each.offset]));
   const search =
     flags.search === undefined
       ? undefined
       : (await import('./search.ts')).startSearch(session, target.schemas, flags.search, flags);
-  const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
-  const isolation = isolationOf(session, flags);
-  const offsets = await resolveOffsets(cluster, partitions, start, isolation);
-  const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...timeoutOf(session, flags) });
-  reader.assign(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each))! })));
 
   const signal = session.printSignal(target.reportInterruption);
   const reportWait = transactionWaitReporter(session, flags);
@@ -175,7 +171,7 @@ async function consumePartitions(
   const hasMore = () => left > 0 && reader.positions().length > 0;
   while (!signal.aborted && hasMore()) {
     for (const batch of await reader.poll()) {
-      reportDeleted(session, batch, offsets.get(partitionName(batch))!);
+      reportDeleted(session, batch, offsets.get(partitionName(batch)) ?? -1);
       offsets.set(partitionName(batch), batch.nextOffset);
       const messages = (await search?.select(batch.messages)) ?? batch.messages;
       left = await printBatch({ ...batch, messages }, left, target.print);

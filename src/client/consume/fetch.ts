@@ -6,7 +6,7 @@ import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
-import { Unpacker } from '../../common/records/unpacker.ts';
+import { tooLarge, Unpacker } from '../../common/records/unpacker.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { requestError, throwIfFailed } from '../errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from '../messages.ts';
@@ -70,6 +70,16 @@ export interface FetchOptions {
    * are counted but not returned.
    */
   readonly wants?: ((batches: Buffer) => Promise<boolean>) | undefined;
+  /** Whether to skip a record that is too large for an in-process client, instead of failing with MESSAGE_TOO_LARGE. */
+  readonly skipsOversized?: boolean;
+}
+
+/** A record that `skipsOversized` has skipped. */
+export interface OversizedRecord {
+  readonly partition: number;
+  readonly offset: number;
+  /** Names the limit that the record exceeds. */
+  readonly detail: string;
 }
 
 type FetchWait = Pick<FetchOptions, 'maxWaitMs' | 'signal'>;
@@ -85,6 +95,7 @@ export interface FetchedPartition extends TopicPartition {
   readonly leftOut: number;
   /** Set if whole batches were skipped: the base offset of the first one, which can be below `fetchOffset`. */
   readonly skippedFrom?: number;
+  readonly oversized?: OversizedRecord;
   /** The total size of the batches. */
   readonly bytes: number;
   readonly fetchOffset: number;
@@ -204,7 +215,10 @@ async function fetchFrom(
         }
         throwIfFailed(each, `Fetch for ${name}`);
         const records = intactPrefix(each.records, position, maxBytes);
-        fetched[at] = await withMessages(each, records, options, unpacker);
+        fetched[at] = await withMessages(each, records, options, unpacker).catch((failure: unknown) => {
+          if (options.skipsOversized !== true) throw failure;
+          return withoutFirstRecord(each, records, tooLarge(failure));
+        });
       } catch (failure) {
         const error = requestError(failure);
         if (error.error !== 'OFFSET_OUT_OF_RANGE') cluster.forgetLeader(position.topic, position.partition);
@@ -328,6 +342,15 @@ async function withMessages(
     endOffset,
     highWatermark,
   };
+}
+
+/** Only the first record of a fetch can fail as too large, because a fetch ends before any later one. */
+function withoutFirstRecord(result: PartitionResult, stored: Buffer, { message }: KafkaError): FetchedPartition {
+  const { position, endOffset, highWatermark } = result;
+  const [first] = batches(stored);
+  const offset = Math.max(position.offset, first!.baseOffset);
+  const oversized = { partition: position.partition, offset, detail: message };
+  return { ...withoutMessages(position, null), nextOffset: offset + 1, endOffset, highWatermark, oversized };
 }
 
 /** Returns the first base offset, if all batches are uncompressed and in message format v2. */

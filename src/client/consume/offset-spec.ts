@@ -58,9 +58,16 @@ export async function resolveOffsets(
   spec: OffsetSpec,
   isolation?: Isolation,
 ): Promise<Map<string, number>> {
-  const isRelativeToEnd = spec.kind === 'latest' || spec.kind === 'fromEnd';
+  if (spec.kind === 'earliest') return listOffsets(cluster, partitions, EARLIEST_TIMESTAMP);
+  if (spec.kind === 'latest') return listOffsets(cluster, partitions, LATEST_TIMESTAMP, isolation);
+
   const starts = await listOffsets(cluster, partitions, EARLIEST_TIMESTAMP);
-  const ends = await listOffsets(cluster, partitions, LATEST_TIMESTAMP, isRelativeToEnd ? isolation : undefined);
+  const ends = await listOffsets(
+    cluster,
+    partitions,
+    LATEST_TIMESTAMP,
+    spec.kind === 'fromEnd' ? isolation : undefined,
+  );
   const times = spec.kind === 'time' ? await listOffsets(cluster, partitions, spec.timestamp) : undefined;
   return new Map(
     partitions.map((each) => {

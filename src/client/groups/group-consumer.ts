@@ -1,10 +1,9 @@
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../consume/partition-reader.ts';
-import { type CommitOptions, committedOffsets } from './committed-offsets.ts';
+import type { CommitOptions } from './committed-offsets.ts';
 import { GroupMember } from './group-member.ts';
-import { isMembershipLost } from './member-protocol.ts';
 import { Subscription, type WantedTopics } from './subscription.ts';
 
 /** The Java consumer's default `auto.commit.interval.ms`. */
@@ -101,7 +100,7 @@ export class GroupConsumer {
     offsets: readonly (TopicPartition & { readonly offset: number })[] = this.assignment(),
     options?: CommitOptions,
   ): Promise<void> {
-    if (offsets.length > 0) await this.#member.commit(offsets, options);
+    await this.#member.commit(offsets, options);
   }
 
   /**
@@ -127,13 +126,7 @@ export class GroupConsumer {
   async #autoCommit(options?: CommitOptions): Promise<boolean> {
     if (this.#options.autoCommit === false) return true;
     if (!this.#member.hasId) return this.assignment().length === 0;
-    try {
-      await this.commit(this.assignment(), { ignoresDeleted: true, ...options });
-      return true;
-    } catch (failure) {
-      if (!isMembershipLost(failure)) throw failure;
-      return false;
-    }
+    return this.#member.tryCommit(this.assignment(), options);
   }
 
   /**
@@ -176,30 +169,21 @@ export class GroupConsumer {
     return waitAtMost(this.#cluster.ports.clock, MAX_JOIN_WAIT_MS, this.#joining);
   }
 
-  async #join(): Promise<void> {
-    const kept = new Set(this.#member.beginJoin().map(partitionName));
-    this.#commitBeforeJoin = this.#autoCommit();
-    await this.#commitBeforeJoin;
-    // Revoked partitions may be assigned to other members, so stop committing their offsets.
-    this.#reader.assign(this.assignment().filter((each) => kept.has(partitionName(each))));
-    const assigned = await this.#member.join();
-    try {
-      const known = new Set(this.assignment().map(partitionName));
-      const added = await this.#startingAt(assigned.filter((each) => !known.has(partitionName(each))));
-      this.#reader.assign([...this.assignment(), ...added]);
-      // Look up the starting offsets now. If this were left to the next poll, `latest` would skip the messages that
-      // arrive in between.
-      await this.#reader.locate();
-    } catch (failure) {
-      // Mark a join as due again, so that the next poll retries it.
-      this.#member.beginJoin();
-      throw failure;
-    }
-  }
-
-  /** Returns each assigned partition with its committed offset, or with −1 if it has none. */
-  async #startingAt(assigned: readonly TopicPartition[]) {
-    const committed = await committedOffsets(this.#cluster, this.#options.groupId, assigned);
-    return assigned.map((each) => ({ ...each, offset: committed.get(partitionName(each))?.offset ?? -1 }));
+  #join(): Promise<void> {
+    return this.#member.rebalance({
+      revoke: async (isKept) => {
+        this.#commitBeforeJoin = this.#autoCommit();
+        await this.#commitBeforeJoin;
+        // Revoked partitions may be assigned to other members, so stop committing their offsets.
+        this.#reader.assign(this.assignment().filter(isKept));
+        return this.assignment();
+      },
+      assign: async (added) => {
+        this.#reader.assign([...this.assignment(), ...added]);
+        // Look up the starting offsets now. If this were left to the next poll, `latest` would skip the messages that
+        // arrive in between.
+        await this.#reader.locate();
+      },
+    });
   }
 }

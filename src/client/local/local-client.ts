@@ -14,6 +14,7 @@ import type { Throttles } from '../connection/throttles.ts';
 import { notingUnknownOutcome } from '../connection/unknown-outcome.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions } from '../consume/fetch.ts';
 import { type Isolation, listOffsetsOnce } from '../consume/offsets.ts';
+import { PartitionReader, type PartitionReaderOptions } from '../consume/partition-reader.ts';
 import { requestError } from '../errors.ts';
 import type { Message } from '../messages.ts';
 import type { Delivery, ProduceOutcome } from '../produce/delivery.ts';
@@ -139,6 +140,11 @@ export class LocalClient {
     return this.#tracedSend(delivery.topic, delivery.recordCount, () =>
       this.#producer.deliver(delivery, { producers }),
     );
+  }
+
+  /** Returns a new reader, which leaves retries to the caller. */
+  reader(options: PartitionReaderOptions): PartitionReader {
+    return new PartitionReader(this.#cluster, options, this);
   }
 
   /** Reads partitions from the given offsets. See `Fetcher.fetch`. */

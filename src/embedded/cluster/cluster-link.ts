@@ -4,6 +4,7 @@ import type { Cluster, ClusterMetadata, TopicMetadata } from '../../client/clust
 import { isTransientFailure } from '../../client/cluster.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions } from '../../client/consume/fetch.ts';
 import { type Isolation, listOffsets } from '../../client/consume/offsets.ts';
+import { PartitionReader, type PartitionReaderOptions } from '../../client/consume/partition-reader.ts';
 import { type LocalApi, schemasOf } from '../../client/local/local-requests.ts';
 import type { Message } from '../../client/messages.ts';
 import type { ProduceOutcome } from '../../client/produce/delivery.ts';
@@ -60,6 +61,10 @@ export class ClusterLink implements EmbeddedLink {
   /** Produces idempotently, so retries never write a message twice. */
   async produce(topic: string, messages: readonly Message[], options: ProduceOptions = {}): Promise<ProduceOutcome[]> {
     return messages.length === 0 ? [] : this.#producer.send(topic, messages, options);
+  }
+
+  reader(options: PartitionReaderOptions): PartitionReader {
+    return new PartitionReader(this.cluster, options, this.#fetcher);
   }
 
   fetch(options: FetchOptions): Promise<FetchedPartition[]> {

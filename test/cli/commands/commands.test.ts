@@ -91,7 +91,7 @@ describe('samsa produce and consume', () => {
     expect((await cli(port, ['consume', 't', '-p', '1', '-o', '-2', '-e'])).stdout).toBe('v7\nv10\n');
     expect((await cli(port, ['consume', 't', '-p', '1', '-o', '3', '-c', '1'])).stdout).toBe('v7\n');
     expect((await cli(port, ['consume', 't', '-p', '3', '-e'])).stderr).toBe(
-      'samsa: t has no partition 3: valid partitions are 0 to 2\n',
+      'samsa: t has no partition 3; its partition count is 3\n',
     );
   });
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
 import type { Message } from '../../../src/client/messages.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
-import { TopicReader } from '../../../src/services/http/consume/topic-reader.ts';
+import { openTopic } from '../../../src/services/http/consume/open-reader.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { type Before, watchedClient } from '../../support/watched-client.ts';
 
@@ -27,9 +27,11 @@ async function page(client: LocalClient, offset: string, onFetch: Before = () =>
     sizes.push(Reflect.get(body, 'maxBytes'));
     return onFetch(request, body);
   });
-  const reader = await TopicReader.open({ client, clock: new SystemClock() }, 't', offset, {
-    isolation: 'read_committed',
-  });
+  const { reader } = await openTopic(
+    't',
+    { offset, isolation: 'read_committed' },
+    { client, clock: new SystemClock() },
+  );
   const messages = await reader.read({ maxMessages: 50, maxBytes: MAX_BYTES, maxWaitMs: 0, rotation: 0 });
   return { messages, sizes, reader };
 }

@@ -43,11 +43,7 @@ test.each([
 test.each([
   ['/consume?topic=none', 404, 'there is no topic none'],
   ['/topics/none', 404, 'there is no topic none'],
-  [
-    '/consume?topic=there&offset=0:9',
-    416,
-    'Fetch for there-0: the partition has no such offset; start from earliest or latest',
-  ],
+  ['/consume?topic=there&offset=0:9', 416, 'there-0 has no offset 9; start from earliest or latest'],
 ])(
   'the error for %s includes an explanation even if the broker returns no error message',
   async (path, status, detail) => {

@@ -40,7 +40,7 @@ describe('produce and consume', () => {
     expect(consumed.headers.get('content-type')).toMatch(/^application\/json/);
     expect(consumed.body).toEqual({
       messages: [{ topic: 'greetings', partition: 0, offset: 0, ...record }],
-      next: { partition: 0, offset: 1 },
+      next: { partition: 0, offset: 1, topicId: expect.any(String) },
       more: false,
     });
   });

@@ -191,7 +191,7 @@ test('a worker decodes about 8,000 headers per fetch', async () => {
 test('a page ends where its JSON would exceed http.max.in.flight.bytes', async () => {
   const http = await holding(Array(3).fill('\0'.repeat(100_000)), { 'http.max.in.flight.bytes': '1000000' });
   const { body } = await http.call('GET', '/consume?topic=t');
-  expect([body.messages.length, body.next, body.more]).toEqual([1, { offset: '0:1' }, true]);
+  expect([body.messages.length, body.next.offset, body.more]).toEqual([1, '0:1', true]);
 });
 
 test('a receipt that is repeated in one request is extended once', async () => {

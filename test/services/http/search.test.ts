@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
+import type { MessageReader } from '../../../src/client/consume/message-reader.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { type Slices, TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { InlineSandbox, SandboxError } from '../../../src/common/platform/workers/sandbox.ts';
 import { TimeRangeReader } from '../../../src/services/http/consume/time-range-reader.ts';
-import type { MessageReader } from '../../../src/services/http/consume/topic-reader.ts';
 import { search } from '../../../src/services/http/messages/search.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 

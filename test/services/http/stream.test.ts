@@ -8,6 +8,9 @@ import { addPartitions, LONG_WAITS, sharedHttp, startHttp as startOwnHttp } from
 
 const startHttp = sharedHttp();
 
+/** Matches an event ID, which ends with the start of the topic ID. */
+const idAt = (offsets: string) => expect.stringMatching(`^${offsets}@[\\w-]{8}$`);
+
 describe('server-sent events', () => {
   test('resume after Last-Event-ID in all partitions, without gaps or duplicates', async () => {
     const { call, url } = await startHttp();
@@ -24,7 +27,7 @@ describe('server-sent events', () => {
       id = read.id;
       reader.close();
     }
-    expect(id).toBe('0:30,1:30,2:30');
+    expect(id).toEqual(idAt('0:30,1:30,2:30'));
     expect(seen.map(Number).sort((a, b) => a - b)).toEqual(records.map((_, i) => i));
   });
 
@@ -45,9 +48,9 @@ describe('server-sent events', () => {
     await call('POST', '/produce', { topic: 't', records });
     const byKey = await EventReader.open(`${url}/topics/t/stream?offset=earliest&key=a`);
     expect((await byKey.messages(2)).values.sort()).toEqual(['a0', 'a1']);
-    expect(await byKey.next()).toEqual({ event: 'position', id: '0:2,1:2', data: '' });
+    expect(await byKey.next()).toEqual({ event: 'position', id: idAt('0:2,1:2'), data: '' });
     const byPartition = await EventReader.open(`${url}/topics/t/stream?offset=earliest&partition=1`);
-    expect(await byPartition.messages(2)).toEqual({ values: ['a1', 'b1'], id: '1:2' });
+    expect(await byPartition.messages(2)).toEqual({ values: ['a1', 'b1'], id: idAt('1:2') });
   });
 
   test('end with an error event when the topic is deleted', async () => {
@@ -75,7 +78,7 @@ describe('server-sent events', () => {
     await call('POST', '/topics', { name: 't', partitions: 2 });
     await call('POST', '/produce', { topic: 't', value: 'before', partition: 1 });
     const reader = await EventReader.open(`${url}/topics/t/stream`);
-    expect(await reader.next()).toEqual({ event: 'position', id: '0:0,1:1', data: '' });
+    expect(await reader.next()).toEqual({ event: 'position', id: idAt('0:0,1:1'), data: '' });
   });
 
   test('resume without a gap in a client that, like Firefox, remembers only the IDs of events with a data field', async () => {
@@ -190,7 +193,7 @@ describe('server-sent events', () => {
       for (let i = 0; i < 50; i++) await call('GET', '/health');
     }
     expect(readBytes).toBeLessThan(15_000_000);
-    expect((await reader.messages(total)).id).toBe(`0:${total}`);
+    expect((await reader.messages(total)).id).toEqual(idAt(`0:${total}`));
     expect(readBytes).toBe(total * value.length);
     reader.close();
   });

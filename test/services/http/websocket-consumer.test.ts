@@ -2,11 +2,11 @@ import { EventEmitter, getEventListeners, setMaxListeners } from 'node:events';
 import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
+import type { MessageReader } from '../../../src/client/consume/message-reader.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { runToEnd } from '../../../src/common/platform/workers/executor.ts';
-import type { TopicReader } from '../../../src/services/http/consume/topic-reader.ts';
 import type { HttpContext } from '../../../src/services/http/context.ts';
 import { MessageMemory, messagePool } from '../../../src/services/http/messages/message-memory.ts';
 import { abortSignalOf } from '../../../src/services/http/server/lifecycle.ts';
@@ -83,7 +83,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][]): WebSocketCo
     executor: { runForClient: async (job, input) => runToEnd(job.run(input)) },
     keep: async () => true,
   });
-  consumer.assign(reader as unknown as TopicReader);
+  consumer.assign(reader as unknown as MessageReader);
   socket.emit('message', Buffer.from('{"type":"permit","count":100}'), false);
   return consumer;
 }

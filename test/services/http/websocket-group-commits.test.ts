@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { GroupMembership } from '../../../src/services/http/websocket/member.ts';
+import { GroupMember } from '../../../src/client/groups/group-member.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { watchedClient } from '../../support/watched-client.ts';
@@ -25,19 +25,15 @@ test('a retried offset commit does not overwrite a more recent commit', async ()
   const joined = new Promise<void>((resolve) => {
     isJoined = resolve;
   });
-  const membership = new GroupMembership({
-    cluster: watched.cluster.createChild(),
+  const topics = ['t'];
+  const member = new GroupMember(watched.cluster.createChild(), {
     groupId: 'g',
-    topic: 't',
+    topics: async () => topics,
     sessionTimeoutMs: NEVER_MS,
-    signal: left.signal,
-    onAssigned: async () => isJoined(),
-    onRevoking: () => new Map(),
-    onRevoked: () => {},
   });
-  const running = membership.run();
+  const running = member.run({ revoke: async () => [], assign: async () => isJoined() }, left.signal);
   await joined;
-  const commits = [1, 2].map((offset) => membership.commit(new Map([[0, offset]])));
+  const commits = [1, 2].map((offset) => member.tryCommit([{ topic: 't', partition: 0, offset }]));
   expect(await Promise.all(commits)).toEqual([true, true]);
   expect(sent).toEqual([1, 1, 1, 2]);
   left.abort();

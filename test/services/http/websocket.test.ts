@@ -202,7 +202,7 @@ describe('a WebSocket consumer', () => {
 
   test('is sent an error that is classified as a server error, not a client error, if the broker fails', async () => {
     const onClient = (client: LocalClient): void => {
-      client.topicMetadata = async () => {
+      client.request = async () => {
         throw new KafkaError('BROKER_NOT_AVAILABLE', 'not now');
       };
     };

@@ -1,6 +1,11 @@
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { OversizedRecord } from '../../../client/consume/fetch.ts';
+import type { MessageReader } from '../../../client/consume/message-reader.ts';
 import { parseTime } from '../../../client/consume/offset-spec.ts';
+import type { Isolation } from '../../../client/consume/offsets.ts';
+import type { PartitionReader } from '../../../client/consume/partition-reader.ts';
+import type { Start, TopicPosition } from '../../../client/consume/start.ts';
+import { TimeOrder } from '../../../client/consume/time-order.ts';
 import { committedOffsets } from '../../../client/groups/committed-offsets.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
@@ -8,9 +13,8 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import type { consumeQuery } from '../open-api/consume.ts';
 import type { Reservation } from '../server/admission.ts';
-import { NewestReader } from './newest-reader.ts';
+import { parseOffsets, topicIdIn } from './offset-vector.ts';
 import { type TimeRange, TimeRangeReader } from './time-range-reader.ts';
-import { type MessageReader, startingOffsets, TopicReader } from './topic-reader.ts';
 
 export type ConsumeQuery = FromSchema<ReturnType<typeof consumeQuery>>;
 
@@ -19,16 +23,68 @@ export interface ReaderPorts {
   readonly clock: Clock;
   readonly slices: Slices;
   readonly memory: Reservation;
+  /** Used if the request has `oversized=skip`. */
+  readonly onOversized?: (record: OversizedRecord) => void;
+}
+
+/** The parameters that pages, event streams and WebSockets have in common. */
+interface StartQuery {
+  readonly offset: string;
+  readonly topicId?: string | undefined;
+  /** A comma-separated list. Default: all partitions, including any that are added later. */
+  readonly partition?: string | undefined;
+  readonly isolation: Isolation;
+  readonly oversized?: 'fail' | 'skip';
+}
+
+/** Opens a reader at `start`, or else at the `offset` of the query. See `PartitionReader.open`. */
+export async function openTopic(
+  topic: string,
+  query: StartQuery,
+  ports: Pick<ReaderPorts, 'client' | 'clock' | 'onOversized'>,
+  start = startOf(query.offset),
+): Promise<{ readonly reader: PartitionReader; readonly position: TopicPosition }> {
+  const { offset, isolation, topicId = topicIdIn(offset) } = query;
+  const onOversized = query.oversized === 'skip' ? ports.onOversized : undefined;
+  const reader = ports.client.reader({ isolation, clock: ports.clock, onOversized });
+  const position = await reader.open(topic, start, { partitions: query.partition?.split(',').map(Number), topicId });
+  const { size } = position.offsets;
+  if (start.kind === 'exact' && size > 1) {
+    throw new KafkaError('INVALID_REQUEST', `offset ${offset} needs a partition: ${topic} has ${size} partitions`);
+  }
+  return { reader, position };
+}
+
+/** Parses `earliest`, `latest`, a number, or an offset vector. */
+export function startOf(offset: string): Start {
+  if (offset === 'earliest' || offset === 'latest') return { kind: offset };
+  const isNumber = /^\d{1,16}$/.test(offset) && Number.isSafeInteger(Number(offset));
+  return isNumber ? { kind: 'exact', offset: Number(offset) } : { kind: 'resume', offsets: parseOffsets(offset) };
 }
 
 /**
  * Opens a message reader for a consume query. Rejects with INVALID_REQUEST if the parameters conflict, or with
  * UNKNOWN_TOPIC_OR_PARTITION if the topic or partition does not exist.
  */
-export async function openReader(wanted: ConsumeQuery, range: TimeRange, ports: ReaderPorts): Promise<MessageReader> {
+export async function openReader(
+  wanted: ConsumeQuery,
+  range: TimeRange,
+  ports: ReaderPorts,
+): Promise<{ readonly reader: MessageReader; readonly topicId: string }> {
   rejectConflictingParameters(wanted);
-  const reader = await (wanted.order === 'newest' ? newestReader : oldestReader)(wanted, range.since, ports);
-  return (range.since ?? range.until) === undefined ? reader : new TimeRangeReader(reader, range, ports);
+  const { topic, order, isolation, oversized } = wanted;
+  const offset = wanted.offset ?? (order === 'newest' ? 'latest' : 'earliest');
+  const query = { ...wanted, offset, partition: wanted.partitions ?? wanted.partition?.toString() };
+  const opened = await openTopic(topic, query, ports, await pageStart(wanted, startOf(offset), range, ports));
+
+  let reader: MessageReader = opened.reader;
+  if (order !== undefined) {
+    const ranges = await (order === 'newest' ? rangesBelow(opened.reader, wanted, range) : rangesFrom(opened.reader));
+    const onOversized = oversized === 'skip' ? ports.onOversized : undefined;
+    reader = new TimeOrder({ ...ports, topic, order, isolation, ranges, onOversized });
+  }
+  if ((range.since ?? range.until) !== undefined) reader = new TimeRangeReader(reader, range, ports);
+  return { reader, topicId: opened.position.topicId };
 }
 
 /** Throws INVALID_REQUEST if `since` or `until` is not a time. */
@@ -55,57 +111,44 @@ function rejectConflictingParameters({ order, offset, since, group, wait, partit
   }
 }
 
-function partitionsOf({ partition, partitions }: ConsumeQuery): number[] | undefined {
-  if (partitions !== undefined) return [...new Set(partitions.split(',').map(Number))];
-  return partition === undefined ? undefined : [partition];
+async function pageStart(
+  wanted: ConsumeQuery,
+  start: Start,
+  { since }: TimeRange,
+  { client }: ReaderPorts,
+): Promise<Start> {
+  const { topic, order, offset, group } = wanted;
+  if (order !== 'newest' && since !== undefined && offset === undefined) return { kind: 'time', timestamp: since };
+  if (group === undefined) return start;
+
+  const { partitions } = await client.topicMetadata(topic, { allowAutoTopicCreation: false });
+  const selected = (wanted.partitions ?? wanted.partition?.toString())?.split(',').map(Number);
+  const places = partitions
+    .map(({ partitionIndex }) => ({ topic, partition: partitionIndex }))
+    .filter(({ partition }) => selected?.includes(partition) ?? true);
+  const committed = await committedOffsets(client.cluster, group, places, { renewsOffsets: true });
+  const offsets = new Map([...committed.values()].map((each) => [each.partition, each.offset]));
+  return { kind: 'committed', offsets, otherwise: start };
 }
 
-async function newestReader(
-  wanted: ConsumeQuery,
-  since: number | undefined,
-  ports: ReaderPorts,
-): Promise<MessageReader> {
-  const { client } = ports;
-  const { topic, offset = 'latest', isolation } = wanted;
-  const below = await startingOffsets(client, topic, offset, partitionsOf(wanted), isolation);
-  const partitions = [...below.keys()];
-  const [earliest, latest] = await Promise.all([
-    client.listOffsets(topic, partitions, EARLIEST_TIMESTAMP),
-    offset === 'latest' ? below : client.listOffsets(topic, partitions, LATEST_TIMESTAMP, isolation),
+function rangesFrom({ offsets }: PartitionReader) {
+  return new Map([...offsets].map(([partition, start]) => [partition, { start, end: Number.POSITIVE_INFINITY }]));
+}
+
+/** The readable offsets before the reader's position. */
+async function rangesBelow(reader: PartitionReader, { topic, offset = 'latest' }: ConsumeQuery, { since }: TimeRange) {
+  const [earliest, latest, starts] = await Promise.all([
+    reader.offsetsAt(topic, { kind: 'earliest' }),
+    offset === 'latest' ? reader.offsets : reader.offsetsAt(topic, { kind: 'latest' }),
+    since === undefined ? undefined : reader.offsetsAt(topic, { kind: 'time', timestamp: since }),
   ]);
-  const starts = since === undefined ? undefined : await offsetsSince(client, wanted, partitions, since);
-  const ranges = new Map(
-    partitions.map((partition) => {
-      const end = Math.min(below.get(partition)!, latest.get(partition)!);
+  return new Map(
+    [...reader.offsets].map(([partition, below]) => {
+      const end = Math.min(below, latest.get(partition)!);
       const start = Math.max(earliest.get(partition)!, Math.min(starts?.get(partition) ?? 0, end));
       return [partition, { start, end: Math.max(start, end) }];
     }),
   );
-  return new NewestReader({ ...ports, topic, isolation, ranges });
-}
-
-async function oldestReader(
-  wanted: ConsumeQuery,
-  since: number | undefined,
-  ports: ReaderPorts,
-): Promise<MessageReader> {
-  const { client, clock } = ports;
-  const { topic, offset, group, isolation } = wanted;
-  const startsAtTime = since !== undefined && offset === undefined;
-  const start = startsAtTime ? 'latest' : (offset ?? 'earliest');
-  let offsets: ReadonlyMap<number, number> = await startingOffsets(
-    client,
-    topic,
-    start,
-    partitionsOf(wanted),
-    isolation,
-  );
-  if (startsAtTime) {
-    const starts = await offsetsSince(client, wanted, [...offsets.keys()], since);
-    offsets = new Map([...offsets].map(([partition, end]) => [partition, Math.min(starts.get(partition)!, end)]));
-  }
-  if (group !== undefined) offsets = await committedStarts(client, group, topic, offsets);
-  return new TopicReader({ client, clock, topic, offsets, isolation });
 }
 
 function timestampOf(name: string, time: string, nowMs: number): number {
@@ -115,51 +158,5 @@ function timestampOf(name: string, time: string, nowMs: number): number {
   throw new KafkaError(
     'INVALID_REQUEST',
     `invalid ${name} value ${given}; use milliseconds since 1970, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago`,
-  );
-}
-
-/** For each partition, the offset of the first message at or after the given time, or infinity if there is none. */
-async function offsetsSince(
-  client: LocalClient,
-  { topic, isolation }: ConsumeQuery,
-  partitions: readonly number[],
-  timestamp: number,
-): Promise<ReadonlyMap<number, number>> {
-  const found = await client.listOffsets(topic, partitions, timestamp, isolation);
-  return new Map([...found].map(([partition, offset]) => [partition, offset < 0 ? Infinity : offset]));
-}
-
-/** Overrides the start offsets with the group's committed offsets, where they exist. */
-async function committedStarts(
-  client: LocalClient,
-  group: string,
-  topic: string,
-  starts: ReadonlyMap<number, number>,
-): Promise<ReadonlyMap<number, number>> {
-  const places = [...starts.keys()].map((partition) => ({ topic, partition }));
-  const committed = [...(await committedOffsets(client.cluster, group, places, { renewsOffsets: true })).values()];
-  return groupOffsets(client, topic, new Map(committed.map((each) => [each.partition, each.offset])), starts);
-}
-
-/**
- * Returns the offset at which a group resumes in each partition of `starts`. This is the group's committed offset, or
- * the offset from `starts` if the committed offset is missing or out of range.
- */
-export async function groupOffsets(
-  client: LocalClient,
-  topic: string,
-  committed: ReadonlyMap<number, number>,
-  starts: ReadonlyMap<number, number>,
-): Promise<Map<number, number>> {
-  if (starts.size === 0) return new Map();
-  const [earliest, latest] = await Promise.all(
-    [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map((timestamp) => client.listOffsets(topic, [...starts.keys()], timestamp)),
-  );
-  return new Map(
-    [...starts].map(([partition, start]) => {
-      const offset = committed.get(partition) ?? -1;
-      const isThere = offset >= earliest!.get(partition)! && offset <= latest!.get(partition)!;
-      return [partition, isThere ? offset : start];
-    }),
   );
 }

@@ -1,9 +1,9 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { tooLarge } from '../../../common/records/unpacker.ts';
-import type { MessageReader, ReadLimits } from './topic-reader.ts';
 
 /** How long one request may look for a message in the range. The client continues from the position in the response. */
 const MAX_SCAN_MS = 500;

@@ -3,12 +3,11 @@
  * bytes can take 4 MB once it is read, and six times as much as JSON, for as long as the client does not read it.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
+import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
+import { type ConsumedMessage, keptBytes, messageBytes } from '../../../client/messages.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import { messageBytes } from '../../records/messages/messages.ts';
-import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { Reservation } from '../server/admission.ts';
 
 /** The minimum size of the pool, so that a low `http.max.in.flight.bytes` does not stall streams. */

@@ -4,6 +4,7 @@ import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches } from '../../../../protocol/records/batch.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
+import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../../../client/messages.ts';
 import {
@@ -13,7 +14,6 @@ import {
   SCHEMA_ID_HEADERS,
   type SchemaChoices,
 } from '../../schema-registry/wire.ts';
-import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { NoMemory } from './message-memory.ts';
 

@@ -1,16 +1,15 @@
 /** Scans a topic for messages that match a search. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { type ConsumedMessage, keptBytes } from '../../../client/messages.ts';
+import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
+import { type ConsumedMessage, keptBytes, messageBytes } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
-import { messageBytes } from '../../records/messages/messages.ts';
 import { batchFilterOf, messageFilterOf } from '../../records/search/filter.ts';
 import { operatorHints, ResultHints } from '../../records/search/hints.ts';
 import { type MatchResults, matchMessages } from '../../records/search/search-task.ts';
 import { type Content, contentOf } from '../../records/search/searched-message.ts';
 import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts';
-import type { MessageReader, ReadLimits } from '../consume/topic-reader.ts';
 import type { Reservation } from '../server/admission.ts';
 import { detachTogether, NoMemory } from './message-memory.ts';
 

@@ -4,6 +4,8 @@ import {
   groupId,
   isolation,
   message,
+  offsetTopicId,
+  oversized,
   partition,
   partitionList,
   startOffset,
@@ -22,14 +24,14 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
     order: {
       type: 'string',
       enum: ['oldest', 'newest'],
-      default: 'oldest',
       description:
-        'The read order. With `newest`, the messages before `offset` are returned newest first, ordered by timestamp',
+        'Merges the partitions by timestamp. With `newest`, the messages before `offset` are returned. Without an order, each partition is read from its oldest message, and partitions take turns, which is faster',
     },
     offset: {
       ...startOffset,
       description: `${startOffset.description}. Default: earliest, or latest if order is newest`,
     },
+    topicId: offsetTopicId,
     since: {
       type: 'string',
       maxLength: 64,
@@ -77,6 +79,7 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
         'Returns messages as they are stored, so that they can be produced again: `decode` applies only to `search`, and `headers` is a list of {key, value} if an object would reorder them',
     },
     isolation,
+    oversized,
   });
 }
 
@@ -87,7 +90,12 @@ export const page = {
     next: {
       type: 'object',
       description: 'The query parameters of the next request',
-      properties: { partition, offset: { type: ['integer', 'string'] }, since: { type: 'string' } },
+      properties: {
+        partition,
+        offset: { type: ['integer', 'string'] },
+        topicId: offsetTopicId,
+        since: { type: 'string' },
+      },
       required: ['offset'],
     },
     more: { type: 'boolean', description: 'Whether more messages are available right now' },
@@ -99,6 +107,16 @@ export const page = {
       type: 'integer',
       description:
         'How many of the scanned messages could not be decoded, so that their fields were not searched. Returned only if `search` is set',
+    },
+    oversized: {
+      type: 'array',
+      items: {
+        type: 'object',
+        properties: { partition, offset: { type: 'integer' }, detail: { type: 'string' } },
+        required: ['partition', 'offset', 'detail'],
+      },
+      description:
+        'The messages that `oversized=skip` has skipped. The next page may report one again. Omitted if there are none',
     },
     hints: {
       type: 'array',

@@ -50,15 +50,30 @@ export const partitionList = {
 } as const;
 export const offset = { type: 'integer', minimum: 0, maximum: MAX_OFFSET } as const;
 
-/** The position at which a reader starts; see `startingOffsets`. */
+/** The position at which a reader starts; see `startOf`. */
 export const startOffset = {
   type: 'string',
   // Limit the length, because clients send this value back in the Last-Event-ID header, and headers are limited in
   // size.
   maxLength: 12_288,
-  pattern: '^(earliest|latest|[0-9]{1,16}|[0-9]{1,10}:[0-9]{1,16}(,[0-9]{1,10}:[0-9]{1,16})*)$',
+  pattern: '^(earliest|latest|[0-9]{1,16}|[0-9]{1,10}:[0-9]{1,16}(,[0-9]{1,10}:[0-9]{1,16})*(@[A-Za-z0-9_-]{1,22})?)$',
   description:
-    'earliest, latest, a single offset (if there is only one partition), or comma-separated partition:offset pairs',
+    'earliest, latest, a single offset (if there is only one partition), comma-separated partition:offset pairs, or an event ID',
+} as const;
+
+export const offsetTopicId = {
+  type: 'string',
+  maxLength: 22,
+  description:
+    'The ID of the topic that `offset` refers to. If the topic has been re-created since, the request fails with 416',
+} as const;
+
+export const oversized = {
+  type: 'string',
+  enum: ['fail', 'skip'],
+  default: 'fail',
+  description:
+    'Whether a message above `http.consume.max.record.bytes` fails with 413, or is skipped and reported as `oversized`',
 } as const;
 
 export const isolation = {

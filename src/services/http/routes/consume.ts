@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify';
+import type { OversizedRecord } from '../../../client/consume/fetch.ts';
 import { listAsJson } from '../../records/json/sliced-json.ts';
 import { groupsOf, groupText } from '../../records/messages/message-texts.ts';
 import { formatOffsets } from '../consume/offset-vector.ts';
@@ -32,8 +33,10 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const memory = context.admitted(request);
 
       const ports = { client: context.clientOf(request), clock, slices: timeBudget.slices(), memory };
+      const skipped = new Map<string, OversizedRecord>();
+      const onOversized = (record: OversizedRecord) => void skipped.set(`${record.partition}:${record.offset}`, record);
       const range = timeRangeOf(request.query, clock.now());
-      const opened = await openReader(request.query, range, ports);
+      const { reader: opened, topicId } = await openReader(request.query, range, { ...ports, onOversized });
       const isSearch = text !== undefined;
       if (isSearch) context.checkMayRead(request, 'TOPIC', request.query.topic);
       const needsDecoding = decode && (!raw || isSearch);
@@ -61,9 +64,14 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const position =
         partition === undefined ? { offset: formatOffsets(offsets) } : { partition, offset: offsets.get(partition) };
       // Later pages can have older messages too. A relative time must not move between pages.
-      const next = request.query.order === 'oldest' ? { ...position, since: range.since?.toString() } : position;
+      const since = request.query.order === 'newest' ? undefined : range.since?.toString();
+      const next = { ...position, topicId, since };
+      const oversized = skipped.size === 0 ? undefined : [...skipped.values()];
 
-      const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, ...counts }).slice(1)}` };
+      const around = {
+        before: '{"messages":',
+        after: `,${JSON.stringify({ next, more, ...counts, oversized }).slice(1)}`,
+      };
       const body = await listAsJson(
         groupsOf(messages),
         (group) => groupText(group, { format, raw }, executor),

@@ -6,12 +6,14 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { OversizedRecord } from '../../../client/consume/fetch.ts';
+import type { TopicPosition } from '../../../client/consume/start.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import { mapInSlices } from '../../records/json/sliced-json.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
-import { formatOffsets } from '../consume/offset-vector.ts';
-import { TopicReader } from '../consume/topic-reader.ts';
+import { formatOffsets, topicSuffix } from '../consume/offset-vector.ts';
+import { openTopic } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { decoding } from '../messages/schema-messages.ts';
 import {
@@ -19,6 +21,7 @@ import {
   decode,
   failures,
   isolation,
+  oversized,
   partitionList,
   startOffset,
   valueFormat,
@@ -36,6 +39,7 @@ const querystring = closedObject([], {
   format: valueFormat,
   decode,
   isolation,
+  oversized,
 });
 interface StreamRoute {
   Params: FromSchema<typeof topicParams>;
@@ -78,8 +82,8 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'streamTopic',
         summary: 'The messages of a topic as server-sent events',
         description:
-          'The data of each unnamed event is a message, and the event ID contains the next offsets to read. Send that ID as Last-Event-ID to resume after the event. While there are no messages, ' +
-          'a `position` event with an ID and empty data is sent at the start and every `http.stream.heartbeat.ms`. If the stream fails, it sends an `error` event with problem details, and ends.',
+          'The data of each unnamed event is a message, and the event ID identifies the topic and the next offsets to read. Send that ID as Last-Event-ID to resume after the event. While there are no messages, ' +
+          'a `position` event with an ID and empty data is sent at the start and every `http.stream.heartbeat.ms`. With `oversized=skip`, an `oversized` event reports each skipped message. If the stream fails, it sends an `error` event with problem details, and ends.',
         params: topicParams,
         querystring,
         response: {
@@ -112,8 +116,14 @@ async function streamTopic(
   const login = context.loginOf(request);
   const from = request.headers['last-event-id'] || offset;
   const executor = context.executorOf(request);
-  const ports = { client: context.clientOf(request), clock };
-  const reader = await TopicReader.open(ports, request.params.name, from, request.query);
+  const topic = request.params.name;
+  const skipped: OversizedRecord[] = [];
+  const ports = {
+    client: context.clientOf(request),
+    clock,
+    onOversized: (each: OversizedRecord) => void skipped.push(each),
+  };
+  const { reader, position } = await openTopic(topic, { ...request.query, offset: from }, ports);
   const source = request.query.decode ? decoding(reader, request, context) : reader;
 
   const life = abortSignalOf(reply.raw, stopping, login.revoked);
@@ -130,11 +140,11 @@ async function streamTopic(
       signal: life,
     });
     if (!login.holds()) throw loginEnded();
-    refuseTooMany(reader);
+    refuseTooMany(topic, reader.offsets);
     return messages;
   };
 
-  const events = new Events(reader.offsets);
+  const events = new Events(position);
   const wantedKey = key === undefined ? undefined : Buffer.from(key);
   const textOf = (message: ConsumedMessage) =>
     wantedKey === undefined || message.key?.equals(wantedKey)
@@ -142,13 +152,16 @@ async function streamTopic(
       : null;
   const send = async (messages: ConsumedMessage[]): Promise<void> => {
     const texts = await mapInSlices(messages, textOf, context.timeBudget);
+    for (const each of skipped.splice(0)) {
+      await write(reply.raw, `event: oversized\ndata: ${JSON.stringify(each)}\n\n`, life);
+    }
     for (const piece of events.next(messages, texts, reader.offsets)) await write(reply.raw, piece, life);
     // An idle stream must not keep its last messages.
     messages.length = 0;
     memory.clear();
   };
 
-  refuseTooMany(reader);
+  refuseTooMany(topic, position.offsets);
   // Do the first read before sending the headers, so that a failure can still be returned as a normal error
   // response.
   const first = await read(0);
@@ -177,7 +190,7 @@ function writeStreamHeaders(response: ServerResponse): void {
   });
 }
 
-function refuseTooMany({ topic, offsets }: TopicReader): void {
+function refuseTooMany(topic: string, offsets: ReadonlyMap<number, number>): void {
   if (offsets.size <= MAX_PARTITIONS) return;
   throw new KafkaError('INVALID_REQUEST', `${topic} has ${offsets.size} partitions; select at most ${MAX_PARTITIONS}`);
 }
@@ -185,9 +198,11 @@ function refuseTooMany({ topic, offsets }: TopicReader): void {
 /** Formats messages as server-sent events whose ID is the position to resume from. */
 class Events {
   readonly #position: Map<number, number>;
+  readonly #suffix: string;
 
-  constructor(offsets: ReadonlyMap<number, number>) {
+  constructor({ offsets, topicId }: TopicPosition) {
     this.#position = new Map(offsets);
+    this.#suffix = topicSuffix(topicId);
   }
 
   /**
@@ -206,7 +221,7 @@ class Events {
       this.#position.set(message.partition, message.offset + 1);
       const data = texts[at];
       if (!data) continue;
-      const head = Buffer.from(`id: ${formatOffsets(this.#position)}\ndata: `);
+      const head = Buffer.from(`id: ${formatOffsets(this.#position)}${this.#suffix}\ndata: `);
       parts.push(head, data, EVENT_END);
       bytes += head.length + data.length;
       isEmpty = false;
@@ -220,7 +235,7 @@ class Events {
     for (const [partition, offset] of offsets) this.#position.set(partition, offset);
     // Firefox forgets the ID of an event that has no data field, so the field is present but empty. The event's name
     // keeps it from `onmessage`.
-    if (isEmpty) yield `event: position\nid: ${formatOffsets(this.#position)}\ndata:\n\n`;
+    if (isEmpty) yield `event: position\nid: ${formatOffsets(this.#position)}${this.#suffix}\ndata:\n\n`;
     else if (parts.length > 0) yield Buffer.concat(parts);
   }
 }

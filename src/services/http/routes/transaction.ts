@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import { LRUCache } from 'lru-cache';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { refuseRecreated } from '../../../client/consume/start.ts';
 import type { OffsetToCommit } from '../../../client/groups/committed-offsets.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
@@ -12,7 +13,7 @@ import { randomUuid, systemRandom } from '../../../common/platform/random.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import { toMessages } from '../../records/messages/messages.ts';
 import { parseMember } from '../consume/group-member-name.ts';
-import { parseOffsets } from '../consume/offset-vector.ts';
+import { parseOffsets, topicIdIn } from '../consume/offset-vector.ts';
 import type { HttpContext } from '../context.ts';
 import { type IdempotencyHeaders, idempotencyHeaders } from '../idempotency/idempotency.ts';
 import { attemptTransaction, type TransactionPlan } from '../idempotency/keyed-transaction.ts';
@@ -21,6 +22,7 @@ import {
   documented,
   groupId,
   offset,
+  offsetTopicId,
   partition,
   record,
   topicName,
@@ -76,6 +78,9 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       const prepare = async (client: LocalClient) => {
         const messages = await toMessages(records, context.timeBudget);
         await refuseMissingTopics(client, records);
+        for (const { topic, offset, topicId = topicIdIn(String(offset)) } of consumed) {
+          if (topicId !== undefined) refuseRecreated(await client.cluster.topic(topic), topicId);
+        }
         return async (transaction: Transaction): Promise<JsonResponse> => {
           const outcomes = await sendAll(transaction, records, messages);
           for (const [i, { group }] of consumed.entries()) {
@@ -133,6 +138,7 @@ function bodySchema(maxItems: number) {
             description: 'Either an offset in `partition`, or comma-separated partition:offset pairs',
             anyOf: [offset, { type: 'string' }],
           },
+          topicId: offsetTopicId,
           member: {
             description:
               'The member token from the latest `assigned` frame of a WebSocket consumer in this group. If another member now owns the partitions, the transaction fails',

@@ -5,7 +5,7 @@ import websocket from '@fastify/websocket';
 import type { FastifyInstance } from 'fastify';
 import { hasUnfinishedResponse } from '../../../common/platform/network/node-internals.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
-import { TopicReader } from '../consume/topic-reader.ts';
+import { openTopic } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { topicParams } from '../open-api/topics.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
@@ -87,11 +87,11 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
           return;
         }
 
-        const reader = await TopicReader.open({ client: context.clientOf(request), clock }, topic, query.offset, query);
+        const { reader, position } = await openTopic(topic, query, { client: context.clientOf(request), clock });
         const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
         // Send the starting offsets right away. A client that has to reconnect before receiving its first message can
         // then resume without missing any messages.
-        void consumer.send(offsetsFrame('assigned', reader.offsets));
+        void consumer.send(offsetsFrame('assigned', position.offsets, { topicId: position.topicId }));
         consumer.assign(reader);
 
         socket.resume();

@@ -1,10 +1,10 @@
 import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { MessageReader } from '../../../client/consume/message-reader.ts';
 import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
 import type { ValueFormat } from '../../records/json/json-values.ts';
 import { mapInSlices } from '../../records/json/sliced-json.ts';
-import type { TopicReader } from '../consume/topic-reader.ts';
 import type { HttpContext } from '../context.ts';
 import type { MessageMemory } from '../messages/message-memory.ts';
 import {
@@ -51,7 +51,7 @@ export interface ConsumerOptions {
  */
 export class WebSocketConsumer {
   readonly #options: ConsumerOptions;
-  #reader: TopicReader | undefined;
+  #reader: MessageReader | undefined;
   /** The offset after the last delivered message in each partition. */
   #delivered = new Map<number, number>();
   readonly #unacknowledged = new UnacknowledgedMessages((bytes) => this.#options.memory.shrink(bytes));
@@ -99,10 +99,11 @@ export class WebSocketConsumer {
    * `delivered` offsets, and unacknowledged messages are kept. Unacknowledged messages of revoked partitions are
    * dropped.
    */
-  assign(reader: TopicReader): void {
-    this.#unacknowledged.forget(new Set([...this.#delivered.keys()].filter((each) => !reader.offsets.has(each))));
-    this.#reader = reader.offsets.size > 0 ? reader : undefined;
-    this.#delivered = new Map(reader.offsets);
+  assign(reader: MessageReader): void {
+    const { offsets } = reader;
+    this.#unacknowledged.forget(new Set([...this.#delivered.keys()].filter((each) => !offsets.has(each))));
+    this.#reader = offsets.size > 0 ? reader : undefined;
+    this.#delivered = new Map(offsets);
     this.#interrupt();
     this.#wake();
   }
@@ -159,7 +160,7 @@ export class WebSocketConsumer {
   }
 
   /** Reads the next messages. Returns null if the read was interrupted. */
-  async #read(reader: TopicReader, maxMessages: number, maxWaitMs: number) {
+  async #read(reader: MessageReader, maxMessages: number, maxWaitMs: number) {
     const { context, memory, acknowledges } = this.#options;
     const { config, nextRotation } = context;
     const interrupted = new AbortController();

@@ -109,14 +109,14 @@ export function messageFrame(
 /**
  * A frame with the next offset of each partition: the acknowledged position, the partitions assigned to the client, or
  * those revoked from it.
- * @param member the token that identifies the group member in transactions
+ * @param more `member` is the token that identifies the group member in transactions
  */
 export function offsetsFrame(
   type: 'position' | 'assigned' | 'revoked',
   offsets: ReadonlyMap<number, number>,
-  member?: string,
+  more: { readonly member?: string; readonly topicId?: string } = {},
 ): string {
-  return JSON.stringify({ type, offset: formatOffsets(offsets), member });
+  return JSON.stringify({ type, offset: formatOffsets(offsets), ...more });
 }
 
 /** Returns a parser for frames that match the schema. It throws INVALID_REQUEST for any other frame. */

@@ -1,6 +1,5 @@
-import type { ConsumedMessage } from '../../../client/messages.ts';
+import { type ConsumedMessage, messageBytes } from '../../../client/messages.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
-import { messageBytes } from '../../records/messages/messages.ts';
 import type { Delivery } from './frames.ts';
 
 /** The maximum number of unacknowledged messages. */

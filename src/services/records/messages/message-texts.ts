@@ -2,13 +2,13 @@
  * Serializes messages to JSON. Large messages are converted in a worker thread, because 4 MB of small JSON values or
  * control characters would block the event loop for 0.3 s (ADR 0125).
  */
-import type { ConsumedMessage } from '../../../client/messages.ts';
+import { type ConsumedMessage, messageBytes } from '../../../client/messages.ts';
 import { bufferOf } from '../../../common/collections/kept-copy.ts';
 import { jsonBytes } from '../../../common/json/json-bytes.ts';
 import type { ClientExecutor, Job } from '../../../common/platform/workers/executor.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import { fromHeadersInOrder, type ValueFormat } from '../json/json-values.ts';
-import { expectedJsonBytes, messageBytes, shownMessage } from './messages.ts';
+import { expectedJsonBytes, shownMessage } from './messages.ts';
 
 /**
  * Messages up to this size are converted on the event loop, which typically takes 0.1 ms and at most a few

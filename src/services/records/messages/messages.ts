@@ -1,6 +1,6 @@
 /** Converts between JSON and messages. The other HTTP APIs map their field names to the native ones used here. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { ConsumedMessage, HeadersOf, Message } from '../../../client/messages.ts';
+import { type ConsumedMessage, type HeadersOf, type Message, messageBytes } from '../../../client/messages.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { jsonLines, stringify } from '../../../common/json/json-bytes.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
@@ -17,7 +17,6 @@ import {
 import { mapInSlices } from '../json/sliced-json.ts';
 import type { record } from './record-schemas.ts';
 
-const HEADER_BYTES = 32;
 /** The usual size of a message's JSON without its topic, key, value and headers. */
 const PROPERTIES_BYTES = 200;
 /**
@@ -97,11 +96,4 @@ export function shownMessage(
   };
   // Spread syntax is several times slower.
   return before === undefined ? shown : Object.assign({}, before, shown);
-}
-
-/** The size of a message's key, value and headers, including the object overhead of each header. */
-export function messageBytes({ key, value, headers }: ConsumedMessage): number {
-  let bytes = (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
-  return bytes;
 }

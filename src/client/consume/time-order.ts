@@ -1,37 +1,41 @@
-/** Reads a topic backwards, for `/consume` with `order=newest`. */
-import { EARLIEST_TIMESTAMP } from '../../../../protocol/constants.ts';
-import type { KafkaError } from '../../../../protocol/errors.ts';
-import type { FetchedPartition } from '../../../client/consume/fetch.ts';
-import type { Isolation } from '../../../client/consume/offsets.ts';
-import type { LocalClient } from '../../../client/local/local-client.ts';
-import type { ConsumedMessage } from '../../../client/messages.ts';
-import type { Slices } from '../../../common/async/time-budget.ts';
-import type { Clock } from '../../../common/platform/clock.ts';
-import { messageBytes } from '../../records/messages/messages.ts';
-import type { Reservation } from '../server/admission.ts';
-import type { MessageReader, ReadLimits } from './topic-reader.ts';
+/** Merges the partitions of a topic by timestamp, in either direction. */
 
-export interface NewestReaderOptions {
-  readonly client: Pick<LocalClient, 'fetch' | 'listOffset'>;
+import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import type { KafkaError } from '../../../protocol/errors.ts';
+import type { Slices } from '../../common/async/time-budget.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { type ConsumedMessage, messageBytes } from '../messages.ts';
+import type { FetchedPartition, Fetcher, FetchOptions, OversizedRecord } from './fetch.ts';
+import { firstFetchBytes } from './fetch-size.ts';
+import type { MessageReader, ReadLimits } from './message-reader.ts';
+import type { Isolation } from './offsets.ts';
+
+export interface TimeOrderOptions {
+  readonly client: Pick<Fetcher, 'fetch'> & {
+    listOffset(topic: string, partition: number, timestamp: number): Promise<number>;
+  };
   readonly clock: Clock;
   readonly slices: Slices;
   readonly topic: string;
-  /** The offset range to read in each partition; `end` is exclusive. */
+  readonly order: 'oldest' | 'newest';
+  /** The offset range to read in each partition; `end` is exclusive. With `oldest`, each fetch updates it. */
   readonly ranges: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
   readonly isolation: Isolation;
-  /** Tracks the memory used by messages that stay buffered while newer messages from other partitions are returned. */
-  readonly memory: Pick<Reservation, 'grow' | 'shrink'>;
+  /** Tracks the memory used by messages that stay buffered while messages from other partitions are returned. */
+  readonly memory: { grow(bytes: number): boolean; shrink(bytes: number): void };
+  /** See `PartitionReaderOptions`. A record may be reported by more than one page. */
+  readonly onOversized?: ((record: OversizedRecord) => void) | undefined;
 }
 
 /** The unread part of a partition. */
 interface Tail {
   readonly partition: number;
+  /** The offsets from `start` to `end` (exclusive) have not been fetched. */
   start: number;
-  /** Offsets at or above this one have been read. */
   end: number;
-  /** The window size: how many offsets the next fetch covers. 0 before the first fetch. */
+  /** The window size: how many offsets the next backward fetch covers. 0 before the first fetch. */
   span: number;
-  /** The messages that have been fetched but not yet returned, in offset order. */
+  /** The messages that have been fetched but not yet returned. The last one is returned first. */
   messages: ConsumedMessage[];
 }
 
@@ -49,18 +53,20 @@ const MIN_PARTITION_BYTES = 65_536;
 const MANY_HEADERS = 10_000;
 
 /**
- * Reads a topic from the newest message to the oldest. Fetches can only read forward, so this reader fetches a window
- * of offsets at the end of each partition and then moves the window backwards. The window grows to cross the large gaps
- * in a compacted topic, and shrinks when it covers too many bytes.
+ * Returns a message only once it knows the next message of every partition. Fetches can only read forward, so for
+ * `newest` it fetches a window of offsets at the end of each partition and then moves the window backwards. The window
+ * grows to cross the large gaps in a compacted topic, and shrinks when it covers too many bytes.
  */
-export class NewestReader implements MessageReader {
-  readonly #options: NewestReaderOptions;
+export class TimeOrder implements MessageReader {
+  readonly #options: TimeOrderOptions;
+  readonly #isForward: boolean;
   readonly #tails: ReadonlyMap<number, Tail>;
   leftOut = 0;
   /** Bytes currently reserved in `memory`. */
   #heldBytes = 0;
 
-  constructor(options: NewestReaderOptions) {
+  constructor(options: TimeOrderOptions) {
+    this.#isForward = options.order === 'oldest';
     this.#options = options;
     const ranges = [...options.ranges].sort(([a], [b]) => a - b);
     this.#tails = new Map(
@@ -68,11 +74,11 @@ export class NewestReader implements MessageReader {
     );
   }
 
-  /** The exclusive end offsets for the next read. */
+  /** With `newest`, these are the exclusive end offsets for the next read. */
   get offsets(): ReadonlyMap<number, number> {
-    return new Map(
-      [...this.#tails].map(([partition, { end, messages }]) => [partition, (messages.at(-1)?.offset ?? end - 1) + 1]),
-    );
+    const offsetOf = ({ start, end, messages }: Tail): number =>
+      this.#isForward ? (messages.at(-1)?.offset ?? start) : (messages.at(-1)?.offset ?? end - 1) + 1;
+    return new Map([...this.#tails].map(([partition, tail]) => [partition, offsetOf(tail)]));
   }
 
   async hasMore(): Promise<boolean> {
@@ -81,12 +87,13 @@ export class NewestReader implements MessageReader {
 
   unread(messages: readonly ConsumedMessage[]): void {
     for (const { partition, offset } of messages.toReversed()) {
-      Object.assign(this.#tails.get(partition)!, { end: offset + 1, messages: [] });
+      const bound = this.#isForward ? { start: offset } : { end: offset + 1 };
+      Object.assign(this.#tails.get(partition)!, bound, { messages: [] });
     }
   }
 
   /**
-   * Returns the newest messages, merged by timestamp but preserving the order within each partition. Returns early if
+   * Returns the next messages, merged by timestamp but preserving the order within each partition. Returns early if
    * there is not enough memory or time to fetch the next message from every partition.
    */
   async read(limits: ReadLimits): Promise<ConsumedMessage[]> {
@@ -99,7 +106,8 @@ export class NewestReader implements MessageReader {
 
   async #read(limits: ReadLimits): Promise<ConsumedMessage[]> {
     const { clock, slices } = this.#options;
-    const endMs = clock.monotonic() + MAX_READ_MS;
+    const waitEndMs = clock.monotonic() + limits.maxWaitMs;
+    const endMs = waitEndMs + MAX_READ_MS;
     const startOffsets = this.offsets;
     // Ignore the deadline until the read has advanced in at least one partition. Otherwise the client's next request
     // would repeat the same fetches.
@@ -121,46 +129,88 @@ export class NewestReader implements MessageReader {
         isComplete = unknown.length === 0;
         if (!isComplete && limits.isOver?.() && hasAdvanced()) break;
         if (!isComplete && hasMemory && hasTime()) {
-          await this.#fetch(unknown, limits);
+          const rest = { ...limits, maxMessages: limits.maxMessages - taken.length, maxWaitMs: 0 };
+          await (this.#isForward ? this.#fetchForward(unknown, rest) : this.#fetchBackward(unknown, limits));
           hasMemory = this.#hold(this.#waitingBytes());
           continue;
         }
         if (!isComplete && taken.length > 0) break;
       }
 
-      const newest = this.#newest();
-      if (newest === undefined || taken.length === limits.maxMessages) break;
-      const message = newest.messages.pop()!;
+      const next = this.#next();
+      if (next === undefined && taken.length === 0 && this.#isForward && clock.monotonic() < waitEndMs) {
+        const maxWaitMs = Math.ceil(waitEndMs - clock.monotonic());
+        await this.#fetchForward([...this.#tails.values()], { ...limits, maxWaitMs });
+        isComplete = false;
+        continue;
+      }
+      if (next === undefined || taken.length === limits.maxMessages) break;
+      const message = next.messages.pop()!;
       taken.push(message);
       bytes += messageBytes(message);
-      isComplete &&= newest.messages.length > 0;
+      isComplete &&= next.messages.length > 0;
     }
 
     return taken;
   }
 
-  /** Returns the partition whose next buffered message has the latest timestamp. */
-  #newest(): Tail | undefined {
-    let newest: Tail | undefined;
-    let newestMs = Number.NEGATIVE_INFINITY;
+  /** Returns the partition whose next buffered message comes first. */
+  #next(): Tail | undefined {
+    let next: Tail | undefined;
+    let nextRank = Number.POSITIVE_INFINITY;
     for (const tail of this.#tails.values()) {
-      const timestamp = tail.messages.at(-1)?.timestamp ?? Number.NEGATIVE_INFINITY;
-      if (timestamp > newestMs) {
-        newest = tail;
-        newestMs = timestamp;
+      const timestamp = tail.messages.at(-1)?.timestamp;
+      if (timestamp === undefined) continue;
+      const rank = this.#isForward ? timestamp : -timestamp;
+      if (rank < nextRank) {
+        next = tail;
+        nextRank = rank;
       }
     }
-    return newest;
+    return next;
   }
 
-  async #fetch(tails: readonly Tail[], { maxMessages: wanted, maxBytes, signal, wants }: ReadLimits): Promise<void> {
-    const { client, topic, isolation } = this.#options;
+  /** Also reports the oversized records. `isNothingThere` is true if no partition has anything to read. */
+  async #fetch(options: Omit<FetchOptions, 'isolation'>) {
+    const { client, isolation, onOversized } = this.#options;
+    const fetched = await client.fetch({ ...options, isolation, skipsOversized: onOversized !== undefined });
+    for (const { oversized, partition } of fetched) {
+      const isInRange = this.#isForward || (oversized?.offset ?? 0) < this.#tails.get(partition)!.end;
+      if (oversized !== undefined && isInRange) onOversized?.(oversized);
+    }
+    // A fetch always returns at least one batch if there is one, so if no offset advanced, there is nothing to read.
+    const isNothingThere = fetched.every(
+      ({ fetchOffset, nextOffset, error }) => error === null && nextOffset === fetchOffset,
+    );
+    return { fetched, isNothingThere };
+  }
+
+  async #fetchForward(tails: readonly Tail[], limits: ReadLimits): Promise<void> {
+    const { maxBytes, maxWaitMs, signal, wants } = limits;
+    const { topic } = this.#options;
+    // Fetch one message more than needed, to find out whether any messages remain.
+    const maxMessages = Math.ceil(limits.maxMessages / tails.length) + 1;
+    const maxPartitionBytes = firstFetchBytes(maxMessages, Math.ceil(maxBytes / tails.length));
+    const partitions = tails.map(({ partition, start }) => ({ topic, partition, offset: start }));
+    const request = { partitions, maxMessages, maxBytes, maxPartitionBytes, maxWaitMs, signal, wants };
+    const { fetched, isNothingThere } = await this.#fetch(request);
+
+    for (const { partition, error, messages, leftOut, nextOffset, endOffset } of fetched) {
+      if (error !== null) throw error;
+      const end = isNothingThere ? nextOffset : endOffset;
+      Object.assign(this.#tails.get(partition)!, { start: nextOffset, end, messages: messages.toReversed() });
+      this.leftOut += leftOut;
+    }
+  }
+
+  async #fetchBackward(tails: readonly Tail[], { maxMessages: wanted, maxBytes, signal, wants }: ReadLimits) {
+    const { topic } = this.#options;
     const maxPartitionBytes = Math.max(MIN_PARTITION_BYTES, Math.ceil(maxBytes / tails.length));
     // Fetch one message more than needed, to find out whether any messages remain.
     const maxMessages = wanted + 1;
     for (const tail of tails) tail.span ||= Math.ceil(wanted / this.#tails.size) + 1;
 
-    const fetched = await client.fetch({
+    const { fetched, isNothingThere } = await this.#fetch({
       partitions: tails.map(({ partition, start, end, span }) => ({
         topic,
         partition,
@@ -169,15 +219,10 @@ export class NewestReader implements MessageReader {
       maxMessages,
       maxBytes,
       maxPartitionBytes,
-      isolation,
       signal,
       wants,
     });
 
-    // A fetch always returns at least one batch if there is one, so if no offset advanced, there is nothing to read.
-    const isNothingThere = fetched.every(
-      ({ fetchOffset, nextOffset, error }) => error === null && nextOffset === fetchOffset,
-    );
     const limits = { maxMessages, maxBytes: maxPartitionBytes };
     for (const each of fetched) {
       const tail = this.#tails.get(each.partition)!;

@@ -1,10 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FetchedPartition, FetchOptions } from '../../../src/client/consume/fetch.ts';
+import { TimeOrder } from '../../../src/client/consume/time-order.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
-import { NewestReader } from '../../../src/services/http/consume/newest-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
+
+type Order = 'oldest' | 'newest';
 
 interface Batch {
   /** The number of offsets that compaction has removed just before this batch. */
@@ -100,19 +102,25 @@ class Broker {
   }
 
   /** Reads pages of `max` messages, each with a new reader that resumes where the previous one stopped. */
-  async pages(max: number, maxBytes = 1_000_000, memory = { grow: () => true, shrink: () => {} }) {
+  async pages(order: Order, max: number, maxBytes = 1_000_000, memory = { grow: () => true, shrink: () => {} }) {
     const found: ConsumedMessage[][] = [];
-    let offsets = new Map(this.partitions.map(({ end }, partition) => [partition, end]));
+    let offsets = new Map(this.partitions.map(({ end }, partition) => [partition, order === 'newest' ? end : 0]));
     const clock = new SimulatedClock();
     for (;;) {
-      const reader = new NewestReader({
+      const reader = new TimeOrder({
+        order,
         client: this,
         clock,
         slices: new TimeBudget(clock).slices().begin(),
         topic: 't',
         isolation: 'read_committed',
         memory,
-        ranges: new Map([...offsets].map(([partition, end]) => [partition, { start: 0, end }])),
+        ranges: new Map(
+          [...offsets].map(([partition, at]) => [
+            partition,
+            order === 'newest' ? { start: 0, end: at } : { start: at, end: Infinity },
+          ]),
+        ),
       });
       found.push(await reader.read({ maxMessages: max, maxBytes, maxWaitMs: 0, rotation: 0 }));
       if (!(await reader.hasMore())) return found;
@@ -121,14 +129,15 @@ class Broker {
   }
 }
 
-/** The expected order: newest first, preserving the order within each partition. */
-function merged(partitions: readonly Partition[]): ConsumedMessage[] {
-  const left = partitions.map(({ messages }) => messages);
+/** The expected order: by timestamp, preserving the order within each partition. */
+function merged(order: Order, partitions: readonly Partition[]): ConsumedMessage[] {
+  const left = partitions.map(({ messages }) => (order === 'newest' ? messages : messages.reverse()));
+  const sign = order === 'newest' ? 1 : -1;
   const found: ConsumedMessage[] = [];
   for (;;) {
     const next = left.filter((messages) => messages.length > 0);
     if (next.length === 0) return found;
-    found.push(next.reduce((a, b) => (b.at(-1)!.timestamp > a.at(-1)!.timestamp ? b : a)).pop()!);
+    found.push(next.reduce((a, b) => (sign * (b.at(-1)!.timestamp - a.at(-1)!.timestamp) > 0 ? b : a)).pop()!);
   }
 }
 
@@ -144,12 +153,12 @@ const somePartitions = fc
   .array(fc.tuple(fc.array(someBatch, { maxLength: 8 }), fc.nat(50)), { minLength: 1, maxLength: 5 })
   .map((all) => all.map(([batches, gapAtEnd], partition) => new Partition(partition, batches, gapAtEnd)));
 
-describe('the newest messages', () => {
+describe.each(['oldest', 'newest'] as const)('the %s messages', (order) => {
   test('are merged across partitions by timestamp and without duplicates, regardless of offset gaps and batch boundaries', () =>
     fc.assert(
       fc.property(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
-        const pages = await new Broker(partitions).pages(max, Number.MAX_SAFE_INTEGER);
-        expect(places(pages.flat())).toEqual(places(merged(partitions)));
+        const pages = await new Broker(partitions).pages(order, max, Number.MAX_SAFE_INTEGER);
+        expect(places(pages.flat())).toEqual(places(merged(order, partitions)));
         for (const page of pages.slice(0, -1)) expect(page).toHaveLength(max);
       }),
       { numRuns: 100 },
@@ -159,21 +168,24 @@ describe('the newest messages', () => {
     fc.assert(
       fc.property(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const memory = { grow: () => false, shrink: () => {} };
-        const found = (await new Broker(partitions).pages(max, 50_000, memory)).flat();
+        const found = (await new Broker(partitions).pages(order, max, 50_000, memory)).flat();
         for (const [partition, { messages }] of partitions.entries()) {
           const ofPartition = found.filter((message) => message.partition === partition);
-          expect(places(ofPartition)).toEqual(places(messages.reverse()));
+          expect(places(ofPartition)).toEqual(places(order === 'newest' ? messages.reverse() : messages));
         }
       }),
       { numRuns: 100 },
     ));
+});
 
+describe('the newest messages', () => {
   test('are found even if each fetch takes longer than the time allowed for a whole read', async () => {
     const large = { gap: 0, times: [1], bytes: 40_000 };
     const broker = new Broker([new Partition(0, Array(20).fill(large), 0)]);
     const clock = new SimulatedClock();
     const fetch = (options: FetchOptions) => clock.advance(6000).then(() => broker.fetch(options));
-    const reader = new NewestReader({
+    const reader = new TimeOrder({
+      order: 'newest',
       client: { fetch, listOffset: broker.listOffset },
       clock,
       slices: new TimeBudget(clock).slices().begin(),
@@ -191,7 +203,8 @@ describe('the newest messages', () => {
     const batches = [...Array(40).fill(dense), { ...dense, gap: 1_000_000, times: [1] }];
     const broker = new Broker([new Partition(0, batches, 1_000_000)]);
     const reading = new SimulatedClock();
-    const reader = new NewestReader({
+    const reader = new TimeOrder({
+      order: 'newest',
       client: broker,
       clock: reading,
       slices: new TimeBudget(reading).slices().begin(),
