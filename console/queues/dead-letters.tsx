@@ -87,15 +87,13 @@ interface LettersProps {
 interface LaterPage {
   readonly after: string;
   readonly before: number;
-  /** Keeps the cached result of an earlier visit, which may be empty, from being shown. */
-  readonly visit: number;
 }
 
 function Letters({ name, total, isApproximate, onChange }: LettersProps) {
   const [pages, setPages] = useState<readonly LaterPage[]>([]);
   const { after, before = 0 } = pages.at(-1) ?? {};
   const load = (signal: AbortSignal) => readDeadLetters(name, after, signal);
-  const { data, failure, reload } = useLoaded(`dead letters ${pages.at(-1)?.visit} ${name}`, load, REFRESH_MS);
+  const { data, failure, reload } = useLoaded(`dead letters ${after} ${name}`, load, REFRESH_MS);
   const [checked, setChecked] = useState<readonly string[]>([]);
   const [asked, setAsked] = useState<{ action: 'retry' | 'discard'; ids: readonly string[] | undefined }>();
   const [warning, setWarning] = useState<string>();
@@ -162,7 +160,7 @@ function Letters({ name, total, isApproximate, onChange }: LettersProps) {
         {next !== undefined && (
           <Button
             variant="default"
-            onClick={() => turnTo([...pages, { after: next, before: before + letters.length, visit: Date.now() }])}
+            onClick={() => turnTo([...pages, { after: next, before: before + letters.length }])}
           >
             Next page
           </Button>
