@@ -12,7 +12,7 @@ import {
   timestamp,
 } from '../../records/messages/record-schemas.ts';
 
-export { bytes, closedObject, headers, partition, record, valueFormat } from '../../records/messages/record-schemas.ts';
+export { bytes, closedObject, partition, record, valueFormat } from '../../records/messages/record-schemas.ts';
 
 /** An object schema in which every property is required. */
 export function objectOf<const Properties extends object>(properties: Properties) {
