@@ -2,7 +2,6 @@
 /** The entry point of the `samsa` command-line tool. */
 import { join } from 'node:path';
 import { leaveClosedTerminals } from '../common/platform/closed-terminal.ts';
-import { tuneEngineLater } from '../common/platform/tune-engine.ts';
 import { enableCompileCache } from './compile-cache.ts';
 import { ExitCode } from './exit-code.ts';
 import { createProgram, withDefaultCommand } from './program.ts';
@@ -18,7 +17,6 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 const args = withDefaultCommand(process.argv.slice(2));
-tuneEngineLater(args[0] === 'start' ? 'broker' : 'client');
 const program = await createProgram(args);
 try {
   await program.parseAsync([...process.argv.slice(0, 2), ...args]);

@@ -1,7 +1,7 @@
 /** Declares the commands of `samsa`. Their implementations are loaded lazily. */
 import type { Command as CommandType } from 'commander';
 import packageJson from '../../package.json' with { type: 'json' };
-import { tuneEngine } from '../common/platform/tune-engine.ts';
+import { tuneEngine, tuneEngineLater } from '../common/platform/tune-engine.ts';
 import { flushCompileCache } from './compile-cache.ts';
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
@@ -97,7 +97,7 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
     const done = (exitCode: number): void => {
       process.exitCode = exitCode;
     };
-    addClientCommands(program, { environment: processEnvironment, done });
+    addClientCommands(program, { environment: processEnvironment, onLoaded: tuneEngineLater, done });
 
     // Add shell completion last, because it covers only the commands that have been registered so far. The generated
     // shell script calls `samsa complete`.
@@ -219,7 +219,11 @@ async function runTestCluster(
     storage,
     losesWrites,
     kafkaVersion,
-    onReady: whenReady,
+    onReady() {
+      whenReady();
+      // Many test brokers end within a second.
+      tuneEngineLater();
+    },
   });
 }
 
@@ -242,7 +246,7 @@ async function runSingleNode(common: CommonStartOptions, isSupervised: boolean):
     async onReady(address, httpUrl) {
       if (isSupervised) process.send?.({ address, httpUrl });
       whenReady();
-      await tuneEngine('broker');
+      tuneEngine();
     },
   });
 }

@@ -76,6 +76,32 @@ test.for([
   expect(files.reduce((sum, url) => sum + statSync(fileURLToPath(url)).size, 0)).toBeLessThan(3_800_000);
 });
 
+/** Prints each V8 flag that is set. */
+const PRINT_FLAGS = `
+  builtin('node:v8').setFlagsFromString = (flag) => builtin('node:fs').writeSync(2, flag + '\\n');
+  builtin('node:module').syncBuiltinESMExports();`;
+
+test('a start of over a second sets no V8 flag, which would invalidate the compile cache', async () => {
+  const slowDisk = `
+    builtin('node:module').registerHooks({
+      load(url, context, next) {
+        if (url.endsWith('/cli/test-mode.js')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+        return next(url, context);
+      },
+    });`;
+
+  expect((await run(PRINT_FLAGS + slowDisk + TEST_MODE)).stderr).not.toMatch(/^--/m);
+});
+
+test('a test broker that keeps running tunes the collector', async () => {
+  const script = `
+    builtin('node:v8').setFlagsFromString = (flag) => flag.includes('soft-trigger') && report();
+    process.argv.push('start', '--test');
+    await import('./dist/cli/main.js');`;
+
+  expect((await run(script)).scripts).toContain('node:net');
+});
+
 test('the library leaves the compile cache and the environment of its host process alone', () => {
   expect(reports.library.cache).toBeUndefined();
   expect(reports.library.changedVariables).toEqual([]);

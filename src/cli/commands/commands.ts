@@ -19,6 +19,8 @@ const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the schema registry topic (def
 
 export interface CommandHost {
   readonly environment: () => ClientEnvironment;
+  /** Called when the code of a command has been loaded, before it runs. */
+  readonly onLoaded?: () => void;
   readonly done: (exitCode: number) => void;
 }
 
@@ -26,6 +28,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   const run: Run = (select) =>
     async function () {
       const actions = await import('./actions.ts');
+      host.onLoaded?.();
       const flags = this.opts();
       const args = [...this.processedArgs, flags] as never[];
       host.done(await actions.withCluster(flags, host.environment(), (session) => select(actions)(session, ...args)));

@@ -1,5 +1,6 @@
 /** Declares `samsa dump-log`. Its implementation is loaded lazily. */
 import type { Command } from 'commander';
+import { tuneEngineLater } from '../../common/platform/tune-engine.ts';
 import type { DumpLogFlags } from './options.ts';
 
 export function addDumpLogCommand(program: Command): void {
@@ -26,6 +27,7 @@ export function addDumpLogCommand(program: Command): void {
     .addHelpText('after', '\nExit code: 0 all files are valid, 1 a file is damaged, 2 invalid arguments.')
     .action(async (files: string[], flags: DumpLogFlags) => {
       const { dumpLogFiles } = await import('./dump-log.ts');
+      tuneEngineLater();
       const { stdout, stderr } = process;
       process.exitCode = await dumpLogFiles(files, flags, { stdout, stderr });
     });

@@ -4,7 +4,6 @@ import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Span, Tracing } from '../../../common/platform/tracing.ts';
-import { noteHttpRequest } from '../../../common/platform/tune-engine.ts';
 import { invalid } from '../../records/json/invalid.ts';
 import { Schemas, WITHOUT_COMPILERS } from '../../records/json/schemas.ts';
 import type { HttpContext } from '../context.ts';
@@ -130,7 +129,6 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   app.addHook('onRequest', (request, reply, done) => {
     // Health probes bypass admission control, so that unauthenticated clients cannot use up request slots.
     if (isProbe(request)) return done();
-    if (request.routeOptions.url !== '/metrics') noteHttpRequest();
     try {
       reply.raw.once('close', slots.occupy(request.socket, context.poolClientOf(request)));
       const share = context.admit(request, bodyBytes(request, config.httpRequestMaxBytes));
