@@ -1,3 +1,4 @@
+import { basename, dirname } from 'node:path';
 import { shellCommand } from '../../common/text/wording.ts';
 import { DiskFullError, isOutOfSpace } from './directories/disk-space.ts';
 import { isSalvage, LOSS_MARKER } from './directories/file-names.ts';
@@ -150,6 +151,15 @@ export class DiscardedRecords {
     await fs.syncDirectory(directory).catch((error: unknown) => {
       throw this.#log.fail(error, 'flush');
     });
+  }
+
+  /** Moves a salvage file into the log's directory, where it expires once the replica is in sync. */
+  async adopt(from: string): Promise<void> {
+    const { fs, directory } = this.#log.storage;
+    const path = await unusedSalvagePath(fs, directory, Number.parseInt(basename(from), 10));
+    await fs.rename(from, path);
+    this.#names.add(basename(path));
+    for (const changed of [directory, dirname(from)]) await fs.syncDirectory(changed);
   }
 
   get isEmpty(): boolean {

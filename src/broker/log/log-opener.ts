@@ -120,13 +120,22 @@ export class LogOpener {
     return found === topicId ? undefined : `holds the log of topic ID ${found}, not of ${topicId}, ${refusal}`;
   }
 
-  /** Creates the directory for a new log. File system errors are propagated to the caller. */
-  async make({ topicPartition, topicId, home, directory = pathOf(topicPartition, home) }: LogLocation): Promise<void> {
+  /**
+   * Creates the directory for a new log. File system errors are propagated to the caller.
+   * @returns the salvage files with the last records of a missing log that this one replaces
+   */
+  async make({
+    topicPartition,
+    topicId,
+    home,
+    directory = pathOf(topicPartition, home),
+  }: LogLocation): Promise<string[]> {
     const { fs } = this.#options;
     await home.forget([topicPartition]);
-    await home.abandonSavedRuns(topicId, topicPartition.partition);
+    const abandoned = await home.abandonSavedRuns(topicId, topicPartition.partition);
     await fs.makeDirectory(directory);
     await fs.writeFile(`${directory}/${PARTITION_METADATA}`, formatPartitionMetadata(topicId));
+    return abandoned;
   }
 
   /** @param isNew whether the directory was just created */

@@ -43,7 +43,7 @@ class Machine {
     this.#config = { ...defaultLogConfig, flushMessages: 1, ...config };
   }
 
-  async start(options: Partial<LogManagerOptions> = {}): Promise<Log> {
+  async start(options: Partial<LogManagerOptions> = {}, acceptsLoss = true): Promise<Log> {
     this.logs = await LogManager.open({
       dirs: ['/data'],
       fs: this.fs,
@@ -53,7 +53,7 @@ class Machine {
       onDirectoryFailure: (directory) => this.failures.push(directory),
       ...options,
     });
-    return this.logs.get(TP) ?? this.logs.getOrCreate(TP, TOPIC_ID);
+    return this.logs.get(TP) ?? this.logs.getOrCreate(TP, TOPIC_ID, undefined, acceptsLoss);
   }
 
   get findings(): string[] {
@@ -548,6 +548,19 @@ describe('journal replay', () => {
     await fs.remove(kept);
     await machine.clock.advance(10_000);
     expect([machine.findings, machine.problems]).toEqual([[], []]);
+  });
+
+  it('keeps them without an alarm if the log is re-created to be refetched', async () => {
+    const machine = new Machine();
+    const { fs } = machine;
+    await write(await machine.start(), 'a', 'b', 'c');
+    fs.crash();
+    await fs.rename('/data/orders-0', '/moved');
+    await machine.start({}, false);
+    const kept = await fs.readFile('/data/orders-0/00000000000000000000.log.salvage');
+    expect([...batches(kept)].map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 2]);
+    expect(machine.problems).toEqual([]);
+    expect([await machine.reboot(), machine.problems]).toEqual([[], []]);
   });
 
   it('restores them once the directory is back', async () => {

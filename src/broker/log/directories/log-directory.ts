@@ -255,8 +255,12 @@ export class LogDirectory {
     await Promise.all(edits);
   }
 
-  /** Call this before a log is re-created. The journal entries of its predecessor become ordinary salvage files. */
-  async abandonSavedRuns(topicId: string, partition: number): Promise<void> {
+  /**
+   * Call this before a log is re-created. The journal entries of its predecessor become ordinary salvage files.
+   * @returns their paths
+   */
+  async abandonSavedRuns(topicId: string, partition: number): Promise<string[]> {
+    const abandoned: string[] = [];
     for (const path of [...this.orphanedFiles]) {
       const run = savedRunOf(basename(path));
       if (run?.topicId !== topicId || run.partition !== partition || !(await this.#fs.exists(path))) continue;
@@ -264,7 +268,9 @@ export class LogDirectory {
       await this.#fs.rename(path, renamed);
       this.orphanedFiles.delete(path);
       this.orphanedFiles.add(renamed);
+      abandoned.push(renamed);
     }
+    return abandoned;
   }
 
   /**

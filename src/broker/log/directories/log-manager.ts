@@ -263,20 +263,21 @@ export class LogManager {
 
   /**
    * @param directoryId the preferred log directory; default: any
+   * @param acceptsLoss whether the operator has given up the previous log; otherwise, another replica has its records
    * @returns rejects with INCONSISTENT_TOPIC_ID if the existing log has another topic ID, or with KAFKA_STORAGE_ERROR
    */
-  getOrCreate(tp: TopicPartition, topicId: string, directoryId?: string, replacesUnreadable = false): Promise<Log> {
+  getOrCreate(tp: TopicPartition, topicId: string, directoryId?: string, acceptsLoss = false): Promise<Log> {
     const name = partitionName(tp);
     return this.#changes.run(name, async () => {
       const unreadable = this.#unreadable.get(name);
       if (unreadable !== undefined) {
-        if (!replacesUnreadable && [topicId, ZERO_UUID].includes(unreadable.topicId)) throw unreadable.error;
+        if (!acceptsLoss && [topicId, ZERO_UUID].includes(unreadable.topicId)) throw unreadable.error;
         // The log was given up, or belongs to a deleted topic with the same name.
         await this.#directories.orOffline(unreadable.home, () => this.#remover.setUnreadAside(unreadable));
         this.#unreadable.delete(name);
       }
       const held = this.#logs.get(name);
-      if (held === undefined) return this.#create(tp, topicId, directoryId);
+      if (held === undefined) return this.#create(tp, topicId, acceptsLoss, directoryId);
       const { log } = held;
       if (log.topicId === ZERO_UUID) await log.assignTopicId(topicId);
       if (log.topicId !== topicId) {
@@ -312,7 +313,7 @@ export class LogManager {
   }
 
   /** Creates a log. If that fails in the chosen log directory, takes the directory offline and tries the next one. */
-  async #create(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
+  async #create(tp: TopicPartition, topicId: string, acceptsLoss: boolean, directoryId?: string): Promise<Log> {
     const home = this.#closing.signal.aborted ? undefined : this.#directories.forNewLog(tp, directoryId);
     if (home === undefined) {
       throw new KafkaError(
@@ -329,15 +330,21 @@ export class LogManager {
       home.logCount--;
       throw refusal;
     }
+    let abandoned: string[];
     try {
-      await this.#opener.make(location);
+      abandoned = await this.#opener.make(location);
     } catch (cause) {
       home.logCount--;
       const message = `cannot create ${pathOf(tp, home)}`;
       this.#directories.takeOffline(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
-      return this.#create(tp, topicId);
+      return this.#create(tp, topicId, acceptsLoss);
     }
     const log = await this.#opener.open(location, true);
+    // Records that will be refetched are no loss.
+    for (const path of acceptsLoss ? [] : abandoned) {
+      await this.#directories.orOffline(home, () => log.discarded.adopt(path));
+      home.orphanedFiles.delete(path);
+    }
     this.#logs.set(partitionName(tp), { log, home });
     return log;
   }
