@@ -9,6 +9,8 @@ export interface FormProps {
   readonly action: string;
   readonly isDangerous?: boolean;
   readonly isDisabled?: boolean;
+  /** Replaces the spinner with a disabled button. Without a GPU, animating it can take as much CPU time as the work. */
+  readonly showsProgress?: boolean;
   readonly onSubmit: () => Promise<void>;
   /** If omitted, the form has no `Cancel` button. */
   readonly onClose?: () => void;
@@ -19,6 +21,7 @@ export interface FormProps {
 export function Form(props: FormProps) {
   const { children, action, isDangerous = false, isDisabled = false, onSubmit, onClose, firstStep } = props;
   const [running, setRunning] = useState<'firstStep' | 'action'>();
+  const isBusy = running === 'action';
   const [failure, setFailure] = useState<Error>();
   const run = async (step: 'firstStep' | 'action'): Promise<void> => {
     // Check again here, because Ctrl+Enter submits the form even when the button is disabled.
@@ -63,8 +66,8 @@ export function Form(props: FormProps) {
         )}
         <Button
           {...(firstStep === undefined ? { type: 'submit' } : { onClick: () => run('action') })}
-          loading={running === 'action'}
-          disabled={isDisabled}
+          loading={isBusy && props.showsProgress !== true}
+          disabled={isDisabled || (isBusy && props.showsProgress === true)}
           {...(isDangerous ? { color: 'red' } : {})}
         >
           {action}

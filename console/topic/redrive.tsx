@@ -64,6 +64,7 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
   return (
     <Modal opened onClose={cancel} title="Send to a topic">
       <Form
+        showsProgress
         action={action}
         isDisabled={total === omitted.size || earlier === undefined}
         onSubmit={() => send({ target, placement, skipsRejected, history: earlier!.history, omitted })}
