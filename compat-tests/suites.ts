@@ -560,6 +560,11 @@ const features: Suites = {
     files: ['features/schemas/schemas.test.ts'],
     short: '--short --values 500',
   },
+  'plain-protobuf': {
+    does: 'Protobuf from protoc and librdkafka, without a schema ID, is found, corrected and replayed through each interface',
+    tier: 'nightly',
+    files: ['features/plain-protobuf/plain-protobuf.test.ts'],
+  },
   flink: {
     does: "Flink's exactly-once sink, while its job and the broker are killed",
     tier: 'nightly',

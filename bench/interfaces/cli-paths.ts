@@ -43,7 +43,23 @@ function schemaPaths(shape: Shape): Path[] {
     ),
     printing(`CLI consume, ${label}${suffix}`, consume(format, ''), { baseline: `CLI consume${suffix}` }),
   ]);
-  return [...plain, ...encoded].map((path) => ({ ...path, shape }));
+  // The topic's saved schema stands for its own subject, and decodes its values.
+  const withoutId = [
+    producing(
+      `CLI produce, plain Protobuf${suffix}`,
+      'no-id',
+      (job) => produce('no-id', `--schema ${job.topic('no-id')}-value ${LINES}`)(job),
+      {
+        baseline: `CLI produce${suffix}`,
+        async prepare(job) {
+          await writing('no-id').prepare(job);
+          await shell(job, `${job.samsa} schema use ${job.topic('no-id')} ${job.topic('protobuf')}-value`);
+        },
+      },
+    ),
+    printing(`CLI consume, plain Protobuf${suffix}`, consume('no-id', ''), { baseline: `CLI consume${suffix}` }),
+  ];
+  return [...plain, ...encoded, ...withoutId].map((path) => ({ ...path, shape }));
 }
 
 export const cliPaths: Path[] = [
@@ -62,6 +78,7 @@ export const cliPaths: Path[] = [
   ...Object.entries(FORMATS).map(([format, label]) =>
     printing(`CLI search, ${label}`, consume(format, SEARCH), { baseline: 'CLI search', isSearch: true }),
   ),
+  printing('CLI search, plain Protobuf', consume('no-id', SEARCH), { baseline: 'CLI search', isSearch: true }),
 
   producing('kcat -C, kcat -P', 'piped', (job) => {
     return `${kcat(job, `-Ceq -K '|'`, 'plain')} | ${kcat(job, `-P -K '|'`, 'piped')}`;

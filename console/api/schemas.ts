@@ -56,6 +56,19 @@ export async function readCompatibility(subject: string, signal?: AbortSignal): 
   return (await get<{ compatibilityLevel: string }>(`config/${segmentOf(subject)}`, options)).compatibilityLevel;
 }
 
+export interface PlainSchema {
+  readonly subject: string;
+  readonly version?: number;
+  readonly message?: string;
+}
+
+/** Reads the schema of the keys or values without a schema ID. Resolves with null if there is none to be had. */
+export async function readPlainSchema(subject: string, signal?: AbortSignal): Promise<PlainSchema | null> {
+  const options = { query: { defaultToGlobal: true }, signal };
+  const config = await get<{ plainSchema?: PlainSchema }>(`config/${segmentOf(subject)}`, options).catch(() => null);
+  return config?.plainSchema ?? null;
+}
+
 export function setCompatibility(subject: string, compatibility: string): Promise<unknown> {
   return put(`config/${segmentOf(subject)}`, { compatibility });
 }

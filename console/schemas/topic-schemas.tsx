@@ -1,6 +1,6 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
-import { listLatest } from '../api/schemas.ts';
+import { listLatest, readPlainSchema, readSchema } from '../api/schemas.ts';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { useLoaded } from '../app/use-loaded.ts';
@@ -31,6 +31,7 @@ export function TopicSchemas({ topic }: { readonly topic: string }) {
               </span>
             </div>
             {latest !== undefined && <SchemaText schema={latest.schema} />}
+            <PlainSchema scope={subject} />
             {latest === undefined && canWrite && (
               <Button variant="default" onClick={() => setRegistering(subject)}>
                 Register a {title.toLowerCase()} schema
@@ -41,5 +42,26 @@ export function TopicSchemas({ topic }: { readonly topic: string }) {
       })}
       {registering !== undefined && <RegisterSchema subject={registering} onClose={() => setRegistering(undefined)} />}
     </div>
+  );
+}
+
+/** The schema that `samsa schema use` has saved for data without a schema ID, if any. */
+function PlainSchema({ scope }: { readonly scope: string }) {
+  const { data } = useLoaded(`plain schema text of ${scope}`, async (signal) => {
+    const plain = await readPlainSchema(scope, signal);
+    return plain && { ...(await readSchema(plain.subject, plain.version, signal)), message: plain.message };
+  });
+  if (!data) return null;
+  const { subject, version, message, schema } = data;
+  return (
+    <>
+      <div className="bar wraps">
+        <a href={href(['schemas', subject], { version })}>{subject}</a>
+        <span className="muted">
+          Version {version}, used without a schema ID{message !== undefined && ` as ${message}`}
+        </span>
+      </div>
+      <SchemaText schema={schema} />
+    </>
   );
 }

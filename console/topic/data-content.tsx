@@ -26,7 +26,8 @@ interface DataContentProps {
 /** Shows a key or value in full: JSON is indented, and bytes appear as a hex dump. */
 export function DataContent({ label, data, schema }: DataContentProps) {
   const { kind, size, text, tokens } = useMemo(() => presented(data), [data]);
-  const about = schema === undefined ? `${kind} · ${bytes(size)}` : `${formatName(schema.type)} · ID ${schema.id}`;
+  const id = schema?.plain === true ? 'no schema ID' : `ID ${schema?.id}`;
+  const about = schema === undefined ? `${kind} · ${bytes(size)}` : `${formatName(schema.type)} · ${id}`;
   return (
     <section className="data" aria-label={label}>
       <header>

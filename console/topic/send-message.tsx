@@ -10,7 +10,7 @@ import {
   PARTITIONERS,
   produce,
 } from '../api/messages.ts';
-import { listSubjects } from '../api/schemas.ts';
+import { listSubjects, readPlainSchema } from '../api/schemas.ts';
 import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
 import { notify } from '../app/notices.tsx';
@@ -34,7 +34,9 @@ interface Row extends Header {
 }
 
 function contentOf(data: Data, used: Message['valueSchema']): Content {
-  return { data, schema: used && { subject: used.subject, version: used.version, message: used.message ?? '' } };
+  if (used === undefined) return { data };
+  const { subject, version, message = '', plain = false } = used;
+  return { data, schema: { subject, version, message, plain } };
 }
 
 /**
@@ -51,9 +53,10 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
   const { data: subjects = [] } = useLoaded('subjects', listSubjects);
   const [key, setKey] = useState(contentOf(original?.key ?? null, original?.keySchema));
   const [edited, setValue] = useState(original && contentOf(original.value, original.valueSchema));
-  // Preselect the subject `<topic>-value`, which is the name that serializers use by default.
+  // Preselect the topic's plain schema, or else the subject `<topic>-value`, which serializers use by default.
+  const { data: plain } = useLoaded(`plain schema of ${topic}`, (signal) => readPlainSchema(`${topic}-value`, signal));
   const subject = subjects.find((each) => each === `${topic}-value`);
-  const value = edited ?? { data: '', schema: subject === undefined ? undefined : { subject } };
+  const value = edited ?? { data: '', schema: plain ?? (subject === undefined ? undefined : { subject }) };
   const [chosen, setTarget] = useState<string>();
   const { data: topics = [] } = useLoaded('topic names', listTopicNames);
   const origin = original && originalTopicOf(original);

@@ -203,6 +203,11 @@ export class RecordCursor {
     return { bytes: this.#bytes, start: this.#keyStart, end: this.#keyEnd };
   }
 
+  /** The range of the record's value, which is empty if the value is null. */
+  get value(): { readonly bytes: Buffer; readonly start: number; readonly end: number } {
+    return { bytes: this.#bytes, start: skipVarint(this.#bytes, this.#keyEnd), end: this.#headersAt };
+  }
+
   /** @internal Whether the current record's value is null. */
   get isTombstone(): boolean {
     return isNegative(uvarint(this.#bytes, this.#keyEnd));

@@ -14,7 +14,7 @@ import { SchemaRegistry, SchemaValues } from '../services/schema-registry/load.t
 import type { DecodedMessage, MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
 import type { SchemaOptions } from './schema-options.ts';
 
-const SCHEMA_OPTIONS = ['id', 'subject', 'version', 'message', 'schema', 'schemaType'];
+const SCHEMA_OPTIONS = ['id', 'subject', 'version', 'message', 'plain', 'schema', 'schemaType'];
 const OWNER = 'produce';
 
 /**
@@ -59,7 +59,7 @@ export async function encodeMessages(
 
   const values = await SchemaValues.read(registry, cluster, { owner: OWNER });
   const where = (at: number): string => (messages.length > 1 ? `messages[${at}].` : '');
-  return values.encodeAll(asJson, choices, { maxBytes: 2 ** 31, where });
+  return values.encodeAll(asJson, choices, { topic, maxBytes: 2 ** 31, where });
 }
 
 /** Replaces each key and value that has a schema with its JSON text. Others are left as they are. */

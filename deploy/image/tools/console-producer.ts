@@ -54,7 +54,7 @@ export const consoleProducer: Tool = (args, environment) => {
       }
     }
     const stdin = Readable.from(lines(), { objectMode: false });
-    const produceCode = await produce({ ...session, stdin }, topic, {
+    const produceCode = await produce({ ...session, stdin }, topic, [], {
       // Samsa's producer always waits for a response.
       acks: (properties.get('acks') ?? 'all').trim().replace(/^0$/, '1'),
       // The lines have been decoded above.

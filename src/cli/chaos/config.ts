@@ -12,7 +12,7 @@ import {
 } from '../../chaos/options.ts';
 import { didYouMean } from '../../common/text/closest-name.ts';
 import { validated } from '../../services/init/declarations.ts';
-import type { InitState } from '../../services/init/init-state.ts';
+import type { InitState, InitTopic } from '../../services/init/init-state.ts';
 import { fileSource, objectSource, type Source } from '../../services/init/source.ts';
 import { addChaosOptions } from './flags.ts';
 
@@ -87,8 +87,19 @@ function commandsIn(source: Source, entries: ReadonlyMap<string, unknown>): Comm
 async function initIn(source: Source): Promise<InitState> {
   const { schemas = [], users = [], ...rest } = await validated(source);
   const absolute = (path: string): string => resolve(source.directory, path);
+  const withAbsolutePaths = (schema: NonNullable<InitTopic['valueSchema']>) => ({
+    ...schema,
+    ...(schema.file !== undefined && { file: absolute(schema.file) }),
+    ...(schema.importPaths && { importPaths: schema.importPaths.map(absolute) }),
+  });
+  const topics = rest.topics?.map((topic) => ({
+    ...topic,
+    ...(topic.keySchema && { keySchema: withAbsolutePaths(topic.keySchema) }),
+    ...(topic.valueSchema && { valueSchema: withAbsolutePaths(topic.valueSchema) }),
+  }));
   return {
     ...rest,
+    ...(topics && { topics }),
     schemas: schemas.map((each) => (each.file ? { ...each, file: absolute(each.file) } : each)),
     users: users.map((each) => (each.passwordFile ? { ...each, passwordFile: absolute(each.passwordFile) } : each)),
   };

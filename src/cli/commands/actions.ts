@@ -20,7 +20,15 @@ export { deleteGroupOffsets, deleteGroups, describeGroups, listGroups, resetGrou
 export { mirrorStatus, promoteMirror, startMirror, stopMirror } from './mirror.ts';
 export { cancel, produce } from './produce.ts';
 export { discardDeadLetters, listQueues, retryDeadLetters, showDeadLetters } from './queue.ts';
-export { checkSchema, deleteSchemas, listSchemas, registerSchema, schemaCompatibility, showSchema } from './schema.ts';
+export {
+  checkSchema,
+  deleteSchemas,
+  listSchemas,
+  registerSchema,
+  schemaCompatibility,
+  showSchema,
+  useSchema,
+} from './schema.ts';
 export { withCluster } from './session.ts';
 export { alterTopics, createTopic, deleteTopics, describeTopics, listTopics } from './topic.ts';
 export { addUser, listUsers, quota, removeUser } from './user.ts';

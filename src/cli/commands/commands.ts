@@ -16,6 +16,11 @@ import { OutputEnded, standardOutput } from './standard-output.ts';
 
 const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;
 const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the schema registry topic (default: _schemas)'] as const;
+const PROTO_PATH = [
+  '-I, --proto-path <dir>',
+  "where to look for a .proto file's imports (default: its directory and those above)",
+  collect,
+] as const;
 
 export interface CommandHost {
   readonly environment: () => ClientEnvironment;
@@ -220,6 +225,17 @@ function addSchemaCommands(program: Command, run: Run): void {
     .argument('[level]', 'backward, forward or full, each optionally with _transitive, or none')
     .option(...force)
     .action(run((actions) => actions.schemaCompatibility));
+
+  command('use')
+    .description("show or save the schema of a topic's values that have no schema ID")
+    .argument('<topic>')
+    .argument('[schema]', 'a .proto file, a descriptor set, an .avsc file, SUBJECT or SUBJECT@VERSION')
+    .option('--proto-message <name>', 'the Protobuf message type; required if the schema has several')
+    .option(...PROTO_PATH)
+    .option('--key', 'for the keys instead of the values')
+    .option('--none', 'remove the saved schema')
+    .option(...force)
+    .action(run((actions) => actions.useSchema));
 
   command('delete')
     .description('delete subjects or versions; their messages can still be decoded')
@@ -474,10 +490,11 @@ function addBackupCommands(program: Command, run: Run): void {
 }
 
 function addProduceCommand(program: Command, run: Run): void {
-  withClientOptions(program.command('produce'))
+  const produce = withClientOptions(program.command('produce'))
     .summary('send each line of standard input as a message')
     .description('send each line of standard input as a message; --json reads what consume --json or kcat -J prints')
     .argument('<topic>')
+    .argument('[file...]', 'send each file as one message instead; - stands for all of standard input')
     .option('--csv', 'read CSV with a header row, and send each row as a JSON object')
     .option('--header-line <n>', 'with --csv, the line of the header row (default: detected)', integer)
     .option('--null-text <text>', 'with --csv, the text of a cell that is null, such as NULL')
@@ -506,10 +523,8 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
     .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
-    .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema')
-    .option('--proto-message <name>', 'the Protobuf message type (default: the first in the schema)')
-    .option(...SCHEMAS_TOPIC)
-    .action(run((actions) => actions.produce));
+    .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema');
+  withPlainSchemaOptions(produce).action(run((actions) => actions.produce));
 
   withClientOptions(program.command('cancel'))
     .description('cancel delayed messages')
@@ -555,8 +570,21 @@ function withAclOptions(command: Command): Command {
     .option('--deny', 'use DENY rules instead of ALLOW rules');
 }
 
-function withMessageOptions(command: Command): Command {
+function withPlainSchemaOptions(command: Command): Command {
   return command
+    .option(
+      '--plain-schema <schema>',
+      'the schema of values without a schema ID: a .proto file, a descriptor set, an .avsc file or a subject',
+    )
+    .option('--plain-key-schema <schema>', 'the same for keys')
+    .option('--proto-message <name>', 'the Protobuf message type of the values, if the schema has several')
+    .option('--key-proto-message <name>', 'the same for keys')
+    .option(...PROTO_PATH)
+    .option(...SCHEMAS_TOPIC);
+}
+
+function withMessageOptions(command: Command): Command {
+  command
     .option('-p, --partition <n>', 'only this partition', (text, earlier: number[] = []) => [...earlier, integer(text)])
     .option(
       '-f, --format <text>',
@@ -567,12 +595,12 @@ function withMessageOptions(command: Command): Command {
     .option('--values <as>', 'how --json prints values: text, json or base64', choice('text', 'json', 'base64'), 'text')
     .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')
     .option('--no-decode', 'print keys and values as raw bytes')
-    .option(...SCHEMAS_TOPIC)
     .option(
       '--isolation <level>',
       'read_committed (default) or read_uncommitted',
       choice('read_uncommitted', 'read_committed'),
     );
+  return withPlainSchemaOptions(command);
 }
 
 /**

@@ -19,11 +19,11 @@ import { ExitCode } from '../exit-code.ts';
 import { parseOffset, UsageError } from './arguments.ts';
 import { type ClientFlags, clientProperties } from './client-properties.ts';
 import { messageFormat } from './message-format.ts';
-import { Schemas } from './schemas.ts';
+import { type PlainSchemaFlags, Schemas } from './schemas.ts';
 import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
-export interface ConsumeFlags extends ClientFlags {
+export interface ConsumeFlags extends ClientFlags, PlainSchemaFlags {
   readonly offset?: string;
   readonly partition?: readonly number[];
   readonly count?: number;
@@ -63,6 +63,7 @@ interface Export {
 export async function consume(given: Session, topics: readonly string[], flags: ConsumeFlags): Promise<number> {
   const session = reportingWaits(given);
   const target = startExport(session, flags);
+  await target.schemas.setPlain(flags, topics);
   await reportRestores(session, topics, flags);
   if (flags.group !== undefined) return consumeAsMember(session, topics, { ...flags, group: flags.group }, target);
   return consumePartitions(session, topics, flags, target);

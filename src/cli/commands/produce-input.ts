@@ -1,16 +1,19 @@
-/** Reads the standard input of `samsa produce` as batches of numbered lines. */
+/** Reads the input of `samsa produce` as batches of numbered lines. A file argument counts as one line. */
+import { statSync } from 'node:fs';
 import { addAbortSignal, PassThrough, pipeline, Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { requestError } from '../../client/errors.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { joinedChunks } from '../../common/async/joined-chunks.ts';
 import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import { utf8Chunks } from '../../common/platform/decode-text.ts';
+import { toUtf8, utf8Chunks } from '../../common/platform/decode-text.ts';
 import { MAX_LINE_BYTES, type NumberedLines, splitLines } from '../../services/records/files/lines.ts';
-import { UsageError } from './arguments.ts';
+import { isBinaryByte } from '../../services/schema-registry/undecoded.ts';
+import { readBytes, UsageError } from './arguments.ts';
 import { unescaped } from './message-format.ts';
-import type { SchemaFlags } from './schemas.ts';
+import { hasSchema, type SchemaFlags } from './schemas.ts';
 import type { Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
@@ -41,12 +44,13 @@ const INPUT = 'standard input';
 export class ProduceInput {
   readonly #session: Session;
   readonly #topic: string;
+  readonly #files: readonly string[];
   readonly #flags: InputFlags;
   readonly #delimiter: Buffer | undefined;
   #maxLineBytes: Promise<number> | undefined;
 
   /** Throws `UsageError` if the flags contradict each other. */
-  constructor(session: Session, topic: string, flags: InputFlags) {
+  constructor(session: Session, topic: string, files: readonly string[], flags: InputFlags) {
     const { csv, headerLine, delimiter, keyDelimiter } = flags;
     if (csv === true && keyDelimiter !== undefined) {
       throw new UsageError('--key-delimiter cannot be used with --csv: name the key column with --key-field');
@@ -55,11 +59,23 @@ export class ProduceInput {
       throw new UsageError('--header-line needs --csv, and counts from 1');
     }
     if (flags.nullText !== undefined && csv !== true) throw new UsageError('--null-text needs --csv');
-    if (flags.timeZone !== undefined && (csv !== true || (flags.schema ?? flags.keySchema) === undefined)) {
+    if (flags.timeZone !== undefined && (csv !== true || !(hasSchema(flags, 'value') || hasSchema(flags, 'key')))) {
       throw new UsageError('--time-zone needs --csv and --schema');
     }
+    if (files.length > 0 && [csv, flags.json, delimiter, keyDelimiter].some((flag) => flag !== undefined)) {
+      throw new UsageError(
+        'a file argument is sent as one message, so it cannot be used with --json, --csv, --delimiter or ' +
+          '--key-delimiter. To send its lines, redirect it: < FILE',
+      );
+    }
+    // Find a misspelled name before any file is sent.
+    const missing = files.find(
+      (file) => file !== '-' && statSync(file, { throwIfNoEntry: false })?.isDirectory() !== false,
+    );
+    if (missing !== undefined) throw new UsageError(`${missing} is not a file`);
 
     this.#session = session;
+    this.#files = files;
     this.#topic = topic;
     this.#flags = flags;
     this.#delimiter = delimiter === undefined ? undefined : delimiterBytes(delimiter, '--delimiter');
@@ -82,6 +98,12 @@ export class ProduceInput {
     }
   }
 
+  /** What messages call the line with this number. */
+  nameOf(number: number): string {
+    const file = this.#files[number - 1];
+    return file === '-' ? INPUT : (file ?? `line ${number}`);
+  }
+
   /** The size of the longest line that the topic may accept. Shorter lines are left to the broker to judge. */
   maxLineBytes(): Promise<number> {
     this.#maxLineBytes ??= this.#findMaxLineBytes();
@@ -89,7 +111,9 @@ export class ProduceInput {
   }
 
   async #lines(signal: AbortSignal): Promise<AsyncIterable<NumberedLines>> {
-    const { csv, headerLine, nullText, json, keyDelimiter, keyField, schema, emptyAsNull } = this.#flags;
+    const { csv, headerLine, nullText, json, keyDelimiter, keyField, emptyAsNull } = this.#flags;
+    if (this.#files.length > 0) return this.#wholeFiles(signal);
+
     const delimiter = this.#delimiter;
     const chunks = chunksOf(this.#session.stdin, this.#session.cluster.ports.clock, signal);
     if (csv === true) {
@@ -98,22 +122,44 @@ export class ProduceInput {
         delimiter: delimiter?.toString(),
         headerLine,
         nullText,
-        hasSchema: schema !== undefined,
+        hasSchema: hasSchema(this.#flags, 'value'),
       });
     }
 
     // Bare values can be empty. With their own delimiter, they can also be binary and start like a byte order mark.
-    const isBare = [json, keyDelimiter, keyField, schema].every((flag) => flag === undefined);
-    return splitLines(isBare && delimiter !== undefined ? chunks : utf8Chunks(chunks, INPUT), {
+    const isBare =
+      [json, keyDelimiter, keyField].every((flag) => flag === undefined) && !hasSchema(this.#flags, 'value');
+    const data = isBare && delimiter !== undefined ? chunks : utf8Chunks(chunks, INPUT);
+    // JSON is checked when it is parsed.
+    const isParsed = (json ?? keyField) !== undefined || hasSchema(this.#flags, 'value');
+    return splitLines(isParsed || delimiter !== undefined ? data : refusingToSplitBinary(data, keyDelimiter), {
       delimiter,
       skipsBlank: !isBare && emptyAsNull !== true,
       maxBytes: () => this.maxLineBytes(),
     });
   }
 
+  async *#wholeFiles(signal: AbortSignal): AsyncGenerator<NumberedLines> {
+    const { stdin, cluster } = this.#session;
+    let batch: NumberedLines = { lines: [], numbers: [] };
+    let bytes = 0;
+    for (const [at, file] of this.#files.entries()) {
+      signal.throwIfAborted();
+      const content = file === '-' ? await buffer(chunksOf(stdin, cluster.ports.clock, signal)) : readBytes(file);
+      batch.lines.push(hasSchema(this.#flags, 'value') ? toUtf8(content, file) : content);
+      batch.numbers.push(at + 1);
+      bytes += content.length;
+      if (bytes < BATCH_BYTES && at + 1 < this.#files.length) continue;
+
+      yield batch;
+      batch = { lines: [], numbers: [] };
+      bytes = 0;
+    }
+  }
+
   async #findMaxLineBytes(): Promise<number> {
     const { cluster } = this.#session;
-    const { compression = 'none', schema, json } = this.#flags;
+    const { compression = 'none', json } = this.#flags;
     const resource = { type: ConfigResourceType.TOPIC, name: this.#topic };
     // A producer need not have the permission to describe configs.
     const configs = await cluster
@@ -122,7 +168,7 @@ export class ProduceInput {
     const limit = Number((Array.isArray(configs) ? configs[0]?.value : undefined) ?? MAX_LINE_BYTES);
 
     // The topic's limit applies after encoding and compression.
-    const shrinks = compression !== 'none' || schema !== undefined;
+    const shrinks = compression !== 'none' || hasSchema(this.#flags, 'value');
     return Math.max(shrinks ? MAX_LINE_BYTES : 0, json === true ? limit * MAX_JSON_GROWTH : limit);
   }
 }
@@ -130,6 +176,31 @@ export class ProduceInput {
 export function delimiterBytes(text: string, flag: string): Buffer {
   if (text === '') throw new UsageError(`${flag} must not be empty`);
   return unescaped(text);
+}
+
+/**
+ * In binary input, a line feed is data, so splitting there would write the pieces of one message. Throws before it yields
+ * the chunk that shows this. Binary input without a line feed is not split, and passes.
+ */
+async function* refusingToSplitBinary(chunks: AsyncIterable<Buffer>, keyDelimiter: string | undefined) {
+  const allowed = unescaped(keyDelimiter ?? '');
+  const controls = Array.from({ length: 0x20 }, (_, byte) => byte).filter(
+    (byte) => isBinaryByte(byte) && !allowed.includes(byte),
+  );
+  let isBinary = false;
+  let hasLineFeed = false;
+  for await (const chunk of chunks) {
+    // A native search for each byte is faster than one pass in JavaScript.
+    isBinary ||= controls.some((byte) => chunk.includes(byte));
+    hasLineFeed ||= chunk.includes(0x0a);
+    if (isBinary && hasLineFeed) {
+      throw new UsageError(
+        `${INPUT} is not text, so splitting it into lines could cut a message into pieces. To send a file as one ` +
+          "message, name it: samsa produce TOPIC FILE, or - for standard input. To split it anyway, add -D '\\n'",
+      );
+    }
+    yield chunk;
+  }
 }
 
 async function* chunksOf(stdin: NodeJS.ReadableStream, clock: Clock, signal: AbortSignal): AsyncGenerator<Buffer> {

@@ -22,7 +22,7 @@ import { explain, isAbort } from './explain.ts';
 import { ImportProgress } from './import-progress.ts';
 import { delimiterBytes, type InputFlags, ProduceInput } from './produce-input.ts';
 import { retentionCheck } from './retention-check.ts';
-import { Schemas } from './schemas.ts';
+import { hasSchema, Schemas } from './schemas.ts';
 import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
@@ -53,12 +53,17 @@ const PARTITIONER_NOTE =
  * --json` prints. Resolves to the exit code. A signal stops the command once the current batch has its outcomes, so that
  * `--resume` repeats nothing. After a second signal, it can repeat the messages that were in flight.
  */
-export async function produce(given: Session, topic: string, flags: ProduceFlags): Promise<number> {
+export async function produce(
+  given: Session,
+  topic: string,
+  files: readonly string[],
+  flags: ProduceFlags,
+): Promise<number> {
   const session = reportingWaits(given);
   const { cluster, output, stderr } = session;
   const acks = parseAcks(flags.acks ?? 'all');
   const schedule = scheduleOf(flags);
-  const input = new ProduceInput(session, topic, flags);
+  const input = new ProduceInput(session, topic, files, flags);
   const partitioner = partitionerOf(session, flags);
   const { skipRejected = false } = flags;
   const progress = new ImportProgress(topic, flags.resume);
@@ -79,7 +84,7 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
   const { partitions } = await cluster.topic(topic, true);
   const target = { topic, partitioner, numPartitions: partitions.length };
   const parse = flags.parseLine ?? (await lineParser(session, target, flags));
-  const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
+  const encode = await new Schemas(cluster, flags.schemasTopic).encoder(topic, flags);
   const checkRetention = flags.allowExpired === true ? undefined : retentionCheck(cluster, topic);
 
   /** Converts a batch to messages. A line that cannot be sent stops the import, or is left out with its outcome. */
@@ -96,7 +101,7 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
     if (rejected.size > 0 && !skipRejected) {
       const at = lines.findIndex((_, each) => rejected.has(each));
       const { error, message } = rejected.get(at)!;
-      throw new RejectedLine(error, `line ${numbers[at]}: ${message}`);
+      throw new RejectedLine(error, `${input.nameOf(numbers[at]!)}: ${message}`);
     }
 
     const indexes = lines.map((_, at) => at).filter((at) => !rejected.has(at));
@@ -105,7 +110,7 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
     return { messages: indexes.map((at) => Object.assign(encoded[at]!, schedule)), indexes, known };
   };
 
-  const totals: Totals = { written: 0, skipped: 0, unconfirmed: 0, ids: [] };
+  const totals: Totals = { input, written: 0, skipped: 0, unconfirmed: 0, ids: [] };
   const signal = session.signal(() => {
     if (inFlight !== undefined) abandon(session, inFlight, totals, progress);
     reportFailure(session, signal.reason, totals, progress, flags);
@@ -143,7 +148,7 @@ export async function produce(given: Session, topic: string, flags: ProduceFlags
       });
       if (!outcomes.every(isDone)) {
         totals.unconfirmed = outcomes.filter((outcome) => outcome.mayBeWritten).length;
-        throw batchFailure(outcomes, numbers, isDone);
+        throw batchFailure(outcomes, (at) => input.nameOf(numbers[at]!), isDone);
       }
     }
   } catch (failure) {
@@ -178,6 +183,7 @@ function tooLong(maxBytes: number, topic: string): RejectedLine {
 }
 
 interface Totals {
+  readonly input: ProduceInput;
   written: number;
   skipped: number;
   /** The number of messages whose outcome is unknown. */
@@ -190,7 +196,7 @@ interface Totals {
 function reportLine({ output, stderr }: Session, totals: Totals, { id, error }: ProduceOutcome, number: number): void {
   if (error !== null) {
     totals.skipped += 1;
-    stderr.write(`samsa: skipped line ${number}: ${error.error}: ${error.message}\n`);
+    stderr.write(`samsa: skipped ${totals.input.nameOf(number)}: ${error.error}: ${error.message}\n`);
     return;
   }
 
@@ -238,13 +244,13 @@ function reportFailure(
 /** Names the first failed line. An unknown outcome takes precedence, because the user must learn of the risk. */
 function batchFailure(
   outcomes: readonly ProduceOutcome[],
-  numbers: readonly number[],
+  nameOf: (at: number) => string,
   isDone: (outcome: ProduceOutcome) => boolean,
 ): KafkaError {
   const unknownAt = outcomes.findIndex((outcome) => outcome.mayBeWritten);
   const at = unknownAt >= 0 ? unknownAt : outcomes.findIndex((outcome) => !isDone(outcome));
   const cause = outcomes[at]!.error!;
-  return new KafkaError(cause.error, `line ${numbers[at]}: ${cause.message}`, { cause });
+  return new KafkaError(cause.error, `${nameOf(at)}: ${cause.message}`, { cause });
 }
 
 function mayBeWritten(failure: unknown): boolean {
@@ -316,7 +322,7 @@ function parseAcks(text: string): 1 | -1 {
 type LineParser = (line: Buffer, number: number) => Message;
 
 async function lineParser(session: Session, target: Target, flags: ProduceFlags): Promise<LineParser> {
-  const { keyField, key, keyDelimiter, keySchema } = flags;
+  const { keyField, key, keyDelimiter } = flags;
   const isJson = session.output.isJson && flags.csv !== true;
   const parse = isJson ? await jsonMessage(session, target, flags) : textMessage(flags);
   if (keyField === undefined) return parse;
@@ -324,7 +330,7 @@ async function lineParser(session: Session, target: Target, flags: ProduceFlags)
     throw new UsageError('--key-field cannot be used with --key or --key-delimiter');
   }
 
-  const schemas = { key: keySchema !== undefined, value: flags.schema !== undefined };
+  const schemas = { key: hasSchema(flags, 'key'), value: hasSchema(flags, 'value') };
   return (line, number) => {
     const message = parse(line, number);
     const value = toBytes('value', message.value);
@@ -388,8 +394,8 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
       keySchema,
       valueSchema,
     } = parseJsonLine(line, where);
-    if (keySchema && flags.keySchema === undefined) throw lacksSchema(where, 'key', `--key-schema ${keySchema.id}`);
-    if (valueSchema && flags.schema === undefined) throw lacksSchema(where, 'value', `--schema ${valueSchema.id}`);
+    if (keySchema && !hasSchema(flags, 'key')) throw lacksSchema(where, 'key', keySchema);
+    if (valueSchema && !hasSchema(flags, 'value')) throw lacksSchema(where, 'value', valueSchema);
     if (samePartition && sourcePartition === undefined) {
       throw new UsageError(`${where} has no "partition", which --same-partition needs`);
     }
@@ -435,7 +441,9 @@ function originalPartitions({ stderr }: Pick<Session, 'stderr'>, { topic, numPar
  * Creates the error for an input line that was decoded with a schema, when no `--schema` or `--key-schema` option was
  * given to encode it again. Sending the line unchanged would write JSON text instead of Avro or Protobuf.
  */
-function lacksSchema(where: string, part: string, flag: string): UsageError {
+function lacksSchema(where: string, part: string, { id, plain }: { id: number; plain?: boolean }): UsageError {
+  const name = part === 'key' ? 'key-schema' : 'schema';
+  const flag = plain === true ? `--plain-${name} ${id > 0 ? id : 'FILE'}` : `--${name} ${id}`;
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
   return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
 }

@@ -1,6 +1,6 @@
 /**
- * Implements the `samsa schema` subcommands: list, show, register, check, compatibility and delete. Like `produce` and
- * `consume`, they access the schema registry topic directly.
+ * Implements the `samsa schema` subcommands: list, show, register, check, compatibility, use and delete. Like `produce`
+ * and `consume`, they access the schema registry topic directly.
  */
 import { extname } from 'node:path';
 import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
@@ -10,12 +10,13 @@ import { shellCommand } from '../../common/text/wording.ts';
 import { RegistryError } from '../../services/schema-registry/errors.ts';
 import { reasonsOf } from '../../services/schema-registry/reasons.ts';
 import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
+import { savedChoice } from '../../services/schema-registry/saved-choice.ts';
 import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';
 import { ExitCode } from '../exit-code.ts';
 import { readTextArgument, UsageError } from './arguments.ts';
 import { isConfirmed } from './confirm.ts';
-import { choiceOf, Schemas } from './schemas.ts';
+import { choiceOf, type PlainSchemaFlags, plainChoiceOf, Schemas, TASK_OPTIONS } from './schemas.ts';
 import type { Session } from './session.ts';
 import { brokerSetting, type ForceFlag, schemasTopicOf } from './system-topics.ts';
 
@@ -134,6 +135,43 @@ export async function schemaCompatibility(
   if (state.versions(subject).length === 0) {
     output.line(`${subject} has no versions yet. Check its name with: samsa schema list`);
   }
+}
+
+interface UseFlags extends RegistryFlags, ForceFlag, Pick<PlainSchemaFlags, 'protoMessage' | 'protoPath'> {
+  readonly key?: boolean;
+  readonly none?: boolean;
+}
+
+/** Shows, saves or removes the schema of a topic's values or keys that have no schema ID. */
+export async function useSchema(session: Session, topic: string, name: string | undefined, flags: UseFlags) {
+  const { cluster, output } = session;
+  const { none = false, protoMessage, protoPath } = flags;
+  const part = flags.key === true ? 'key' : 'value';
+  if (none && name !== undefined) throw new UsageError('--none cannot be used with a schema');
+  if (name === undefined && protoMessage !== undefined) throw new UsageError('--proto-message needs a schema');
+
+  const { registry, state, saveChoice } = await open(session, flags);
+  const save = async (choice: Parameters<typeof saveChoice>[3]) => {
+    if (flags.force !== true) await requireOwnRegistry(session);
+    return saveChoice(registry, cluster, { ...TASK_OPTIONS, topic, part }, choice);
+  };
+
+  let saved = savedChoice(state, topic, part) ?? null;
+  if (none && saved !== null) saved = await save(null);
+  if (name !== undefined) {
+    const choice = await plainChoiceOf(name, protoMessage, protoPath);
+    // Do not save a schema for a misspelled topic.
+    await cluster.topic(topic);
+    saved = await save('files' in choice ? choice : { ...choice, subject: choice.subject ?? name });
+  }
+
+  output.json({ topic, part, plainSchema: saved });
+  if (saved === null) return output.line(`the ${part}s of ${topic} have no plain schema`);
+  const { subject, version, message } = saved;
+  const schema = version === undefined ? `the latest version of ${subject}` : `${subject}@${version}`;
+  output.line(
+    `the ${part}s of ${topic} use ${message === undefined ? '' : `${message} in `}${schema}, without a schema ID`,
+  );
 }
 
 interface DeleteFlags extends RegistryFlags, ForceFlag {

@@ -2,20 +2,31 @@ import type { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import { TimeBudget } from '../../common/async/time-budget.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import type { CellOptions } from '../../services/schema-registry/cells.ts';
 import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';
-import type { SchemaChoice } from '../../services/schema-registry/wire.ts';
-import { type DecodedMessage, mayHaveSchema } from '../../services/schema-registry/wire.ts';
+import { hasSavedChoice } from '../../services/schema-registry/saved-choice.ts';
+import { mayBePlain } from '../../services/schema-registry/undecoded.ts';
+import type { Choice, Choices, SchemaValues } from '../../services/schema-registry/values.ts';
+import { type DecodedMessage, mayHaveSchema, type SchemaChoice } from '../../services/schema-registry/wire.ts';
 import { UsageError } from './arguments.ts';
 
-export interface SchemaFlags {
+export interface PlainSchemaFlags {
+  /** The schema of values without a schema ID: a file, a subject name, or `SUBJECT@VERSION`. */
+  readonly plainSchema?: string;
+  readonly plainKeySchema?: string;
+  readonly protoMessage?: string;
+  readonly keyProtoMessage?: string;
+  readonly protoPath?: readonly string[];
+}
+
+export interface SchemaFlags extends PlainSchemaFlags {
   /** The schema to encode values with, given as a subject name, `SUBJECT@VERSION`, or a schema ID. */
   readonly schema?: string;
   readonly keySchema?: string;
-  readonly protoMessage?: string;
   readonly schemasTopic?: string;
 }
 
@@ -30,7 +41,7 @@ const MAX_ENCODED_BYTES = 16 * MAX_VALUE_BYTES;
  * The timeout for encoding and decoding tasks is long because values may be large, and because in the CLI a slow task
  * does not delay other clients.
  */
-const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
+export const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 
 /**
  * Encodes and decodes keys and values with schemas. The CLI reads the registry topic directly, so it needs no registry
@@ -40,7 +51,9 @@ export class Schemas {
   readonly #cluster: Cluster;
   readonly #topic: string;
   readonly #timeBudget: TimeBudget;
+  readonly #hasSavedChoice = new Map<string, Promise<boolean>>();
   #registry: SchemaRegistry | undefined;
+  #plain: Choices | undefined;
 
   constructor(cluster: Cluster, topic = SCHEMAS_TOPIC) {
     this.#cluster = cluster;
@@ -48,15 +61,24 @@ export class Schemas {
     this.#timeBudget = new TimeBudget(cluster.ports.clock);
   }
 
+  /** Makes `decode` use the plain schemas that the flags name. Rejects if one of them does not exist. */
+  async setPlain(flags: PlainSchemaFlags, topics: readonly string[]): Promise<void> {
+    const choices = await choicesOf(flags);
+    if (choices === undefined) return;
+    const values = await this.#valuesFor(choices);
+    for (const topic of topics) await values.checkPlain(choices, topic);
+    this.#plain = choices;
+  }
+
   /** Yields the messages in chunks, with schema-encoded keys and values replaced by JSON text. */
   async *decode(
     messages: readonly ConsumedMessage[],
     { isSearch = false } = {},
   ): AsyncGenerator<readonly DecodedMessage[]> {
-    if (!messages.some(mayHaveSchema)) return yield messages;
+    if (!(await this.#needsDecoding(messages))) return yield messages;
     const { decodeMessages } = await import('../../services/schema-registry/load.ts');
     const registry = await this.registry();
-    const options = { maxBytes: Number.POSITIVE_INFINITY, isSearch };
+    const options = { maxBytes: Number.POSITIVE_INFINITY, isSearch, plain: this.#plain };
     // A call stops early after a schema has exceeded a sandbox limit.
     for (let done = 0; done < messages.length;) {
       for await (const batch of decodeMessages(registry, this.#cluster, messages.slice(done), TASK_OPTIONS, options)) {
@@ -66,19 +88,23 @@ export class Schemas {
     }
   }
 
+  async #needsDecoding(messages: readonly ConsumedMessage[]): Promise<boolean> {
+    if (this.#plain !== undefined || messages.some(mayHaveSchema)) return true;
+    for (const topic of new Set(messages.filter(mayBePlain).map((each) => each.topic))) {
+      const lookUp = () => hasSavedChoice(this.#cluster, this.#topic, () => this.registry(), topic);
+      if (await getOrInsert(this.#hasSavedChoice, topic, lookUp)) return true;
+    }
+    return false;
+  }
+
   /** Returns a function that encodes a batch of messages. Rejects immediately if a requested schema does not exist. */
-  async encoder(flags: SchemaFlags & CellOptions & { readonly csv?: boolean }): Promise<Encode> {
-    const { schema, keySchema, protoMessage: message } = flags;
-    if (schema === undefined && message !== undefined) throw new UsageError('--proto-message needs --schema');
-    if (schema === undefined && keySchema === undefined) return async (messages) => messages;
-    const choices = {
-      keySchema: keySchema === undefined ? undefined : choiceOf(keySchema),
-      valueSchema: schema === undefined ? undefined : { ...choiceOf(schema), message },
-    };
-    const { SchemaValues } = await import('../../services/schema-registry/load.ts');
-    const values = await SchemaValues.read(await this.registry(), this.#cluster, TASK_OPTIONS);
+  async encoder(topic: string, flags: SchemaFlags & CellOptions & { readonly csv?: boolean }): Promise<Encode> {
+    const choices = await choicesOf(flags, true);
+    if (choices === undefined) return async (messages) => messages;
+    const values = await this.#valuesFor(choices);
     const encode: Encode = (messages, onMisfit) =>
       values.encodeAll(messages, choices, {
+        topic,
         maxBytes: MAX_ENCODED_BYTES,
         where: () => 'the ',
         cells: flags.csv === true ? flags : undefined,
@@ -86,6 +112,15 @@ export class Schemas {
       });
     await encode([], () => {});
     return encode;
+  }
+
+  /** Files need no registry, and no permission to read it. */
+  async #valuesFor(choices: Choices): Promise<SchemaValues> {
+    const { SchemaValues } = await import('../../services/schema-registry/load.ts');
+    const registry = await this.registry();
+    const hasOnlyFiles = Object.values(choices).every((each) => each === undefined || 'files' in each);
+    if (hasOnlyFiles) return new SchemaValues(registry, TASK_OPTIONS);
+    return SchemaValues.read(registry, this.#cluster, TASK_OPTIONS);
   }
 
   async registry(): Promise<SchemaRegistry> {
@@ -99,6 +134,43 @@ export class Schemas {
     );
     return this.#registry;
   }
+}
+
+/** Whether the flags name a schema to encode the keys or values with. */
+export function hasSchema(flags: SchemaFlags, part: 'key' | 'value'): boolean {
+  return (
+    (part === 'key' ? (flags.keySchema ?? flags.plainKeySchema) : (flags.schema ?? flags.plainSchema)) !== undefined
+  );
+}
+
+async function choicesOf(flags: SchemaFlags, isProduce = false): Promise<Choices | undefined> {
+  const choose = async (prefix: string, withId?: string, plain?: string, message?: string) => {
+    if (withId !== undefined && plain !== undefined) {
+      throw new UsageError(`--${prefix}schema and --plain-${prefix}schema cannot be used together`);
+    }
+    if (plain !== undefined) return plainChoiceOf(plain, message, flags.protoPath);
+    if (withId !== undefined) return { ...choiceOf(withId), message };
+    if (message === undefined) return undefined;
+    const alternative = isProduce ? `--${prefix}schema or ` : '';
+    throw new UsageError(`--${prefix}proto-message needs ${alternative}--plain-${prefix}schema`);
+  };
+
+  const keySchema = await choose('key-', flags.keySchema, flags.plainKeySchema, flags.keyProtoMessage);
+  const valueSchema = await choose('', flags.schema, flags.plainSchema, flags.protoMessage);
+  return (keySchema ?? valueSchema) && { keySchema, valueSchema };
+}
+
+/** A name with the extension of a schema file is a path. `SUBJECT@VERSION` selects a subject with such a name. */
+export async function plainChoiceOf(
+  name: string,
+  message: string | undefined,
+  importPaths: readonly string[] | undefined,
+): Promise<Choice> {
+  const { isSchemaFile, readSchemaFiles } = await import('../../services/schema-registry/load.ts');
+  if (!isSchemaFile(name)) return { ...choiceOf(name), message, plain: true };
+  return readSchemaFiles(name, { message, importPaths }).catch((cause: Error) => {
+    throw new UsageError(cause.message, { cause });
+  });
 }
 
 export function choiceOf(text: string): SchemaChoice {

@@ -4,7 +4,7 @@ import { count } from '../../common/text/wording.ts';
 import { filterOf, messageFilterOf } from '../../services/records/search/filter.ts';
 import { fieldsIn, operatorHints, ResultHints } from '../../services/records/search/hints.ts';
 import { contentOf } from '../../services/records/search/searched-message.ts';
-import { isUndecoded } from '../../services/schema-registry/wire.ts';
+import { isUndecoded, needsPlainSchema, plainSchemaHint } from '../../services/schema-registry/undecoded.ts';
 import type { Schemas } from './schemas.ts';
 import type { Session } from './session.ts';
 
@@ -27,6 +27,7 @@ export function startSearch({ stderr }: Session, schemas: Schemas, text: string,
   let found = 0;
   let undecoded = 0;
   let isTooLarge = false;
+  const binaryTopics = new Set<string>();
   const mayMatch = messageFilterOf(text);
   const matches = filterOf(text, () => {
     isTooLarge = true;
@@ -47,6 +48,10 @@ export function startSearch({ stderr }: Session, schemas: Schemas, text: string,
           isTooLarge = false;
           isMatch.push(mayMatch(content) && matches(content));
           if (isTooLarge || (decode && isUndecoded(message))) undecoded++;
+          if (decode && !binaryTopics.has(message.topic) && needsPlainSchema(message)) {
+            binaryTopics.add(message.topic);
+            printHints([`${plainSchemaHint(message.topic)}, or for one command with --plain-schema FILE`]);
+          }
           if (hints.needsMessage(content)) hints.markSeen(fieldsIn(content, hints.unseen));
         }
       }

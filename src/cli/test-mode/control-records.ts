@@ -26,7 +26,7 @@ export function readRecord(record: Fields): Message {
 
 /** Reads the `keySchema` or `valueSchema` field of a request. */
 export function readSchema(request: Fields, name: string) {
-  const given = request.object(name, ['id', 'subject', 'version', 'message', 'schema', 'schemaType']);
+  const given = request.object(name, ['id', 'subject', 'version', 'message', 'plain', 'schema', 'schemaType']);
   const string = (field: string): string => given.string(field);
   const integer = (field: string): number => given.integer(field, 1);
   return given.optional({
@@ -34,6 +34,7 @@ export function readSchema(request: Fields, name: string) {
     subject: string,
     version: integer,
     message: string,
+    plain: (field) => given.boolean(field),
     schema: (field) => (typeof given.values[field] === 'string' ? string(field) : JSON.stringify(given.values[field])),
     schemaType: (field) => given.oneOf(field, ['AVRO', 'JSON', 'PROTOBUF']),
   });

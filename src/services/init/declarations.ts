@@ -27,7 +27,7 @@ import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 import { invalid } from '../records/json/invalid.ts';
 import { toBytes, toHeaders } from '../records/json/json-values.ts';
 import type { CellOptions } from '../schema-registry/cells.ts';
-import type { SchemaChoices } from '../schema-registry/wire.ts';
+import type { Choice, Choices } from '../schema-registry/values.ts';
 import { DeclaredRecords } from './declared-records.ts';
 import initSchema from './init.schema.json' with { type: 'json' };
 import type { InitAcl, InitRecord, InitSchema, InitState, InitTopic, InitUser } from './init-state.ts';
@@ -39,7 +39,7 @@ export interface InitDeclaration {
   place(...path: Path): string;
 }
 
-export interface DeclaredTopic extends InitDeclaration, NewTopic, SchemaChoices {
+export interface DeclaredTopic extends InitDeclaration, NewTopic, Choices {
   readonly records: DeclaredRecords;
   /** Set if the records are CSV rows. */
   readonly cells: CellOptions | undefined;
@@ -169,11 +169,36 @@ async function declaredTopic(
     ...(partitions !== undefined && { numPartitions: partitions }),
     ...(replicationFactor !== undefined && { replicationFactor }),
     configs: Object.fromEntries(Object.entries(configs).map(([key, value]) => [key, plainValue(key, String(value))])),
-    keySchema,
-    valueSchema,
+    keySchema: keySchema && (await declaredChoice(keySchema, () => place('keySchema'), source)),
+    valueSchema: valueSchema && (await declaredChoice(valueSchema, () => place('valueSchema'), source)),
     records,
     cells: csv && { ...csv, keyField: topic.keyField },
   };
+}
+
+async function declaredChoice(
+  { file, importPaths, ...choice }: NonNullable<InitTopic['valueSchema']>,
+  place: () => string,
+  { directory }: Source,
+): Promise<Choice> {
+  const { subject, version, message, plain } = choice;
+  if ((subject === undefined) === (file === undefined)) throw new InitError(`${place()} needs either subject or file`);
+  if (file === undefined) {
+    if (importPaths !== undefined) throw new InitError(`${place()} has importPaths, which apply only to a file`);
+    return choice;
+  }
+  if (version !== undefined) throw new InitError(`${place()} has a version, which applies only to a subject`);
+  if (plain !== true) {
+    throw new InitError(
+      `${place()} has a file, so it needs plain: true. To write a schema ID, list the file in schemas`,
+    );
+  }
+
+  const { readSchemaFiles } = await import('../schema-registry/load.ts');
+  const options = { message, importPaths: importPaths?.map((each) => resolve(directory, each)) };
+  return readSchemaFiles(resolve(directory, file), options).catch((cause: Error) => {
+    throw new InitError(`${place()}: ${cause.message}`, { cause });
+  });
 }
 
 function declaredRecord(record: InitRecord, { name, partitions }: InitTopic): Message {

@@ -1,7 +1,19 @@
 import type { Cluster } from '../../client/cluster.ts';
+import { sourceOf } from '../schema-registry/parser.ts';
+import { saveChoice } from '../schema-registry/plain-schemas.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
+import { type SavedChoice, savedChoice } from '../schema-registry/saved-choice.ts';
+import type { SchemaFiles } from '../schema-registry/schema-files.ts';
 import { updateConfig } from '../schema-registry/settings.ts';
-import type { DeclaredSchema } from './declarations.ts';
+import type { RegistryState } from '../schema-registry/store/state.ts';
+import type { MessagePart } from '../schema-registry/wire.ts';
+import type { DeclaredSchema, InitDeclaration } from './declarations.ts';
+
+export interface DeclaredPlainSchema extends InitDeclaration {
+  readonly topic: string;
+  readonly part: MessagePart;
+  readonly choice: SavedChoice | SchemaFiles;
+}
 
 /**
  * Registers a schema, unless its subject already has or once had this version number; registering a deleted version
@@ -34,4 +46,32 @@ export async function registerIfMissing(
   }
   await registry.register(cluster, request);
   return 'done';
+}
+
+/** Saves a topic's plain schema, unless it has one, or an earlier start has saved one that was removed since. */
+export async function saveIfMissing(
+  registry: SchemaRegistry,
+  cluster: Cluster,
+  { topic, part, choice }: DeclaredPlainSchema,
+  wasApplied: boolean,
+): Promise<'done' | 'different' | 'removed'> {
+  const state = await registry.store.read(cluster);
+  const saved = savedChoice(state, topic, part);
+  if (saved !== undefined) return isSame(state, saved, choice) ? 'done' : 'different';
+  if (wasApplied) return 'removed';
+
+  await saveChoice(registry, cluster, { topic, part, owner: 'init' }, choice);
+  return 'done';
+}
+
+function isSame(state: RegistryState, saved: SavedChoice, declared: SavedChoice | SchemaFiles): boolean {
+  // The saved name is the full one.
+  if (declared.message !== undefined && !`.${saved.message}`.endsWith(`.${declared.message}`)) return false;
+  if (!('files' in declared)) return saved.subject === declared.subject && saved.version === declared.version;
+
+  const stored = state.version(saved.subject, saved.version ?? 0);
+  if (stored === undefined) return false;
+  const { text, references } = sourceOf(state, stored);
+  const texts = new Set([text, ...references.map((each) => each.text)]);
+  return declared.files.every((each) => texts.has(each.text));
 }

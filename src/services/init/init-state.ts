@@ -4,7 +4,8 @@ import type { HeadersOf } from '../../client/messages.ts';
 import type { BrokerConfigs, TopicConfigs } from '../../common/config/config-types.ts';
 import type { SchemaChoice } from '../schema-registry/wire.ts';
 
-type SubjectChoice = Omit<SchemaChoice, 'id'> & { readonly subject: string };
+/** With `plain`, it is saved as the topic's plain schema, and can be a file. */
+type TopicSchema = Omit<SchemaChoice, 'id'> & { readonly file?: string; readonly importPaths?: readonly string[] };
 type Bytes = string | null | { readonly base64: string } | { readonly json: unknown };
 
 /**
@@ -26,8 +27,8 @@ export interface InitTopic {
   readonly partitions?: number;
   readonly replicationFactor?: number;
   readonly configs?: TopicConfigs;
-  readonly keySchema?: SubjectChoice;
-  readonly valueSchema?: SubjectChoice;
+  readonly keySchema?: TopicSchema;
+  readonly valueSchema?: TopicSchema;
   readonly records?: readonly InitRecord[];
   /** A CSV file, or the output of `samsa consume --json` or `kcat -J`. Its records come before `records`. */
   readonly recordsFile?: string;

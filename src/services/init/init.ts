@@ -26,8 +26,10 @@ import { shellCommand } from '../../common/text/wording.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
 import type { SchemaValues } from '../schema-registry/values.ts';
+import { PARTS } from '../schema-registry/wire.ts';
 import { AppliedDeclarations, INIT_APPLIED } from './applied-declarations.ts';
 import { type Declarations, type DeclaredTopic, declarationsOf, type InitDeclaration } from './declarations.ts';
+import type { DeclaredPlainSchema } from './declared-schemas.ts';
 import type { InitState } from './init-state.ts';
 import { seedRecords } from './seed-records.ts';
 import { environmentSource, fileSource, objectSource } from './source.ts';
@@ -204,7 +206,7 @@ class InitRun {
     await this.#setConfigs();
     await this.#createUsers();
     await this.#createAcls();
-    await this.#registerSchemas();
+    await this.#registerSchemas(topics.flatMap(plainSchemasOf));
     await Promise.all(topics.map((topic) => this.#seed(topic)));
     await Promise.all(topics.map((topic) => this.#warnIfDifferent(topic)));
     await this.#saveApplied();
@@ -347,12 +349,13 @@ class InitRun {
     }
   }
 
-  async #registerSchemas(): Promise<void> {
+  async #registerSchemas(plainSchemas: readonly DeclaredPlainSchema[]): Promise<void> {
     const { schemas } = this.#declared;
-    if (schemas.length === 0) return;
+    const first = schemas[0] ?? plainSchemas[0];
+    if (first === undefined) return;
     const { cluster } = this.#client;
     const topic = schemasTopicOf(this.#broker.settings);
-    await this.#step(schemas[0]!, async () => {
+    await this.#step(first, async () => {
       const { brokers, topics } = await cluster.metadata([topic]);
       if (topics[0]!.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return;
       this.#createdTopics.add(topic);
@@ -363,7 +366,10 @@ class InitRun {
       const why = `default.replication.factor is ${wanted}, but the number of live brokers is ${brokers.length}`;
       throw new KafkaError('INVALID_REPLICATION_FACTOR', why);
     });
-    const [registry, { registerIfMissing }] = await Promise.all([this.#schemas(), import('./declared-schemas.ts')]);
+    const [registry, { registerIfMissing, saveIfMissing }] = await Promise.all([
+      this.#schemas(),
+      import('./declared-schemas.ts'),
+    ]);
     const versions = new Map<string, number>();
     await this.#unlessOffline(topic, async () => {
       for (const schema of schemas) {
@@ -379,6 +385,17 @@ class InitRun {
         const name = `version ${version} of ${schema.subject}`;
         if (outcome === 'different') this.#warnKept(schema, `${name} is a different schema`);
         if (outcome === 'removed') this.#warnRemoved(schema, name);
+      }
+
+      for (const plain of plainSchemas) {
+        const identity = ['plain schema', plain.topic, plain.part];
+        const wasApplied = this.#applied.has(identity);
+        const outcome = await this.#step(plain, () => saveIfMissing(registry, cluster, plain, wasApplied));
+        this.#applied.add(identity);
+
+        const name = `the plain schema of the ${plain.part}s of ${plain.topic}`;
+        if (outcome === 'different') this.#warnKept(plain, `${name} is a different one`);
+        if (outcome === 'removed') this.#warnRemoved(plain, name);
       }
     });
   }
@@ -452,7 +469,9 @@ class InitRun {
       if (start > 0) await nextIteration(cluster.ports.clock);
 
       const where = (at: number): string => `records[${start + at}].`;
-      yield values ? await values.encodeAll(records, topic, { maxBytes: 2 ** 31, where, cells }) : records;
+      yield values
+        ? await values.encodeAll(records, topic, { topic: topic.name, maxBytes: 2 ** 31, where, cells })
+        : records;
     }
   }
 
@@ -515,6 +534,15 @@ class InitRun {
       `${place()}: ${difference}; leaving it unchanged, because declared state never modifies existing resources`,
     );
   }
+}
+
+function plainSchemasOf(topic: DeclaredTopic): DeclaredPlainSchema[] {
+  return PARTS.flatMap((part) => {
+    const given = topic[`${part}Schema`];
+    if (given === undefined || !('files' in given || given.plain === true)) return [];
+    const choice = 'files' in given ? given : { ...given, subject: given.subject! };
+    return { place: () => topic.place(`${part}Schema`), topic: topic.name, part, choice };
+  });
 }
 
 async function isPassword(password: string, mechanism: ScramMechanism, stored: StoredPassword): Promise<boolean> {

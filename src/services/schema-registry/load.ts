@@ -4,8 +4,10 @@
  */
 
 export { deleteSubject, deleteVersion } from './deletions.ts';
+export { saveChoice } from './plain-schemas.ts';
 export { LATEST, versionOf, versionsWithId } from './queries.ts';
 export { SchemaRegistry } from './registry.ts';
+export { isSchemaFile, readSchemaFiles } from './schema-files.ts';
 export { configIn, updateConfig } from './settings.ts';
 export { withoutAlias } from './store/state.ts';
 export { decodeMessages, SchemaValues } from './values.ts';

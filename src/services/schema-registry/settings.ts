@@ -8,10 +8,11 @@ import { abridged } from '../../common/text/wording.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
 import { checkUnreferenced, filtered, permanentDeletion, type Scan, subjectNotFound, tombstones } from './queries.ts';
+import { isSavedChoice } from './saved-choice.ts';
 import { type SchemaVersion, type StoreRecord, subjectKey, subjectRecord } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
-import { contextOf, GLOBAL_CONTEXT, qualified, scopeMatcher } from './subjects.ts';
+import { contextOf, DEFAULT_CONTEXT, GLOBAL_CONTEXT, qualified, scopeMatcher } from './subjects.ts';
 
 const LEVELS = ['NONE', ...['BACKWARD', 'FORWARD', 'FULL'].flatMap((level) => [level, `${level}_TRANSITIVE`])];
 const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'];
@@ -43,6 +44,11 @@ function checkedLevel(value: unknown): string {
   throw new RegistryError('INVALID_COMPATIBILITY_LEVEL', why);
 }
 
+function checkedPlainSchema(value: unknown): unknown {
+  if (isSavedChoice(value)) return value;
+  throw new RegistryError('INVALID_REQUEST', 'plainSchema must have a subject, and may have a version and a message');
+}
+
 const SETTINGS: ReadonlyMap<string, Check> = new Map(
   Object.entries({
     compatibilityLevel: checkedLevel,
@@ -57,6 +63,7 @@ const SETTINGS: ReadonlyMap<string, Check> = new Map(
     overrideRuleSet: checkedRuleSet,
     compatibilityPolicy: only('STRICT'),
     validateRules: only(false),
+    plainSchema: checkedPlainSchema,
   }),
 );
 
@@ -127,6 +134,9 @@ export function updateConfig(state: RegistryState, scope: string, request: JsonO
     if (value === null) config.delete(name);
     else if (check === undefined) throw unsupported(`The setting ${name}`);
     else config.set(name, check(value, name));
+  }
+  if (config.has('plainSchema') && (contextOf(scope) !== DEFAULT_CONTEXT || !/.-(key|value)$/.test(scope))) {
+    throw new RegistryError('INVALID_REQUEST', 'plainSchema is a setting of the subjects TOPIC-value and TOPIC-key');
   }
   checkWritable(state, scope);
   const stored = Object.fromEntries(config);

@@ -145,8 +145,17 @@ export const describeRow = task('row', (input: { source: SchemaSource; message: 
   parsed(input.source, cache).rowType(input.message),
 );
 
+/** See `ParsedSchema.plainMessageType`. Returns undefined for the other formats. */
+export const plainMessageType = task(
+  'plain-message-type',
+  ({ source, message }: { source: SchemaSource; message: string | undefined }, cache) =>
+    parsed(source, cache).plainMessageType?.(message),
+);
+
 interface DecodeInput {
   readonly source: SchemaSource;
+  /** Set if the values have no schema ID. */
+  readonly plain?: { readonly message: string | undefined } | undefined;
   readonly values: Packed;
   /** The size of the schema ID at the start of each value. */
   readonly prefixBytes: Uint8Array;
@@ -176,8 +185,9 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
   const bytes = bufferOf(values.bytes);
   const texts = new Results(Math.min(3 * bytes.length, input.budgetBytes));
   const declared = new Results(0);
-  const decode = schema.decoder(texts.output);
-  const decodeDeclared = input.isSearch ? schema.declaredNamesDecoder?.(declared.output) : undefined;
+  const plainType = input.plain && schema.plainMessageType?.(input.plain.message);
+  const decode = schema.decoder(texts.output, plainType);
+  const decodeDeclared = input.isSearch ? schema.declaredNamesDecoder?.(declared.output, plainType) : undefined;
   const messages = new Map<number, string | undefined>();
 
   let lastMessage: string | undefined;
@@ -211,7 +221,7 @@ interface EncodeInput {
   readonly message: string | undefined;
   /** The values as JSON text. */
   readonly values: Packed;
-  /** The schema ID to put before each value. It does not count towards `maxBytes`. */
+  /** The schema ID to put before each value, which is empty for a plain schema. It does not count towards `maxBytes`. */
   readonly prefix: readonly number[];
   /** The limit on the total encoded size. */
   readonly maxBytes: number;
@@ -230,13 +240,15 @@ export interface EncodedValues {
 export const encodeValues = task('encode', encodeBatch, ({ values }) => [values.bytes.buffer]);
 
 function encodeBatch(input: EncodeInput, cache: TaskCache): EncodedValues {
-  const { values, message } = input;
+  const { values } = input;
   const schema = parsed(input.source, cache);
+  const isPlain = input.prefix.length === 0;
+  const message = isPlain ? schema.plainMessageType?.(input.message) : input.message;
   const json = bufferOf(values.bytes);
   const prefix = Buffer.from(input.prefix);
   const results = new Results(json.length + countOf(values) * prefix.length);
   const { output } = results;
-  const encode = schema.encoder(output, message);
+  const encode = schema.encoder(output, message, isPlain);
 
   const failures = new Map<number, EncodeFailure>();
   for (let index = 0, bytesLeft = input.maxBytes; index < countOf(values); index++) {

@@ -1,8 +1,9 @@
 /**
- * Converts keys and values between JSON and Confluent's wire format: a zero magic byte, the schema ID, and the data.
+ * Converts keys and values between JSON and Confluent's wire format: a zero magic byte, the schema ID, and the data. With
+ * a plain schema, there is only the data (ADR 0340).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
+import type { Cluster } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message, toBytes } from '../../client/messages.ts';
 import { formatGuid } from '../../client/schemas/schema-content.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
@@ -14,15 +15,27 @@ import { countOf, pack, unpack } from './packed.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
+import { DECODE_TIMEOUT_MS, isUnavailable, savedChoice } from './saved-choice.ts';
+import type { SchemaFiles } from './schema-files.ts';
 import type { SchemaVersion } from './store/records.ts';
-import { type RegistryState, withoutAlias } from './store/state.ts';
+import { RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
-import { type DecodedValues, decodeValues, describeRow, type EncodeFailure, encodeValues } from './tasks.ts';
+import {
+  type DecodedValues,
+  decodeValues,
+  describeRow,
+  type EncodeFailure,
+  encodeValues,
+  plainMessageType,
+  type SchemaSource,
+} from './tasks.ts';
 import {
   changed,
   type DecodedMessage,
   ID_BYTES,
+  idHeaderOf,
   type MessagePart,
+  PARTS,
   SCHEMA_ID_HEADERS,
   type SchemaChoice,
   type SchemaChoices,
@@ -31,7 +44,13 @@ import {
   type UsedSchema,
 } from './wire.ts';
 
+/** Files are not in the registry, so they are always a plain schema. */
+export type Choice = SchemaChoice | SchemaFiles;
+export type Choices = { readonly [Name in keyof SchemaChoices]?: Choice | undefined };
+
 export interface EncodeOptions {
+  /** The topic that the messages are for, which may have a plain schema. */
+  readonly topic: string;
   /** The limit on the total size of the encoded keys and values. */
   readonly maxBytes: number;
   /** Returns the prefix for error messages about the key or value of the message at `index`. */
@@ -52,20 +71,27 @@ interface DecodeOptions {
   readonly maxBytes: number;
   /** Whether to add the properties of `DecodedMessage` that only a search needs. */
   readonly isSearch: boolean;
+  /** Plain schemas to use instead of those that are saved for the topics. */
+  readonly plain?: Choices | undefined;
+}
+
+/** A schema with the way in which it is used. The ID and version of a file are -1. */
+interface Chosen extends Pick<SchemaVersion, 'id' | 'schemaType' | 'subject' | 'version'> {
+  readonly message: string | undefined;
+  readonly isPlain: boolean;
+  /** Throws INVALID_SCHEMA if a reference cannot be resolved. */
+  readonly source: () => SchemaSource;
 }
 
 /** The keys or the values of a batch that have the same schema. */
 interface Group {
-  readonly schema: SchemaVersion;
+  readonly schema: Chosen;
   readonly part: MessagePart;
   /** The position of each message in the batch. */
   readonly positions: number[];
-  readonly marks: SchemaMark[];
+  readonly marks: Omit<SchemaMark, 'id'>[];
 }
 
-const PARTS = ['key', 'value'] as const;
-/** How long a read waits for the registry's schemas to load before it returns the messages undecoded. */
-const DECODE_TIMEOUT_MS = 2000;
 /** A decoded value's JSON text may be at most this many times as large as the maximum size of an encoded value. */
 const MAX_GROWTH = 8;
 /** The limits for one batch of keys and values to encode or decode: their total size, and the number of messages. */
@@ -85,8 +111,13 @@ export class SchemaValues {
   readonly #parser: SchemaParser;
   readonly #state: RegistryState;
   readonly #schemaOf: ReturnType<typeof schemaFinder>;
+  readonly #plain: Choices;
+  readonly #byVersion = new Map<SchemaVersion, Chosen>();
+  readonly #plainByTopic = new Map<string, Record<MessagePart, Chosen | undefined>>();
 
-  private constructor(registry: SchemaRegistry, options: TaskOptions, state: RegistryState) {
+  /** @param state default: an empty registry, which suffices for schemas from files */
+  constructor(registry: SchemaRegistry, options: TaskOptions, state = new RegistryState(), plain: Choices = {}) {
+    this.#plain = plain;
     this.#maxValueBytes = registry.maxValueBytes;
     this.#timeBudget = registry.timeBudget;
     this.#parser = registry.parser(options);
@@ -104,12 +135,14 @@ export class SchemaValues {
     cluster: Cluster,
     options: TaskOptions,
     messages?: readonly ConsumedMessage[],
+    plain?: Choices,
   ): Promise<SchemaValues> {
     const suffices = (state: RegistryState): boolean => {
       const schemaOf = schemaFinder(state);
       const isKnown = (message: ConsumedMessage, part: MessagePart): boolean => {
         const mark = schemaMark(message, part);
-        return mark !== undefined && schemaOf(mark, message.topic, part) !== undefined;
+        if (mark === undefined) return savedChoice(state, message.topic, part) !== undefined;
+        return schemaOf(mark, message.topic, part) !== undefined;
       };
       return messages?.some((each) => isKnown(each, 'value') || isKnown(each, 'key')) === true;
     };
@@ -117,6 +150,7 @@ export class SchemaValues {
       registry,
       options,
       await registry.store.read(cluster, suffices, messages && DECODE_TIMEOUT_MS),
+      plain,
     );
   }
 
@@ -150,10 +184,18 @@ export class SchemaValues {
     const end = Math.min(all.length, from + BATCH_MESSAGES);
     for (let at = from, bytes = 0; at < end && bytes < BATCH_BYTES && groups.length < BATCH_GROUPS; at++) {
       let message: DecodedMessage = all[at]!;
+      const plainSchemas = this.#plainSchemasOf(message.topic);
       for (const part of PARTS) {
-        const mark = schemaMark(message, part);
-        const schema = mark && this.#schemaOf(mark, message.topic, part);
-        if (mark === undefined || schema === undefined) continue;
+        const stored = message[part];
+        if (stored === null) continue;
+        const plain = plainSchemas[part];
+        // Avro can start like a schema ID, for example with fields that are null. Protobuf and JSON cannot.
+        const isAmbiguous = plain?.schemaType === 'AVRO' && !idHeaderOf(message, part);
+        const own = isAmbiguous ? undefined : schemaMark(message, part);
+        const schema = own === undefined ? plain : this.#markedSchema(own, message.topic, part);
+        if (schema === undefined) continue;
+
+        const mark = own ?? { bytes: stored, prefixBytes: 0 };
         if (isSearch && part === 'key') message = changed(message, { hasKeySchema: true });
         if (mark.bytes.length - mark.prefixBytes > this.#maxValueBytes) continue;
 
@@ -167,6 +209,40 @@ export class SchemaValues {
     return { messages, groups };
   }
 
+  #markedSchema(mark: SchemaMark, topic: string, part: MessagePart): Chosen | undefined {
+    const schema = this.#schemaOf(mark, topic, part);
+    if (schema === undefined) return undefined;
+    return this.#byVersion.get(schema) ?? getOrInsert(this.#byVersion, schema, () => this.#chosen(schema, false));
+  }
+
+  #plainSchemasOf(topic: string): Record<MessagePart, Chosen | undefined> {
+    const known = this.#plainByTopic.get(topic);
+    if (known !== undefined) return known;
+
+    const [key, value] = PARTS.map((part) => {
+      const choice = this.#plain[`${part}Schema`] ?? savedChoice(this.#state, topic, part);
+      try {
+        return choice && this.#choose({ ...choice, plain: true }, topic, part);
+      } catch (failure) {
+        // The subject has been deleted since the choice was saved.
+        if (failure instanceof RegistryError) return undefined;
+        throw failure;
+      }
+    });
+    this.#plainByTopic.set(topic, { key, value });
+    return { key, value };
+  }
+
+  /** Rejects with a `RegistryError` unless the plain schemas and their message types exist. */
+  async checkPlain(choices: Choices, topic: string): Promise<void> {
+    for (const part of PARTS) {
+      const choice = choices[`${part}Schema`];
+      if (choice === undefined) continue;
+      const { source, message } = this.#choose(choice, topic, part);
+      await this.#parser.run(plainMessageType, { source: source(), message });
+    }
+  }
+
   /** Replaces the messages of a group. If the budget runs out, it removes the messages from the first one left over. */
   async #decodeInto(messages: DecodedMessage[], group: Group, budgetBytes: number, isSearch: boolean): Promise<void> {
     const count = group.positions.findLastIndex((at) => at < messages.length) + 1;
@@ -174,7 +250,8 @@ export class SchemaValues {
 
     const marks = group.marks.slice(0, count);
     const decoded = await this.#parser.run(decodeValues, {
-      source: sourceOf(this.#state, group.schema),
+      source: group.schema.source(),
+      plain: group.schema.isPlain ? { message: group.schema.message } : undefined,
       values: pack(marks.map(({ bytes }) => bytes)),
       prefixBytes: new Uint8Array(marks.map(({ prefixBytes }) => prefixBytes)),
       maxTextBytes: MAX_GROWTH * this.#maxValueBytes,
@@ -190,7 +267,7 @@ export class SchemaValues {
    * if the schema does not exist or a key or value does not match it, and with MESSAGE_TOO_LARGE if the result exceeds
    * `maxBytes`.
    */
-  async encodeAll(messages: readonly Message[], choices: SchemaChoices, options: EncodeOptions): Promise<Message[]> {
+  async encodeAll(messages: readonly Message[], choices: Choices, options: EncodeOptions): Promise<Message[]> {
     const all = [...messages];
     let bytesLeft = options.maxBytes;
     try {
@@ -206,24 +283,24 @@ export class SchemaValues {
   }
 
   /** Returns choices that select the same schemas even after new versions. Call it once `encodeAll` has succeeded. */
-  withIds({ keySchema, valueSchema }: SchemaChoices): SchemaChoices {
-    return {
-      keySchema: keySchema && { ...keySchema, id: this.#choose(keySchema).id },
-      valueSchema: valueSchema && { ...valueSchema, id: this.#choose(valueSchema).id },
-    };
+  withIds(choices: SchemaChoices, topic: string): SchemaChoices {
+    const [keySchema, valueSchema] = PARTS.map((part) => {
+      const choice = choices[`${part}Schema`];
+      if (choice === undefined) return undefined;
+      const { id, message, isPlain } = this.#choose(choice, topic, part);
+      return { ...choice, id, message, plain: isPlain };
+    });
+    return { keySchema, valueSchema };
   }
 
   /** Replaces the entries of `messages` in place. One that is refused becomes empty, so that it is reported only once. */
-  async #typeCells(
-    messages: Message[],
-    choices: SchemaChoices,
-    cells: CellOptions,
-    options: EncodeOptions,
-  ): Promise<void> {
-    const describe = (choice: SchemaChoice | undefined) =>
-      choice &&
-      this.#parser.run(describeRow, { source: sourceOf(this.#state, this.#choose(choice)), message: choice.message });
-    const converter = new CellConverter(await describe(choices.keySchema), await describe(choices.valueSchema), cells);
+  async #typeCells(messages: Message[], choices: Choices, cells: CellOptions, options: EncodeOptions): Promise<void> {
+    const describe = (part: MessagePart) => {
+      const choice = choices[`${part}Schema`];
+      const schema = choice && this.#choose(choice, options.topic, part);
+      return schema && this.#parser.run(describeRow, { source: schema.source(), message: schema.message });
+    };
+    const converter = new CellConverter(await describe('key'), await describe('value'), cells);
 
     for (const [at, message] of messages.entries()) {
       let part: MessagePart = 'value';
@@ -251,14 +328,14 @@ export class SchemaValues {
   async #encodePart(
     messages: Message[],
     part: MessagePart,
-    choice: SchemaChoice,
+    choice: Choice,
     maxBytes: number,
     options: EncodeOptions,
   ): Promise<number> {
-    const schema = this.#choose(choice);
-    const source = sourceOf(this.#state, schema);
-    const prefix = Buffer.alloc(ID_BYTES);
-    prefix.writeInt32BE(schema.id, 1);
+    const schema = this.#choose(choice, options.topic, part);
+    const source = schema.source();
+    const prefix = Buffer.alloc(schema.isPlain ? 0 : ID_BYTES);
+    if (!schema.isPlain) prefix.writeInt32BE(schema.id, 1);
     const { onMisfit } = options;
     const reject = (at: number, failure: EncodeFailure): void => {
       const error = encodeError(options.where(at) + part, schema, failure, options.maxBytes);
@@ -272,7 +349,7 @@ export class SchemaValues {
 
       const { values, failures } = await this.#parser.run(encodeValues, {
         source,
-        message: choice.message,
+        message: schema.message,
         values: pack(texts),
         prefix: [...prefix],
         maxBytes: maxBytes - usedBytes,
@@ -280,20 +357,43 @@ export class SchemaValues {
       });
       for (const [index, failure] of failures) reject(positions[index]!, failure);
 
-      const bytes = values.bytes.length - ID_BYTES * (countOf(values) - failures.size);
+      const bytes = values.bytes.length - prefix.length * (countOf(values) - failures.size);
       options.reserve?.(bytes);
       usedBytes += bytes;
 
       unpack(values).forEach((encoded, index) => {
         const at = positions[index]!;
-        if (encoded.length > 0) messages[at] = withEncoded(messages[at]!, part, encoded);
+        if (!failures.has(index)) messages[at] = withEncoded(messages[at]!, part, encoded);
       });
     }
 
     return usedBytes;
   }
 
-  #choose({ id, subject = '', version = LATEST }: SchemaChoice): SchemaVersion {
+  /**
+   * On a topic with a plain schema, the topic's own subject stands for that schema, and no ID is written by default,
+   * because the topic's consumers could not read it.
+   */
+  #choose(given: Choice, topic: string, part: MessagePart): Chosen {
+    if ('files' in given) {
+      const { files, source, message } = given;
+      const file = { id: -1, schemaType: source.type, subject: files.at(-1)!.name, version: -1 };
+      return { ...file, message, isPlain: true, source: () => source };
+    }
+
+    const saved = given.plain === false ? undefined : savedChoice(this.#state, topic, part);
+    const isOwn = given.subject === `${topic}-${part}` && (given.id ?? given.version) === undefined;
+    const schema = this.#version(isOwn ? (saved ?? given) : given);
+    const savedMessage = isOwn || schema.subject === saved?.subject ? saved?.message : undefined;
+    return this.#chosen(schema, given.plain ?? saved !== undefined, given.message || savedMessage);
+  }
+
+  #chosen(schema: SchemaVersion, isPlain: boolean, message?: string): Chosen {
+    const { id, schemaType, subject, version } = schema;
+    return { id, schemaType, subject, version, message, isPlain, source: () => sourceOf(this.#state, schema) };
+  }
+
+  #version({ id, subject = '', version = LATEST }: SchemaChoice): SchemaVersion {
     const name = withoutAlias(this.#state, qualified(subject));
     if (id === undefined) return versionOf(this.#state, name, version, false);
     const [schema] = versionsWithId(this.#state, id, name);
@@ -338,7 +438,7 @@ function withEncoded(message: Message, part: MessagePart, encoded: Buffer): Mess
   return { ...copy, headers: others.map(([key, value]) => ({ key, value })) };
 }
 
-function groupOf(groups: Group[], schema: SchemaVersion, part: MessagePart): Group {
+function groupOf(groups: Group[], schema: Chosen, part: MessagePart): Group {
   for (const group of groups) if (group.schema === schema && group.part === part) return group;
   const group: Group = { schema, part, positions: [], marks: [] };
   groups.push(group);
@@ -348,7 +448,7 @@ function groupOf(groups: Group[], schema: SchemaVersion, part: MessagePart): Gro
 function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }: Group, decoded: DecodedValues): void {
   const { id, schemaType: type, subject, version } = schema;
   const declared = decoded.declared && unpack(decoded.declared);
-  let used: UsedSchema = { id, type, subject, version, message: undefined };
+  let used: UsedSchema = { id, type, subject, version, message: undefined, ...(schema.isPlain && { plain: true }) };
   unpack(decoded.texts).forEach((text, index) => {
     if (decoded.messages.has(index)) used = { ...used, message: decoded.messages.get(index) };
     if (text.length === 0) return;
@@ -364,7 +464,7 @@ function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }:
 
 function encodeError(
   name: string,
-  { version, subject }: SchemaVersion,
+  { version, subject }: Chosen,
   { kind, why }: EncodeFailure,
   maxBytes: number,
 ): KafkaError {
@@ -372,7 +472,8 @@ function encodeError(
     const advice = 'send fewer records at a time, or use a schema with smaller default values';
     return new KafkaError('MESSAGE_TOO_LARGE', `${name} makes the encoded records exceed ${maxBytes} bytes; ${advice}`);
   }
-  const what = kind === 'notJson' ? 'is not JSON' : `does not match version ${version} of ${subject}`;
+  const schema = version < 0 ? subject : `version ${version} of ${subject}`;
+  const what = kind === 'notJson' ? 'is not JSON' : `does not match ${schema}`;
   return new KafkaError('INVALID_REQUEST', `${name} ${what}: ${why}`);
 }
 
@@ -423,13 +524,11 @@ export async function* decodeMessages(
   cluster: Cluster,
   messages: readonly ConsumedMessage[],
   options: TaskOptions,
-  { maxBytes, isSearch }: DecodeOptions,
+  { maxBytes, isSearch, plain }: DecodeOptions,
 ): AsyncGenerator<readonly DecodedMessage[]> {
-  const values = await SchemaValues.read(registry, cluster, options, messages).catch((failure: unknown) => {
-    if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure)) {
-      return undefined;
-    }
-    throw failure;
+  const values = await SchemaValues.read(registry, cluster, options, messages, plain).catch((failure: unknown) => {
+    if (!isUnavailable(failure)) throw failure;
+    return plain && new SchemaValues(registry, options, undefined, plain);
   });
   if (values === undefined) return yield messages;
 

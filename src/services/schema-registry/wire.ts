@@ -5,6 +5,7 @@
 import type { ConsumedMessage } from '../../client/messages.ts';
 
 export type MessagePart = 'key' | 'value';
+export const PARTS = ['key', 'value'] as const;
 
 /** The schema with which a key or value was decoded. */
 export interface UsedSchema {
@@ -14,6 +15,8 @@ export interface UsedSchema {
   readonly version: number;
   /** Protobuf only: the fully qualified name of the message type. */
   readonly message: string | undefined;
+  /** Set if the data has no schema ID. */
+  readonly plain?: true;
 }
 
 /**
@@ -69,21 +72,12 @@ export function schemaMark(message: Content, part: MessagePart): SchemaMark | un
   return undefined;
 }
 
-function idHeaderOf({ headers }: Content, part: MessagePart): Buffer | null | undefined {
+export function idHeaderOf({ headers }: Content, part: MessagePart): Buffer | null | undefined {
   return headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value;
 }
 
 export function mayHaveSchema(message: Content): boolean {
   return (schemaMark(message, 'value') ?? schemaMark(message, 'key')) !== undefined;
-}
-
-/**
- * Whether a key or value that appears to have a schema is still in its binary form after decoding. Binary integers also
- * start with a zero byte, so schema ID 0 does not count, and neither does a key whose schema is unknown.
- */
-export function isUndecoded(message: DecodedMessage): boolean {
-  if (message.hasKeySchema === true && message.keySchema === undefined) return true;
-  return message.valueSchema === undefined && (schemaMark(message, 'value')?.id ?? 0) !== 0;
 }
 
 /** Selects a schema by ID, or by subject and version (default: the latest). */
@@ -93,6 +87,8 @@ export interface SchemaChoice {
   readonly version?: number | undefined;
   /** The name of a Protobuf message. Default: the first message in the file. */
   readonly message?: string | undefined;
+  /** Whether to write no schema ID. Default: true if the topic has a plain schema. */
+  readonly plain?: boolean | undefined;
 }
 
 export interface SchemaChoices {

@@ -8,6 +8,10 @@ export async function readTextFile(path: string): Promise<string> {
   return decodeText(await readFile(path), path);
 }
 
+export function readBinaryFile(path: string): Promise<Buffer> {
+  return readFile(path);
+}
+
 /** Reads a file in chunks, as if it had been saved as UTF-8 without a byte order mark. */
 export function readUtf8Chunks(path: string): AsyncIterable<Buffer> {
   return utf8Chunks(createReadStream(path), path);

@@ -7,6 +7,8 @@ import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../../../client/messages.ts';
+import { hasSavedChoice } from '../../schema-registry/saved-choice.ts';
+import { isBinary, isJsonObject, isPlainKey, mayBePlain } from '../../schema-registry/undecoded.ts';
 import {
   changed,
   type DecodedMessage,
@@ -34,6 +36,7 @@ export function holdingShare<T>(request: FastifyRequest, context: HttpContext, w
 /** Wraps a reader so that schema-encoded keys and values are decoded to JSON text. */
 export function decoding(
   reader: MessageReader,
+  topic: string,
   request: FastifyRequest,
   context: HttpContext,
   { keepsStored = false, isSearch = false } = {},
@@ -44,6 +47,22 @@ export function decoding(
 
   const client = context.clientOf(request);
   const owner = context.poolClientOf(request);
+  let lookup: Promise<boolean> | undefined;
+  const hasPlainSchema = async (): Promise<boolean> => {
+    if (isOff) return false;
+    lookup ??= hasSavedChoice(
+      client.cluster,
+      context.config.schemaRegistryTopic,
+      () => context.schemaRegistry(),
+      topic,
+    );
+    return lookup;
+  };
+  const needsDecoding = (bytes: Buffer) => {
+    const content = contentOf(bytes);
+    return content === 'binary' || (content === 'text' && hasPlainSchema());
+  };
+
   return {
     get offsets() {
       return reader.offsets;
@@ -55,9 +74,10 @@ export function decoding(
     hasMore: () => reader.hasMore(),
     async read(limits: ReadLimits): Promise<DecodedMessage[]> {
       const { wants } = limits;
-      const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
+      const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || needsDecoding(bytes) };
       const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
-      if (isOff || !messages.some(mayHaveSchema)) return messages;
+      if (isOff) return messages;
+      if (!messages.some(mayHaveSchema) && !(messages.some(mayBePlain) && (await hasPlainSchema()))) return messages;
 
       const memory = context.admitted(request);
       const bytes = messages.reduce((sum, each) => sum + keptBytes(each), 0);
@@ -84,16 +104,20 @@ export function decoding(
 }
 
 /**
- * Whether the batches contain schema-encoded records, in which case a search cannot filter them by their raw bytes. Every
- * record is checked, because a batch of dead letters can mix formats.
+ * Classifies batches for a search, which cannot filter them by their raw bytes if a record is binary, or may be text with
+ * a plain schema. Every record is checked, because a batch of dead letters can mix formats.
  */
-function hasSchemas(bytes: Buffer): boolean {
+function contentOf(bytes: Buffer): 'binary' | 'text' | 'json' {
+  let isJson = true;
   for (const batch of batches(bytes)) {
     for (const cursor = new RecordCursor(batch); !batch.isControl && cursor.next();) {
-      if (cursor.hasDataStartingWith(MAGIC_BYTES) || cursor.hasHeader(SCHEMA_HEADERS)) return true;
+      if (cursor.hasDataStartingWith(MAGIC_BYTES) || cursor.hasHeader(SCHEMA_HEADERS)) return 'binary';
+      const { key, value } = cursor;
+      if (isBinary(value.bytes, value.start, value.end)) return 'binary';
+      isJson &&= isJsonObject(value.bytes, value.start, value.end) && !isPlainKey(key.bytes, key.start, key.end);
     }
   }
-  return false;
+  return isJson ? 'json' : 'text';
 }
 
 /**
@@ -119,12 +143,13 @@ export async function encoded(
     const { SchemaValues } = await import('../../schema-registry/load.ts');
     const values = await SchemaValues.read(await context.schemaRegistry(), client.cluster, { owner });
     const all = await values.encodeAll(messages, choices, {
+      topic: choices.topic,
       maxBytes: context.config.httpRequestMaxBytes,
       where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
       reserve(bytes) {
         if (!context.admitted(request).grow(bytes)) throw new NoMemory();
       },
     });
-    return { messages: all, schemas: values.withIds(choices) };
+    return { messages: all, schemas: values.withIds(choices, choices.topic) };
   });
 }

@@ -9,7 +9,8 @@ import { batchFilterOf, messageFilterOf } from '../../records/search/filter.ts';
 import { operatorHints, ResultHints } from '../../records/search/hints.ts';
 import { type MatchResults, matchMessages } from '../../records/search/search-task.ts';
 import { type Content, contentOf } from '../../records/search/searched-message.ts';
-import { type DecodedMessage, isUndecoded } from '../../schema-registry/wire.ts';
+import { isUndecoded, needsPlainSchema, plainSchemaHint } from '../../schema-registry/undecoded.ts';
+import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import type { Reservation } from '../server/admission.ts';
 import { detachTogether, NoMemory } from './message-memory.ts';
 
@@ -35,7 +36,7 @@ export interface SearchResult {
   readonly messages: ConsumedMessage[];
   /** The number of messages scanned. Set only for searches. */
   readonly searched?: number;
-  /** How many of them had a schema but could not be decoded, or were too large to parse. Set only for searches. */
+  /** How many of them were binary and could not be decoded, or were too large to parse. Set only for searches. */
   readonly undecoded?: number;
   /** Likely mistakes in the search, if there are any. */
   readonly hints?: string[];
@@ -86,6 +87,7 @@ export async function search(
   const found: ConsumedMessage[] = [];
   let searched = 0;
   let undecoded = 0;
+  let plainHint: string | undefined;
   let readBytes = 0;
   let foundBytes = 0;
   let foundKeptBytes = 0;
@@ -105,6 +107,7 @@ export async function search(
     memory.shrink(heldBytes);
     const scanned = searched + reader.leftOut;
     const hints = [...operatorHints(text), ...resultHints.list({ searched: scanned, found: found.length })];
+    if (plainHint !== undefined) hints.unshift(plainHint);
     return { messages: found, searched: scanned, undecoded, ...(hints.length > 0 && { hints }) };
   };
 
@@ -127,6 +130,7 @@ export async function search(
         const examined = piece[at++]!;
         searched++;
         if (isTooLarge || (decode && isUndecoded(examined))) undecoded++;
+        if (decode && needsPlainSchema(examined)) plainHint ??= plainSchemaHint(examined.topic);
         if (!isMatch) continue;
 
         const message = examined.stored ?? withoutSearchTexts(examined);

@@ -101,6 +101,10 @@ export const schemaChoice = {
       type: 'string',
       description: 'The message type to use from a Protobuf schema. Default: the first message type in the schema',
     },
+    plain: {
+      type: 'boolean',
+      description: 'Whether the data has no schema ID. Default: true if a plain schema is saved for the topic',
+    },
   },
   minProperties: 1,
   additionalProperties: false,

@@ -40,7 +40,9 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const isSearch = text !== undefined;
       if (isSearch) context.checkMayRead(request, 'TOPIC', request.query.topic);
       const needsDecoding = decode && (!raw || isSearch);
-      const reader = needsDecoding ? decoding(opened, request, context, { keepsStored: raw, isSearch }) : opened;
+      const reader = needsDecoding
+        ? decoding(opened, request.query.topic, request, context, { keepsStored: raw, isSearch })
+        : opened;
 
       const limits = {
         maxMessages,

@@ -89,7 +89,10 @@ function settingRoutes(routes: Routes): void {
     routes.add(`GET /config${path}`, async (call) =>
       configOf(await call.read(), call.scope, path === '' || call.flag('defaultToGlobal')),
     );
-    routes.add(`PUT /config${path}`, (call) => call.change((state) => updateConfig(state, call.scope, call.body)));
+    routes.add(`PUT /config${path}`, async (call) => {
+      const body = await call.configRequest();
+      return call.change((state) => updateConfig(state, call.scope, body));
+    });
     routes.add(`DELETE /config${path}`, (call) => call.change((state) => deleteConfig(state, call.scope)));
     routes.add(`GET /mode${path}`, async (call) => ({
       mode: modeOf(await call.read(), call.scope, path === '' || call.flag('defaultToGlobal')),

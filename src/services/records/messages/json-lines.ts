@@ -14,7 +14,7 @@ import { bytes as bytesSchema, headers as headersSchema } from './record-schemas
  * `keySchema` and `valueSchema` identify the schemas that `samsa consume --json --decode` used to decode the message.
  */
 type JsonLine = JsonRecord & { readonly topic?: unknown } & {
-  readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number };
+  readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number; readonly plain?: boolean };
 };
 
 const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };

@@ -72,15 +72,26 @@ export interface ParsedSchema {
    * such data. Both schemas must have the same format.
    */
   problemsReading(writer: ParsedSchema): readonly Incompatibility[];
-  /** Returns a function that appends to `output`. It keeps state, so each task needs its own, as with the two below. */
-  decoder(output: Output): Decode;
+  /**
+   * Protobuf only: returns the full name of the message type of values that do not name it themselves. Throws if there
+   * is no such type, or if none is given and the file has several.
+   */
+  plainMessageType?(given: string | undefined): string;
+  /**
+   * Returns a function that appends to `output`. It keeps state, so each task needs its own, as with the two below.
+   * @param plainType the Protobuf message type, if the values do not start with its indexes
+   */
+  decoder(output: Output, plainType?: string): Decode;
   /**
    * Protobuf only: like `decoder`, but with the fields' declared names, such as `customer_id`, instead of their JSON
    * names. Returns undefined if these are the same throughout the schema.
    */
-  declaredNamesDecoder?(output: Output): Decode | undefined;
-  /** @param message the Protobuf message type; default: the first in the schema */
-  encoder(output: Output, message?: string): Encode;
+  declaredNamesDecoder?(output: Output, plainType?: string): Decode | undefined;
+  /**
+   * @param message the Protobuf message type; default: the first in the schema
+   * @param isPlain whether to leave out the indexes of that type
+   */
+  encoder(output: Output, message?: string, isPlain?: boolean): Encode;
   /**
    * Avro only: the schema text with referenced types inlined.
    * @param isNormalized whether to return the normalized form

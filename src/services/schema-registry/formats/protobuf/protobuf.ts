@@ -110,18 +110,32 @@ class ProtobufSchema implements ParsedSchema {
     return encodeDescriptor(this.file, this.#missingImports);
   }
 
-  decoder(output: Output): Decode {
-    return this.#decoder(new Decoder(output, false));
+  plainMessageType(given: string | undefined): string {
+    const names = (this.file.messageType ?? []).map(({ name }) => `${scopeOf(this.file)}.${name}`.slice(1));
+    if (!given && names.length > 1) throw invalidValue(`name one of the schema's message types: ${names.join(', ')}`);
+    return this.#message(given).name;
   }
 
-  declaredNamesDecoder(output: Output): Decode | undefined {
+  decoder(output: Output, plainType?: string): Decode {
+    return this.#decoder(new Decoder(output, false), plainType);
+  }
+
+  declaredNamesDecoder(output: Output, plainType?: string): Decode | undefined {
     this.#hasRenamedFields ??= [...this.declarations.values()].some(({ message }) =>
       message?.field?.some(({ name = '', jsonName }) => (jsonName ?? camelCase(name)) !== name),
     );
-    return this.#hasRenamedFields ? this.#decoder(new Decoder(output, true)) : undefined;
+    return this.#hasRenamedFields ? this.#decoder(new Decoder(output, true), plainType) : undefined;
   }
 
-  #decoder(decoder: Decoder): Decode {
+  #decoder(decoder: Decoder, plainType: string | undefined): Decode {
+    if (plainType !== undefined) {
+      const { name, plan } = this.#message(plainType);
+      return (bytes, start, end) => {
+        decoder.message(plan, { bytes, start, end }, 0);
+        return name;
+      };
+    }
+
     const reader = protobuf.Reader.create(Buffer.alloc(0));
     return (bytes, start, end) => {
       const { name, plan } = this.#typeAt(this.#readPath(reader, { bytes, start, end }));
@@ -157,17 +171,17 @@ class ProtobufSchema implements ParsedSchema {
     return rowTypeOf(this.#message(message).plan);
   }
 
-  encoder(output: Output, message?: string): Encode {
+  encoder(output: Output, message?: string, isPlain = false): Encode {
     let found: { plan: MessagePlan; prefix: number[] } | undefined;
     return indexing((json) => {
       found ??= this.#message(message);
-      for (const each of found.prefix) output.zigzag(each);
+      if (!isPlain) for (const each of found.prefix) output.zigzag(each);
       encodeProtobuf(found.plan, json, output);
     });
   }
 
   /** Finds a message type by its name, with the prefix that identifies it in an encoded value. */
-  #message(given: string | undefined): { plan: MessagePlan; prefix: number[] } {
+  #message(given: string | undefined): MessageType & { prefix: number[] } {
     const message = given || (this.file.messageType?.[0]?.name ?? '');
     const scope = scopeOf(this.file);
     const local = `.${message}`.startsWith(`${scope}.`) ? message.slice(scope.length) : message;
@@ -179,7 +193,7 @@ class ProtobufSchema implements ParsedSchema {
       path.push(messages[index]!);
       return index;
     });
-    return { plan: this.#typeAt(path).plan, prefix: indexes.join() === '0' ? [0] : [indexes.length, ...indexes] };
+    return { ...this.#typeAt(path), prefix: indexes.join() === '0' ? [0] : [indexes.length, ...indexes] };
   }
 
   #typeAt(path: readonly MessageDescriptor[]): MessageType {

@@ -39,6 +39,23 @@ export function decodeDescriptor(base64: string): FileDescriptor {
   }
 }
 
+/** Returns the files of a `FileDescriptorSet`, as `protoc --descriptor_set_out` and `buf build` write it. */
+export function splitDescriptorSet(bytes: Buffer): { name: string; descriptor: FileDescriptor; base64: string }[] {
+  const type = TYPES.lookupType('FileDescriptorSet');
+  let files: (FileDescriptor & { name?: string })[];
+  try {
+    files = type.toObject(type.decode(bytes), { enums: String, longs: String }).file ?? [];
+  } catch (cause) {
+    throw invalidSchema(`it is not a descriptor set: ${messageOf(cause)}`, cause);
+  }
+  if (files.length === 0) throw invalidSchema('it is not a descriptor set: it has no files');
+  return files.map((descriptor) => ({
+    name: descriptor.name ?? '',
+    descriptor,
+    base64: Buffer.from(bytesOf(descriptor)).toString('base64'),
+  }));
+}
+
 /** @param missing unresolved imports to omit, because a client could not build a descriptor with them */
 export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<string>): string {
   const imports = withImports(

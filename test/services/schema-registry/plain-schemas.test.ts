@@ -1,0 +1,304 @@
+/** Keys and values without a schema ID. The expected bytes are written out from the formats' specifications. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { type InitState, silentLogger, startBroker } from '../../../src/index.ts';
+import { cli } from '../../cli/commands/support.ts';
+import { avro, optional, proto, sharedRegistry } from './support.ts';
+
+const { broker, ask } = await sharedRegistry();
+const directory = mkdtempSync(join(tmpdir(), 'samsa-plain-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function file(name: string, text: string): string {
+  const path = join(directory, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+  return path;
+}
+
+const protoFile = (name: string, text: string): string => file(name, `syntax = "proto3"; package shop; ${text}`);
+protoFile('root/shop/money.proto', 'message Money { int32 cents = 1; }');
+const ORDER_PROTO = protoFile(
+  'root/shop/order.proto',
+  `import "shop/money.proto"; import "validate/validate.proto";
+  message Key { string id = 1; }
+  message Order { string order_id = 1; Money total = 2; }`,
+);
+const AS_ORDER = [ORDER_PROTO, '--proto-message', 'Order'];
+const ORDER = Buffer.from('\x0a\x05ord_1\x12\x02\x08\x07', 'latin1');
+const ORDER_JSON = '{"orderId":"ord_1","total":{"cents":7}}';
+
+async function samsa(args: string[], stdin = ''): Promise<string> {
+  const { code, stdout, stderr } = await cli(broker.port, args, { stdin });
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+
+async function failure(...args: string[]): Promise<string> {
+  const { code, stderr } = await cli(broker.port, args);
+  expect(code).not.toBe(0);
+  return stderr;
+}
+
+const stored = async (topic: string) => (await broker.records(topic)).map(({ value }) => value);
+const search = async (topic: string, text: string) =>
+  (await ask(`GET /consume?${new URLSearchParams({ topic, search: text, decode: 'true' })}`)).body;
+
+describe('for one command', () => {
+  test('files decode, search and encode, and leave nothing in the registry', async () => {
+    await broker.produce('t', [{ value: ORDER }, { value: '' }]);
+
+    const found = await samsa(['consume', 't', '-e', '--search', 'order_id:ord_1', '--plain-schema', ...AS_ORDER]);
+    expect(found).toBe(`${ORDER_JSON}\n`);
+    const lines = await samsa(['consume', 't', '-e', '--json', '--decode', '--plain-schema', ...AS_ORDER]);
+    await samsa(['produce', 'copy', '--json', '--plain-schema', ...AS_ORDER], lines);
+    // A message whose fields all have their defaults has no bytes.
+    expect(await stored('copy')).toEqual([ORDER, Buffer.alloc(0)]);
+    expect((await ask('GET /subjects')).body).toEqual([]);
+
+    const refused = await cli(broker.port, ['produce', 'copy', '--json'], { stdin: lines });
+    expect(refused.stderr).toContain('add --plain-schema FILE');
+  });
+
+  test('a subject can be the schema of keys', async () => {
+    await ask('POST /subjects/names/versions', { schema: '"string"' });
+    await samsa(['produce', 't', '-K', '|', '--plain-key-schema', 'names'], '"ab"|{}\n');
+
+    expect((await broker.records('t'))[0]!.key).toEqual(Buffer.from('\x04ab'));
+    expect(await samsa(['consume', 't', '-e', '-f', '%k', '--plain-key-schema', 'names'])).toBe('"ab"');
+  });
+
+  test('CSV cells get the types of a file', async () => {
+    const path = protoFile('flag.proto', 'message Flag { bool on = 1; }');
+    await samsa(['produce', 't', '--csv', '--plain-schema', path], 'on\ntrue\n');
+    expect(await stored('t')).toEqual([Buffer.from('0801', 'hex')]);
+  });
+
+  test('the message type is never guessed', async () => {
+    await broker.produce('t', { value: ORDER });
+    await ask('POST /subjects/two/versions', proto('message A {} message B {}'));
+
+    expect(await failure('consume', 't', '-e', '--plain-schema', ORDER_PROTO)).toContain('shop.Key, shop.Order');
+    expect(await failure('consume', 't', '-e', '--plain-schema', 'two')).toContain('A, B');
+    expect(await failure('schema', 'use', 't', 'two', '--proto-message', 'C')).toContain('no message C');
+    expect((await ask('PUT /config/t-value', { plainSchema: { subject: 'two' } })).status).toBe(422);
+    const produce = { topic: 't', value: '{}', valueSchema: { subject: 'two', plain: true } };
+    expect((await ask('POST /produce', produce)).status).toBe(400);
+  });
+
+  test('an import in another directory needs --proto-path', async () => {
+    const path = protoFile('other/refund.proto', 'import "shop/money.proto"; message Refund { Money sum = 1; }');
+
+    expect(await failure('produce', 't', '--plain-schema', path)).toMatch(
+      /shop\/money.proto was not found.*--proto-path/,
+    );
+    await samsa(['produce', 't', '--plain-schema', path, '-I', join(directory, 'root')], '{"sum":{"cents":1}}');
+    expect(await stored('t')).toEqual([Buffer.from('0a020801', 'hex')]);
+  });
+});
+
+describe('a saved schema', () => {
+  test('applies to every interface, and is no topic config', async () => {
+    await broker.produce('t', { value: ORDER });
+    const configs = await samsa(['config', 'get', 'topic', 't', '--all']);
+    await samsa(['schema', 'use', 't', ...AS_ORDER]);
+
+    const used = { type: 'PROTOBUF', subject: 't-value/order.proto', message: 'shop.Order', plain: true };
+    expect(await samsa(['consume', 't', '-e'])).toBe(`${ORDER_JSON}\n`);
+    expect(await search('t', 'total.cents:7')).toMatchObject({
+      messages: [{ value: ORDER_JSON, valueSchema: used }],
+      undecoded: 0,
+    });
+    expect(await broker.records('t', { decode: true })).toMatchObject([{ value: JSON.parse(ORDER_JSON) }]);
+
+    await samsa(['produce', 't', '--schema', 't-value'], ORDER_JSON);
+    await ask('POST /produce', { topic: 't', value: ORDER_JSON, valueSchema: { subject: 't-value' } });
+    await broker.produce('t', { value: JSON.parse(ORDER_JSON) }, { valueSchema: {} });
+    expect(await stored('t')).toEqual([ORDER, ORDER, ORDER, ORDER]);
+    expect(await samsa(['config', 'get', 'topic', 't', '--all'])).toBe(configs);
+
+    await samsa(['schema', 'use', 't', '--none']);
+    expect(await samsa(['schema', 'use', 't'])).toContain('no plain schema');
+    expect(await samsa(['consume', 't', '-c', '1'])).toBe(`${ORDER}\n`);
+  });
+
+  test('decodes values that consist of printable bytes', async () => {
+    const id = 'x'.repeat(36);
+    await broker.produce('t', { value: `\n$${id}` });
+    await samsa(['schema', 'use', 't', ...AS_ORDER]);
+
+    expect((await search('t', 'orderId')).messages).toHaveLength(1);
+    expect(await samsa(['consume', 't', '-e'])).toBe(`{"orderId":"${id}"}\n`);
+  });
+
+  test('decodes Avro that starts like a registered schema ID', async () => {
+    await ask('POST /subjects/other/versions', { schema: '"null"' });
+    const fields = [...['a', 'b', 'c', 'd'].map(optional), { name: 'n', type: 'int' }];
+    await broker.produce('t', { value: Buffer.from('0000000001', 'hex') });
+    await samsa(['schema', 'use', 't', file('order.avsc', avro(fields).schema)]);
+
+    expect(await samsa(['consume', 't', '-e'])).toBe('{"a":null,"b":null,"c":null,"d":null,"n":-1}\n');
+  });
+
+  test('leaves Protobuf that has a schema ID to that schema, and values that do not fit as they are', async () => {
+    await ask('POST /subjects/notes/versions', proto('message Note { string text = 1; }'));
+    await broker.produce('t', [{ value: ORDER }, { value: 'not Protobuf' }]);
+    await samsa(['schema', 'use', 't', ...AS_ORDER]);
+    await broker.produce('t', { value: { text: 'a' } }, { valueSchema: { subject: 'notes', plain: false } });
+
+    expect(await samsa(['consume', 't', '-e'])).toBe(`${ORDER_JSON}\nnot Protobuf\n{"text":"a"}\n`);
+  });
+
+  test('follows the latest version of a subject, but keeps the version of a file', async () => {
+    await broker.produce('t', { value: '\x08\x01\x10\x02' });
+    await ask('POST /subjects/s/versions', proto('message M { int32 a = 1; }'));
+    await ask('PUT /config/t-value', { plainSchema: { subject: 's' } });
+    await ask('POST /subjects/s/versions', proto('message M { int32 a = 1; int32 b = 2; }'));
+    expect(await samsa(['consume', 't', '-e'])).toBe('{"a":1,"b":2}\n');
+
+    for (const [name, type] of [
+      ['x', 'int32'],
+      ['y', 'bool'],
+      ['x', 'int32'],
+    ]) {
+      await samsa(['schema', 'use', 't', protoFile('m.proto', `message M { ${type} ${name} = 1; int32 b = 2; }`)]);
+    }
+    expect(await samsa(['consume', 't', '-e'])).toBe('{"x":1,"b":2}\n');
+  });
+
+  test('ends with its subject, and then nothing is encoded', async () => {
+    await broker.produce('t', { value: ORDER });
+    await samsa(['schema', 'use', 't', ...AS_ORDER]);
+    await samsa(['schema', 'delete', 't-value/order.proto']);
+
+    expect(await search('t', 'total.cents:7')).toMatchObject({ messages: [], undecoded: 1 });
+    expect(await failure('produce', 't', '--schema', 't-value')).toContain('not found');
+  });
+
+  test('outlasts its topic, and is restored from a backup', async () => {
+    await broker.produce('t', { value: ORDER });
+    await samsa(['schema', 'use', 't', ...AS_ORDER]);
+    await samsa(['topic', 'delete', 't', '--yes']);
+    await broker.produce('t', { value: ORDER });
+    await samsa(['backup', '--to', join(directory, 'backups')]);
+
+    await broker.reset();
+    expect(await samsa(['schema', 'use', 't'])).toContain('no plain schema');
+    await samsa(['restore', '--from', join(directory, 'backups')]);
+    expect(await samsa(['consume', 't', '-e'])).toBe(`${ORDER_JSON}\n`);
+  });
+
+  test.each([
+    ['t-value', { subject: 'missing' }, 404],
+    ['t-value', 's', 422],
+    ['t', { subject: 's' }, 422],
+  ])('is refused for %s as %j', async (scope, plainSchema, status) => {
+    await ask('POST /subjects/s/versions', { schema: '"string"' });
+    expect((await ask(`PUT /config/${scope}`, { plainSchema })).status).toBe(status);
+  });
+});
+
+describe('an init file', () => {
+  const valueSchema = { plain: true, file: ORDER_PROTO, message: 'Order' };
+
+  test('saves the schema and encodes the seed records, also after a reset', async () => {
+    const records = [{ value: ORDER_JSON }];
+    const init: InitState = {
+      schemas: [{ subject: 'names', schema: '"string"' }],
+      topics: [
+        { name: 'orders', valueSchema, records },
+        { name: 'names', valueSchema: { plain: true, subject: 'names' }, records: [{ value: '"ab"' }] },
+      ],
+    };
+    const seeded = await startBroker({ init });
+    onTestFinished(() => seeded.close());
+
+    for (let round = 0; round < 2; round++) {
+      expect(await seeded.records('orders')).toMatchObject([{ value: ORDER }]);
+      expect(await seeded.records('orders', { decode: true })).toMatchObject([{ value: { orderId: 'ord_1' } }]);
+      expect(await seeded.records('names')).toMatchObject([{ value: Buffer.from('\x04ab') }]);
+      expect(await seeded.records('names', { decode: true })).toMatchObject([{ value: 'ab' }]);
+      await seeded.reset();
+    }
+  });
+
+  test('neither changes a saved schema nor brings back a removed one', async () => {
+    const restart = async (message: string, work?: (port: number) => Promise<unknown>) => {
+      const warnings: string[] = [];
+      const warn = (_: object, text: string) => void (text.includes('plain schema') && warnings.push(text));
+      const logger = { ...silentLogger, warn, child: () => logger };
+      const init = { topics: [{ name: 't', valueSchema: { ...valueSchema, message } }] };
+      await using started = await startBroker({ storage: { directory: join(directory, 'data') }, init, logger });
+      await work?.(started.port);
+      return [...warnings, (await cli(started.port, ['schema', 'use', 't'])).stdout].join('\n');
+    };
+
+    await restart('Order');
+    expect(await restart('Order')).toMatch(/^the values of t use shop\.Order/);
+    expect(await restart('Key')).toMatch(/is a different one.*\n.*shop\.Order/);
+    await restart('Order', (port) => cli(port, ['schema', 'use', 't', '--none']));
+    expect(await restart('Order')).toMatch(/stays removed.*\n.*no plain schema/);
+  });
+
+  test('its schema is hidden from a user who may not read the registry, who can still name files', async () => {
+    const configs = {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:admin',
+    };
+    const acls = [{ principal: 'User:ANONYMOUS', operations: ['ALL'], resourceType: 'TOPIC', resourceName: 't' }];
+    const topics = [{ name: 't', valueSchema, records: [{ value: ORDER_JSON }] }];
+    await using secured = await startBroker({ configs, init: { topics, acls } });
+
+    const consume = (...flags: string[]) => cli(secured.port, ['consume', 't', '-e', ...flags]);
+    expect(await consume()).toEqual({ code: 0, stdout: `${ORDER}\n`, stderr: '' });
+    expect(await consume('--plain-schema', ...AS_ORDER)).toEqual({ code: 0, stdout: `${ORDER_JSON}\n`, stderr: '' });
+    expect((await cli(secured.port, ['schema', 'use', 't', '--none', '--force'])).stderr).toContain('_schemas');
+  });
+
+  test.each([
+    [{ file: ORDER_PROTO }, 'needs plain: true'],
+    [{ plain: true }, 'needs either subject or file'],
+    [{ plain: true, file: ORDER_PROTO }, 'shop.Key, shop.Order'],
+  ])('refuses %j', async (given, message) => {
+    await expect(startBroker({ init: { topics: [{ name: 't', valueSchema: given }] } })).rejects.toThrow(message);
+  });
+});
+
+test('a search counts binary values that it cannot read, and says how to name their schema', async () => {
+  await broker.produce('t', [{ value: ORDER }, { value: ORDER }, { value: 'Käse\tand \x1b[1mtext' }, { value: null }]);
+
+  const { undecoded, hints } = await search('t', '424242');
+  expect(undecoded).toBe(2);
+  expect(hints).toEqual([expect.stringContaining('samsa schema use t FILE')]);
+  const { stderr } = await cli(broker.port, ['consume', 't', '-e', '--search', '424242']);
+  expect(stderr).toMatch(/samsa schema use t FILE.*--plain-schema.*\n.*2 messages could not be decoded/);
+});
+
+describe('samsa produce', () => {
+  const path = file('order.bin', ORDER.toString('latin1'));
+
+  test('sends each file as one message', async () => {
+    await samsa(['produce', 't', '-k', 'ord_1', path, '-', file('empty', '')], 'a\nb\n');
+    await samsa(['produce', 't', '--plain-schema', ...AS_ORDER, file('order.json', ORDER_JSON.replace(',', ',\n'))]);
+    expect(await stored('t')).toEqual([ORDER, Buffer.from('a\nb\n'), Buffer.alloc(0), ORDER]);
+
+    expect(await failure('produce', 't', path, join(directory, 'missing'))).toContain('missing is not a file');
+    expect(await failure('produce', 't', '--csv', path)).toContain('< FILE');
+    expect(await failure('produce', 't', '--plain-schema', ...AS_ORDER, path)).toContain(`${path}: the value`);
+    expect(await stored('t')).toHaveLength(4);
+  });
+
+  test('refuses to split binary input, unless a delimiter is given', async () => {
+    const { code, stderr } = await cli(broker.port, ['produce', 't'], { stdin: String(ORDER) });
+    expect(code).toBe(2);
+    expect(stderr).toMatch(/is not text.*samsa produce TOPIC FILE.*-D '\\n'/);
+    expect(await stored('t')).toEqual([]);
+
+    await samsa(['produce', 't', '-D', '\\n'], '\x01\n\x02');
+    await samsa(['produce', 't'], '\x03\x04');
+    await samsa(['produce', 't', '-K', '\x01'], 'k\x01\x1b[1mbold\tand\fmore\n');
+    expect((await stored('t')).map(String)).toEqual(['\x01', '\x02', '\x03\x04', '\x1b[1mbold\tand\fmore']);
+  });
+});
