@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import kafkajs from 'kafkajs';
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { afterAll, beforeAll, test } from 'vitest';
 import { outputOf, samsaCommand } from '../../harness/commands.ts';
 import { post } from '../../harness/http.ts';
@@ -252,12 +252,17 @@ test('an export continues after deleted messages, and names them', async () => {
   await post(`${broker.url}/produce`, half);
 
   const work = async (page: Page) => {
-    await page.route(/consume.*offset=10000&/, async (route) => {
-      await fetch(`${broker.url}/topics/expiring/messages?partition=0&before=10100`, { method: 'DELETE' });
+    let first = 0;
+    const deleteAhead = async (route: Route) => {
+      first = Number(new URL(route.request().url()).searchParams.get('offset'));
+      await fetch(`${broker.url}/topics/expiring/messages?partition=0&before=${first + 100}`, { method: 'DELETE' });
       await route.continue();
-    });
-    assert.deepEqual(await exportedOffsets(page), offsets.toSpliced(1000, 100));
-    await page.getByText(/deleted.*offsets 10,000 to 10,099 of partition 0/).waitFor();
+    };
+    // This is the export's second page.
+    await page.route(/consume.*offset=[1-9].*raw=true/, deleteAhead, { times: 1 });
+    assert.deepEqual(await exportedOffsets(page), offsets.toSpliced(first, 100));
+    const range = [first, first + 99].map((offset) => offset.toLocaleString('en')).join(' to ');
+    await page.getByText(new RegExp(`deleted.*offsets ${range} of partition 0`)).waitFor();
   };
   await onPage(pageOf('expiring'), work, { permits: (fault) => fault.includes('416') });
 });
