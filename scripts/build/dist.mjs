@@ -49,7 +49,9 @@ const neededAtOnce = {
 const startApart = {
   name: 'start-apart',
   setup(build) {
-    build.onResolve({ filter: /^\.\/start\.ts$/ }, () => ({ path: './start.js', external: true }));
+    build.onResolve({ filter: /^\.\/start\.ts$/ }, ({ resolveDir }) =>
+      resolveDir.endsWith(join('src', 'cli')) ? { path: './start.js', external: true } : undefined,
+    );
     // `samsa chaos` imports it from dist/chunks/.
     build.onResolve({ filter: /\/test-mode\.ts$/ }, () => ({ path: '../cli/test-mode.js', external: true }));
   },
