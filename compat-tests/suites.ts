@@ -458,13 +458,18 @@ const features: Suites = {
     tier: 'gate',
     files: ['features/console/dead-letters.test.ts'],
   },
+  'console-frameworks': {
+    does: 'the console shows and redrives the dead letters that Spring and Kafka Connect write',
+    tier: 'nightly',
+    files: ['features/console/frameworks.test.ts'],
+  },
   'console-mistakes': {
     does: 'the console survives double clicks, lost responses and changes made elsewhere, and its pages agree',
     tier: 'nightly',
     files: ['features/console/mistakes.test.ts'],
   },
   'console-sign-in': {
-    does: 'signing in to the console over HTTPS with a password, an OAuth token or a client certificate',
+    does: 'signing in to the console over HTTPS with a password, a token or a certificate, and deleting a user of a cluster',
     tier: 'nightly',
     files: ['features/console/sign-in.test.ts'],
   },

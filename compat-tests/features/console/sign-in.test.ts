@@ -3,14 +3,15 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import kafkajs from 'kafkajs';
 import type { Page } from 'playwright-core';
-import { afterAll, test } from 'vitest';
+import { afterAll, onTestFinished, test } from 'vitest';
 import { authority } from '../../../test/support/certificates.ts';
 import { AUDIENCE, ISSUER, signedToken, signingKey } from '../../../test/support/identity-provider.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { outputOf, samsaCommand } from '../../harness/commands.ts';
 import { freePort } from '../../harness/ports.ts';
-import { scenarioBroker } from '../../harness/suite.ts';
+import { scenarioBroker, scenarioCluster } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
 import { closeBrowser, fitsWindow, newSession, onPage, type PageOptions, seriousOn } from './browser.ts';
 
@@ -114,4 +115,64 @@ test('a user signs in with a client certificate', async () => {
   assert.equal(await statusFor(url, {}), undefined);
   const clientCertificates = [{ origin: url, cert: Buffer.from(cert), key: Buffer.from(key) }];
   await onPage(url, workAsAlice, { ...TRUSTING, clientCertificates });
+});
+
+test('a user who is deleted in the console of one node loses their access to every node', async () => {
+  const { cert, key } = ca.issue({ CN: 'broker' });
+  const plain = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+  const login = `${plain} username="node" password="secret" user_node="secret";`;
+  const cluster = await scenarioCluster(['samsa', 'samsa', 'samsa'], {
+    settings: [
+      'listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+      'sasl.mechanism.inter.broker.protocol=PLAIN',
+      'sasl.mechanism.controller.protocol=PLAIN',
+      'listener.name.controller.sasl.enabled.mechanisms=PLAIN',
+      `listener.name.controller.plain.sasl.jaas.config=${login}`,
+      'listener.name.plaintext.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512',
+      `listener.name.plaintext.plain.sasl.jaas.config=${login}`,
+      'listener.name.http.sasl.enabled.mechanisms=SCRAM-SHA-512',
+      'http.listeners=https://127.0.0.1:0',
+      'ssl.keystore.type=PEM',
+      `ssl.keystore.location=${fileWith(key + cert)}`,
+      'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users=User:node;User:alice;User:bob',
+    ],
+  });
+  const asNode = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', `sasl.jaas.config=${login}`];
+  const samsa = (line: string) =>
+    outputOf(samsaCommand(...line.split(' '), '-b', cluster.address, '--command-config', fileWith(asNode.join('\n'))));
+  for (const name of ['alice', 'bob']) await samsa(`user add ${name} --password secret`);
+  await samsa('topic create orders --partitions 3');
+  const urls = await Promise.all(
+    cluster.nodes.map((node) => until('the console', () => /console and HTTP API on (https:[^\s"]+)/.exec(node.log)?.[1])),
+  );
+  const as = (username: string) => ({ httpCredentials: { username, password: 'secret' } });
+  for (const url of urls) await until('bob to be known', async () => (await statusFor(url, as('bob'))) === 200);
+
+  const producer = new kafkajs.Kafka({
+    brokers: cluster.address.split(','),
+    sasl: { mechanism: 'scram-sha-512', username: 'bob', password: 'secret' },
+    retry: { retries: 0 },
+    logLevel: kafkajs.logLevel.NOTHING,
+  }).producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  onTestFinished(() => producer.disconnect());
+  await producer.connect();
+  // Each node leads one partition, so bob has an authenticated connection to all three.
+  const sendTo = (partition: number) => producer.send({ topic: 'orders', messages: [{ partition, value: 'order' }] });
+  for (const partition of [0, 1, 2]) await sendTo(partition);
+
+  const deleteBob = async (page: Page) => {
+    await page.getByRole('link', { name: 'Access' }).click();
+    await page.getByRole('button', { name: 'Delete: bob' }).click();
+    await page.getByRole('button', { name: 'Delete user' }).click();
+    await page.getByText('Deleted bob').waitFor();
+  };
+  await onPage(urls[0]!, deleteBob, { ...TRUSTING, ...as('alice') });
+
+  for (const url of urls) {
+    await until('bob to be refused', async () => (await statusFor(url, as('bob'))) === 401);
+    assert.equal(await statusFor(url, as('alice')), 200);
+  }
+  for (const partition of [0, 1, 2]) await assert.rejects(sendTo(partition));
+  assert.equal(await samsa('consume orders -e'), 'order\n'.repeat(3));
 });
