@@ -251,7 +251,15 @@ const MIN_ROUNDS = 3;
 /** A faster flood is neither a win nor a loss, so it appears only in the full table. */
 const NEUTRAL: Metric = 'floodPerSecond';
 
-const SECTIONS = { summary, defaults: allResults, defaultLosses: losses, losses, results: allResults, peak, interfaces };
+const SECTIONS = {
+  summary,
+  defaults: allResults,
+  defaultLosses: losses,
+  losses,
+  results: allResults,
+  peak,
+  interfaces,
+};
 /** These sections show the run with default settings, and the others the one in memory. */
 const OF_DEFAULTS = ['summary', 'defaults', 'defaultLosses', 'interfaces'];
 

@@ -144,7 +144,9 @@ test('a user who is deleted in the console of one node loses their access to eve
   for (const name of ['alice', 'bob']) await samsa(`user add ${name} --password secret`);
   await samsa('topic create orders --partitions 3');
   const urls = await Promise.all(
-    cluster.nodes.map((node) => until('the console', () => /console and HTTP API on (https:[^\s"]+)/.exec(node.log)?.[1])),
+    cluster.nodes.map((node) =>
+      until('the console', () => /console and HTTP API on (https:[^\s"]+)/.exec(node.log)?.[1]),
+    ),
   );
   const as = (username: string) => ({ httpCredentials: { username, password: 'secret' } });
   for (const url of urls) await until('bob to be known', async () => (await statusFor(url, as('bob'))) === 200);
