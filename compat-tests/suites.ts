@@ -468,6 +468,11 @@ const features: Suites = {
     tier: 'nightly',
     files: ['features/console/mistakes.test.ts'],
   },
+  'console-plans': {
+    does: 'every console action that deletes, overwrites or sends, with data that changes while its dialog is open',
+    tier: 'nightly',
+    files: ['features/console/plans.test.ts'],
+  },
   'console-sign-in': {
     does: 'signing in to the console over HTTPS with a password, a token or a certificate, and deleting a user of a cluster',
     tier: 'nightly',

@@ -20,8 +20,10 @@ type Schemas = typeof access &
   typeof queues &
   typeof topics;
 
+export type SchemaName = keyof Schemas;
+
 /** The type that a schema of the OpenAPI document describes, such as `BodyOf<'topicDetails'>`. */
-export type BodyOf<Name extends keyof Schemas> = FromSchema<Schemas[Name]>;
+export type BodyOf<Name extends SchemaName> = FromSchema<Schemas[Name]>;
 
 /**
  * Resolves with the response body whatever the status, so that a caller can poll for something that is not there yet.

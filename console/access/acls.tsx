@@ -1,16 +1,17 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
 import { type Acl, deleteAcl, listAcls } from '../api/access.ts';
+import { withOwnPlan } from '../api/plans.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { adjust, usePlace } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { aclSentence, appliesTo, principalText, resourceText, spaced } from '../format/acls.ts';
-import { Confirm } from '../parts/confirm.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Filter, useFilter } from '../parts/filter.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { NewAcls } from './new-acls.tsx';
 import { actionsColumn, RowAction } from './row-action.tsx';
@@ -76,18 +77,17 @@ export function Acls() {
       />
       {dialog === 'new' && <NewAcls onClose={close} />}
       {typeof dialog === 'object' && (
-        <Confirm
+        <PlanDialog
           title="Remove this ACL?"
-          action="Remove ACL"
+          verb="Remove ACL"
+          isDangerous
+          // The request names one exact ACL, so it cannot remove any other.
+          send={(confirmation) =>
+            withOwnPlan(confirmation, { steps: [`Remove: ${aclSentence([dialog])}`] }, () => deleteAcl(dialog))
+          }
+          onApplied={() => notify('Removed the ACL')}
           onClose={close}
-          onConfirm={async () => {
-            await deleteAcl(dialog);
-            notify('Removed the ACL');
-            close();
-          }}
-        >
-          {aclSentence([dialog])}
-        </Confirm>
+        />
       )}
     </>
   );

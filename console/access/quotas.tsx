@@ -1,4 +1,4 @@
-import { Button, Modal, TextInput } from '@mantine/core';
+import { Button, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { unitOf, withUnit } from '../../src/common/config/units.ts';
 import { changeQuotas, listQuotas, listThrottled, type Quota, type ThrottledClient } from '../api/access.ts';
@@ -9,7 +9,7 @@ import { useLoaded } from '../app/use-loaded.ts';
 import { principalText } from '../format/acls.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
-import { Form } from '../parts/form.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { actionsColumn, RowAction } from './row-action.tsx';
 
@@ -154,44 +154,47 @@ function EditQuota({ quota: { values: before, ...given }, onClose }: EditQuotaPr
   const kinds = Object.entries(KINDS).filter(([key]) => (key === OF_ADDRESSES) === (owner.ip !== undefined));
   const changes = kinds.filter(([key]) => texts[key] || key in before).map(([key]) => [key, texts[key] || null]);
   const name = ownerText({ ...owner, values: {} });
-  const save = async (): Promise<void> => {
-    await changeQuotas({ ...owner, values: Object.fromEntries(changes) });
-    notify(`Saved quotas for ${name}`);
-    onClose();
-  };
+  const request = { ...owner, values: Object.fromEntries(changes) };
   return (
-    <Modal opened onClose={onClose} size="lg" title={isNew ? 'New quota' : `Quotas for ${name}`}>
-      <Form action="Save" isDisabled={name === '' || changes.length === 0} onSubmit={save} onClose={onClose}>
-        {isNew && (
-          <div className="fields">
-            {OWNERS.map(([part, label]) => (
-              <TextInput
-                key={part}
-                label={label}
-                data-autofocus
-                disabled={(part === 'ip' ? (owner.user ?? owner.clientId) : owner.ip) !== undefined}
-                value={owner[part] ?? ''}
-                onChange={(event) => setOwner({ ...owner, [part]: event.currentTarget.value || undefined })}
-              />
-            ))}
-          </div>
-        )}
-        <div className="fields pairs">
-          {kinds.map(([key, { label, per, example }]) => (
+    <PlanDialog
+      title={isNew ? 'New quota' : `Quotas for ${name}`}
+      verb="Save"
+      size="lg"
+      input={request}
+      hint={name === '' || changes.length === 0 ? 'Enter who is limited, and a limit.' : undefined}
+      send={(confirmation) => changeQuotas(request, confirmation)}
+      onApplied={() => notify(`Saved quotas for ${name}`)}
+      onClose={onClose}
+    >
+      {isNew && (
+        <div className="fields">
+          {OWNERS.map(([part, label]) => (
             <TextInput
-              key={key}
-              label={`${label},${per}`}
-              placeholder={`e.g. ${example}`}
+              key={part}
+              label={label}
               data-autofocus
-              value={texts[key] ?? ''}
-              onChange={(event) => setTexts({ ...texts, [key]: event.currentTarget.value })}
+              disabled={(part === 'ip' ? (owner.user ?? owner.clientId) : owner.ip) !== undefined}
+              value={owner[part] ?? ''}
+              onChange={(event) => setOwner({ ...owner, [part]: event.currentTarget.value || undefined })}
             />
           ))}
         </div>
-        <p className="muted">
-          Leave a field empty for no limit. {isNew && 'Use the name <default> to set the default quota.'}
-        </p>
-      </Form>
-    </Modal>
+      )}
+      <div className="fields pairs">
+        {kinds.map(([key, { label, per, example }]) => (
+          <TextInput
+            key={key}
+            label={`${label},${per}`}
+            placeholder={`e.g. ${example}`}
+            data-autofocus
+            value={texts[key] ?? ''}
+            onChange={(event) => setTexts({ ...texts, [key]: event.currentTarget.value })}
+          />
+        ))}
+      </div>
+      <p className="muted">
+        Leave a field empty for no limit. {isNew && 'Use the name <default> to set the default quota.'}
+      </p>
+    </PlanDialog>
   );
 }

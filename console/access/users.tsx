@@ -1,17 +1,17 @@
 import { Button, Modal, TextInput } from '@mantine/core';
 import { useState } from 'react';
-import { deleteUser, listUsers, setPassword, signedInUser, type User } from '../api/access.ts';
+import { createUser, deleteUser, listUsers, setPassword, signedInUser, type User } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { principalText } from '../format/acls.ts';
-import { Confirm } from '../parts/confirm.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Filter, useFilter } from '../parts/filter.tsx';
 import { Form } from '../parts/form.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { actionsColumn, RowAction } from './row-action.tsx';
 
@@ -71,63 +71,61 @@ export function Users() {
         These users authenticate on SCRAM listeners. Users from a JAAS configuration or with a certificate are not
         listed. You cannot delete the user that you are signed in as.
       </p>
-      {edited !== undefined && <Password user={edited === 'new' ? undefined : edited} onClose={close} />}
+      {edited === 'new' && <NewUser onClose={close} />}
+      {typeof edited === 'object' && <ChangePassword name={edited.name} onClose={close} />}
       {deleted !== undefined && (
-        <Confirm
+        <PlanDialog
           title={`Delete ${deleted.name}?`}
-          action="Delete user"
+          verb="Delete user"
+          isDangerous
+          send={(confirmation) => deleteUser(deleted.name, confirmation)}
+          onApplied={() => notify(`Deleted ${deleted.name}`)}
           onClose={close}
-          onConfirm={async () => {
-            await deleteUser(deleted.name);
-            notify(`Deleted ${deleted.name}`);
-            close();
-          }}
-        >
-          The user can no longer authenticate, and their open connections are closed. Their ACLs and quotas are kept.
-        </Confirm>
+        />
       )}
     </>
   );
 }
 
-interface PasswordProps {
-  /** The user whose password is being changed, or undefined when a new user is being created. */
-  readonly user: User | undefined;
-  readonly onClose: () => void;
-}
+const REQUIRED = { required: true, withAsterisk: false, 'data-autofocus': true };
+const PASSWORD = {
+  ...REQUIRED,
+  label: 'Password',
+  description: 'The password cannot be displayed again later.',
+  type: 'password',
+  autoComplete: 'new-password',
+};
 
-function Password({ user, onClose }: PasswordProps) {
-  const [name, setName] = useState(user?.name ?? '');
+function NewUser({ onClose }: { readonly onClose: () => void }) {
+  const [name, setName] = useState('');
   const [password, setText] = useState('');
   const save = async (): Promise<void> => {
-    await setPassword(name, password, user === undefined);
-    notify(user === undefined ? `Created ${name}` : `Changed the password for ${name}`);
+    await createUser(name, password);
+    notify(`Created ${name}`);
     onClose();
   };
-  const field = { required: true, withAsterisk: false };
   return (
-    <Modal opened onClose={onClose} title={user === undefined ? 'New user' : `Password for ${name}`}>
-      <Form action={user === undefined ? 'Create' : 'Save'} onSubmit={save} onClose={onClose}>
-        {user === undefined && (
-          <TextInput
-            {...field}
-            label="Name"
-            data-autofocus
-            value={name}
-            onChange={(event) => setName(event.currentTarget.value)}
-          />
-        )}
-        <TextInput
-          {...field}
-          label="Password"
-          description="The password cannot be displayed again later."
-          type="password"
-          autoComplete="new-password"
-          data-autofocus
-          value={password}
-          onChange={(event) => setText(event.currentTarget.value)}
-        />
+    <Modal opened onClose={onClose} title="New user">
+      <Form action="Create" onSubmit={save} onClose={onClose}>
+        <TextInput {...REQUIRED} label="Name" value={name} onChange={(event) => setName(event.currentTarget.value)} />
+        <TextInput {...PASSWORD} value={password} onChange={(event) => setText(event.currentTarget.value)} />
       </Form>
     </Modal>
+  );
+}
+
+function ChangePassword({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
+  const [password, setText] = useState('');
+  return (
+    <PlanDialog
+      title={`Password for ${name}`}
+      verb="Save"
+      hint={password === '' ? 'Enter the new password.' : undefined}
+      send={(confirmation) => setPassword(name, password, confirmation)}
+      onApplied={() => notify(`Changed the password for ${name}`)}
+      onClose={onClose}
+    >
+      <TextInput {...PASSWORD} value={password} onChange={(event) => setText(event.currentTarget.value)} />
+    </PlanDialog>
   );
 }

@@ -1,6 +1,7 @@
 import type { aclList, identity, quotaChanges, quotaList, userList } from '../../src/services/http/open-api/access.ts';
 import type { throttledList } from '../../src/services/http/open-api/cluster.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
+import type { Confirmation, Planned } from './plans.ts';
 import { get, patch, post, put, remove, withQuery } from './request.ts';
 
 export type User = FromSchema<typeof userList>['users'][number];
@@ -17,13 +18,17 @@ export async function signedInUser(signal?: AbortSignal): Promise<string | undef
   return principal === 'User:ANONYMOUS' ? undefined : principal.replace(/^User:/, '');
 }
 
-/** @param isNew whether to fail if the user exists */
-export function setPassword(name: string, password: string, isNew: boolean): Promise<void> {
-  return put(`users/${encodeURIComponent(name)}`, { password, isNew });
+/** Fails if the user exists. */
+export function createUser(name: string, password: string): Promise<void> {
+  return put(`users/${encodeURIComponent(name)}`, { password, isNew: true });
 }
 
-export function deleteUser(name: string): Promise<void> {
-  return remove(`users/${encodeURIComponent(name)}`);
+export function setPassword(name: string, password: string, confirmation: Confirmation): Promise<Planned> {
+  return put(`users/${encodeURIComponent(name)}`, { password, ...confirmation });
+}
+
+export function deleteUser(name: string, confirmation: Confirmation): Promise<Planned> {
+  return remove(withQuery(`users/${encodeURIComponent(name)}`, confirmation));
 }
 
 export function listAcls(signal?: AbortSignal): Promise<FromSchema<typeof aclList>> {
@@ -48,6 +53,9 @@ export async function listThrottled(signal?: AbortSignal): Promise<readonly Thro
   return (await get<FromSchema<typeof throttledList>>('cluster/throttled', { signal })).clients;
 }
 
-export function changeQuotas(changes: FromSchema<typeof quotaChanges>): Promise<void> {
-  return patch('quotas', changes);
+export function changeQuotas(
+  changes: Omit<FromSchema<typeof quotaChanges>, 'preview'>,
+  confirmation: Confirmation,
+): Promise<Planned> {
+  return patch('quotas', { ...changes, ...confirmation });
 }

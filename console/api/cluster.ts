@@ -2,6 +2,7 @@ import type { broker, history } from '../../src/services/http/open-api/broker.ts
 import type { cluster, clusterHistory, mirrorList } from '../../src/services/http/open-api/cluster.ts';
 import type { elected, election } from '../../src/services/http/open-api/operations.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
+import type { Confirmation, Planned } from './plans.ts';
 import { get, post } from './request.ts';
 
 export type Cluster = FromSchema<typeof cluster>;
@@ -33,10 +34,19 @@ export async function brokerHistories(signal?: AbortSignal): Promise<Histories> 
   return (await get<FromSchema<typeof clusterHistory>>('cluster/history', { signal })).brokers;
 }
 
-/** Resolves with the number of leaders elected. Rejects if an election was needed but none succeeded. */
-export async function electLeaders(wanted: Partial<FromSchema<typeof election>>): Promise<number> {
-  const { partitions } = await post<FromSchema<typeof elected>>('cluster/elections', wanted);
-  const { length } = partitions.filter(({ error }) => error === null);
-  if (length === 0 && partitions[0]?.error) throw new Error(partitions[0].error);
-  return length;
+type Elected = FromSchema<typeof elected>;
+
+/** Rejects if an election was held but none succeeded. */
+export async function electLeaders(
+  wanted: Partial<FromSchema<typeof election>>,
+  confirmation?: Confirmation,
+): Promise<Planned<Elected>> {
+  const response = await post<Elected>('cluster/elections', { ...wanted, ...confirmation });
+  const error = response.partitions[0]?.error;
+  if (response.changed && electedCount(response) === 0 && error) throw new Error(error);
+  return response;
+}
+
+export function electedCount(response: Planned<Elected>): number {
+  return response?.partitions.filter(({ error }) => error === null).length ?? 0;
 }

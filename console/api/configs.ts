@@ -1,9 +1,9 @@
-import type { changedConfigs, configChanges, configList } from '../../src/services/http/open-api/configs.ts';
+import type { configList } from '../../src/services/http/open-api/configs.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
+import type { Confirmation, Planned } from './plans.ts';
 import { get, patch } from './request.ts';
 
 export type Config = FromSchema<typeof configList>['configs'][number];
-export type ChangedConfig = FromSchema<typeof changedConfigs>['configs'][number];
 
 /**
  * Lists the configs of a topic or a broker.
@@ -13,10 +13,11 @@ export async function listConfigs(owner: string, signal?: AbortSignal): Promise<
   return (await get<FromSchema<typeof configList>>(`${owner}/configs`, { signal })).configs;
 }
 
-export async function changeConfigs(
+/** @param configs a null value removes the config */
+export function changeConfigs(
   owner: string,
-  changes: FromSchema<typeof configChanges>,
-  signal?: AbortSignal,
-): Promise<readonly ChangedConfig[]> {
-  return (await patch<FromSchema<typeof changedConfigs>>(`${owner}/configs`, changes, { signal })).configs;
+  configs: Readonly<Record<string, string | null>>,
+  confirmation: Confirmation,
+): Promise<Planned> {
+  return patch(`${owner}/configs`, { configs, ...confirmation });
 }

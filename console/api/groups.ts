@@ -1,13 +1,14 @@
 import type { groupDetails, groupList, movedOffsets, offsetReset } from '../../src/services/http/open-api/groups.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
-import { get, post, remove } from './request.ts';
+import type { Confirmation, Planned } from './plans.ts';
+import { get, post, remove, withQuery } from './request.ts';
 
 type GroupList = FromSchema<typeof groupList>;
 export type Group = GroupList['groups'][number];
 export type GroupDetails = FromSchema<typeof groupDetails>;
 export type Member = GroupDetails['members'][number];
 export type GroupOffset = GroupDetails['offsets'][number];
-type Reset = FromSchema<typeof offsetReset>;
+type Reset = Omit<FromSchema<typeof offsetReset>, 'preview'>;
 type MovedOffsets = FromSchema<typeof movedOffsets>;
 export type ResetOffset = MovedOffsets['offsets'][number];
 
@@ -34,14 +35,13 @@ export async function describeTimeLags(name: string, signal?: AbortSignal): Prom
  * Resets a group's offsets. Checks first that the group still exists, because a reset would recreate a group that has
  * just been deleted.
  */
-export async function resetOffsets(name: string, reset: Reset, signal?: AbortSignal): Promise<readonly ResetOffset[]> {
-  if (reset.preview !== true) await describeGroup(name, signal);
-  const { offsets } = await post<MovedOffsets>(pathOf(name, '/offsets'), reset, { signal });
-  return offsets;
+export async function resetOffsets(name: string, reset: Reset, confirmation: Confirmation): Promise<MovedOffsets> {
+  await describeGroup(name);
+  return post(pathOf(name, '/offsets'), { ...reset, ...confirmation });
 }
 
-export function deleteGroup(name: string): Promise<void> {
-  return remove(pathOf(name));
+export function deleteGroup(name: string, confirmation: Confirmation): Promise<Planned> {
+  return remove(withQuery(pathOf(name), confirmation));
 }
 
 /** The maximum length of a URL path segment that the broker accepts. */

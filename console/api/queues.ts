@@ -1,6 +1,7 @@
 import type { queueDetails, queueSummary } from '../../src/services/http/open-api/queues.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import type { Message } from './messages.ts';
+import type { Confirmation, Planned } from './plans.ts';
 import { get, post } from './request.ts';
 
 export type Queue = FromSchema<typeof queueDetails>;
@@ -43,12 +44,20 @@ export function resolveDeadLetters(
   name: string,
   action: 'retry' | 'discard',
   ids: readonly string[] | undefined,
-): Promise<{ count: number; warning?: string }> {
-  return post(`${pathOf(name)}/dead-letters/${action}`, ids === undefined ? { all: true } : { ids });
+  confirmation: Confirmation,
+): Promise<Planned<{ count: number; warning?: string }>> {
+  return post(`${pathOf(name)}/dead-letters/${action}`, {
+    ...(ids === undefined ? { all: true } : { ids }),
+    ...confirmation,
+  });
 }
 
-export function setDeadLetterTopic(name: string, deadLetterTopic: string): Promise<void> {
-  return post(`${pathOf(name)}/settings`, { deadLetterTopic });
+export function setDeadLetterTopic(
+  name: string,
+  deadLetterTopic: string,
+  confirmation: Confirmation,
+): Promise<Planned> {
+  return post(`${pathOf(name)}/settings`, { deadLetterTopic, ...confirmation });
 }
 
 function pathOf(name: string): string {

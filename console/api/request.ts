@@ -68,7 +68,7 @@ export function mayHaveRun(failure: unknown): boolean {
   return failure.status >= 500 && ['', 'UNKNOWN_SERVER_ERROR'].includes(failure.error);
 }
 
-export function remove(path: string): Promise<void> {
+export function remove<Result = void>(path: string): Promise<Result> {
   return send(path, { method: 'DELETE' });
 }
 
@@ -76,7 +76,7 @@ export function remove(path: string): Promise<void> {
 export function withQuery(path: string, query: Parameters): string {
   const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== null && value !== '');
   if (given.length === 0) return path;
-  return `${path}?${new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]))}`;
+  return `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]))}`;
 }
 
 async function send<Result>(path: string, init: RequestInit): Promise<Result> {

@@ -1,6 +1,7 @@
 import type { newTopic, topicDetails, topicList } from '../../src/services/http/open-api/topics.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
-import { get, patch, post, remove } from './request.ts';
+import { type Confirmation, type Planned, planChanged } from './plans.ts';
+import { get, patch, post, remove, withQuery } from './request.ts';
 
 type TopicList = FromSchema<typeof topicList>;
 type ListedTopic = TopicList['topics'][number];
@@ -39,33 +40,44 @@ export function describeTopic(name: string, signal?: AbortSignal): Promise<Topic
   return get(pathOf(name), { signal });
 }
 
+/** Rejects if the topic does not exist, or is not the one with this ID. */
+export async function checkSameTopic(name: string, topicId: string | undefined): Promise<void> {
+  const current = await describeTopic(name);
+  if (topicId !== undefined && current.topicId !== topicId) throw planChanged(`${name} was deleted and created again.`);
+}
+
 export function createTopic(topic: NewTopic): Promise<unknown> {
   return post('topics', topic);
 }
 
-export function setPartitionCount(name: string, partitions: number): Promise<void> {
-  return patch(pathOf(name), { partitions });
-}
-
-/** Starts changing the replication factor in the background. */
-export function setReplicationFactor(name: string, replicationFactor: number): Promise<void> {
-  return patch('topics', { topics: [name], replicationFactor });
+/** A new replication factor takes effect in the background. */
+export function resizeTopic(
+  name: string,
+  size: { readonly partitions?: number; readonly replicationFactor?: number },
+  confirmation: Confirmation,
+): Promise<Planned> {
+  return patch('topics', { topics: [name], ...size, ...confirmation });
 }
 
 /**
  * Starts a partition reassignment in the background.
  * @param replicas broker IDs, leader first
  */
-export function setReplicas(topic: string, partition: number, replicas: readonly number[]): Promise<void> {
-  return post('cluster/moves', { partitions: [{ topic, partition, replicas }] });
+export function setReplicas(
+  topic: string,
+  partition: number,
+  replicas: readonly number[],
+  confirmation: Confirmation,
+): Promise<Planned> {
+  return post('cluster/moves', { partitions: [{ topic, partition, replicas }], ...confirmation });
 }
 
-export function emptyTopic(name: string): Promise<void> {
-  return remove(`${pathOf(name)}/messages`);
+export function emptyTopic(name: string, confirmation: Confirmation): Promise<Planned> {
+  return remove(withQuery(`${pathOf(name)}/messages`, confirmation));
 }
 
-export function deleteTopic(name: string): Promise<void> {
-  return remove(pathOf(name));
+export function deleteTopic(name: string, confirmation: Confirmation): Promise<Planned> {
+  return remove(withQuery(pathOf(name), confirmation));
 }
 
 export function pathOf(name: string): string {

@@ -1,6 +1,6 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
-import { type Cluster, electLeaders } from '../api/cluster.ts';
+import { type Cluster, electedCount, electLeaders } from '../api/cluster.ts';
 import { okIcon, warningIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
@@ -24,7 +24,7 @@ export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsPr
   const misplaced = nodes.reduce((sum, { couldLead }) => sum + couldLead, 0);
   const elect = async (): Promise<void> => {
     setFailure(undefined);
-    notify(`Moved ${counted(await electLeaders({}), 'leader')}`);
+    notify(`Moved ${counted(electedCount(await electLeaders({})), 'leader')}`);
     onChanged();
   };
   return (

@@ -5,7 +5,7 @@ import { canWrite } from '../app/mode.ts';
 import { useLoaded } from '../app/use-loaded.ts';
 import { bytes, counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
-import { Sentences } from './action-dialog.tsx';
+import { Sentences } from '../parts/plan-dialog.tsx';
 import { type Action, finishOperation } from './actions.ts';
 
 /** Planning reads the whole cluster's layout, so it is repeated rarely. */
@@ -75,10 +75,14 @@ export function OperationProgress({ operation, onStopped, onFinish }: OperationP
 }
 
 function Remainder({ action, startedMs }: { readonly action: Action; readonly startedMs: number }) {
-  const { data, failure } = useLoaded(`remainder ${startedMs}`, () => action.preview({}), REMAINDER_REFRESH_MS);
+  const { data, failure } = useLoaded(
+    `remainder ${startedMs}`,
+    () => action.send({}, { preview: true }),
+    REMAINDER_REFRESH_MS,
+  );
   if (failure !== undefined) return <Failure failure={failure} />;
   if (data === undefined) return null;
-  const [first, ...others] = data.lines;
+  const [first, ...others] = data.plan?.steps ?? [];
   return (
     <Sentences lines={first === undefined ? ['Nothing remains to be done.'] : [`Remaining: ${first}`, ...others]} />
   );

@@ -49,7 +49,7 @@ export function Operations() {
     actions.map((each) => (
       <OpenButton
         key={each.title}
-        isDangerous={each.danger !== undefined}
+        isDangerous={each.isDangerous === true}
         size="compact-sm"
         onClick={() => setAction(each)}
       >

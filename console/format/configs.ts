@@ -31,26 +31,6 @@ export function suggestionsFor({ name, choices }: Config): readonly string[] {
   return SUGGESTIONS.find(([pattern]) => pattern.test(name))?.[1] ?? choices;
 }
 
-/** A warning about the data loss that a change can cause, or undefined if it is safe. */
-export function dangerOf(config: Config, from: string | null, to: string | null): string | undefined {
-  const name = config.name.replace(/^log\./, '');
-  if (from === to || to === null) return undefined;
-  const limitOf = (value: string | null): number => (value === null || Number(value) < 0 ? Infinity : Number(value));
-  if (WITH_NO_LIMIT.test(name) && limitOf(to) < limitOf(from)) {
-    const which = config.unit === 'ms' ? 'Messages older than' : 'The oldest messages of partitions larger than';
-    return `${which} ${valueText(config, to)} will be deleted. They cannot be restored.`;
-  }
-  const isAdded = (policy: string): boolean => to.includes(policy) && from?.includes(policy) !== true;
-  if (name === 'cleanup.policy' && isAdded('compact')) {
-    return 'All but the last message of each key will be deleted, and messages without a key will be rejected.';
-  }
-  if (name === 'cleanup.policy' && isAdded('delete')) {
-    return 'Messages past the retention limit will be deleted, even the latest message for a key.';
-  }
-  const isUnclean = name === 'unclean.leader.election.enable' && to === 'true';
-  return isUnclean ? 'Acknowledged messages can be lost when brokers fail.' : undefined;
-}
-
 /** Parses `name=value` lines, as in a properties file. */
 export function parseConfigs(text: string): Record<string, string> {
   const lines = text.split('\n').filter((line) => line.trim() !== '');

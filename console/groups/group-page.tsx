@@ -17,10 +17,10 @@ import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { ApplicationFindings, useFindings } from '../findings/application-findings.tsx';
 import { count, counted } from '../format/numbers.ts';
-import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { QueuePage } from '../queues/queue-page.tsx';
@@ -110,18 +110,17 @@ export function GroupPage({ name }: GroupPageProps) {
         />
       )}
       {dialog === 'delete' && (
-        <Confirm
+        <PlanDialog
           title={`Delete ${name}?`}
-          action="Delete group"
-          onClose={close}
-          onConfirm={async () => {
-            await deleteGroup(name);
+          verb="Delete group"
+          isDangerous
+          send={(confirmation) => deleteGroup(name, confirmation)}
+          onApplied={() => {
             notify(`Deleted ${name}`);
             go(['groups']);
           }}
-        >
-          Its offsets cannot be restored. No messages are deleted.
-        </Confirm>
+          onClose={close}
+        />
       )}
     </>
   );

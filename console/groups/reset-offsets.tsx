@@ -1,15 +1,12 @@
-import { Modal, NativeSelect, TextInput } from '@mantine/core';
+import { NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
-import type { TopicPartition } from '../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { type ResetOffset, resetOffsets } from '../api/groups.ts';
 import { notify } from '../app/notices.tsx';
-import { useLoaded } from '../app/use-loaded.ts';
 import { count, counted } from '../format/numbers.ts';
 import { localInput, timeZoneOf } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
-import { Failure } from '../parts/failure.tsx';
-import { Form } from '../parts/form.tsx';
-import { usePreview } from '../parts/use-preview.ts';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 
 type Target = 'earliest' | 'latest' | 'time' | 'last' | 'offset';
 
@@ -44,94 +41,83 @@ export function ResetOffsets({ group, members, offsets, note, onClose, onDone }:
     ...(topic === '' ? {} : { topic }),
     ...(partition === '' ? {} : { partition: Number(partition) }),
   };
-  const { plan = [], run } = usePreview(reset, async () =>
-    reset.to === '' ? [] : resetOffsets(group, { ...reset, preview: true }),
-  );
-  const { failure } = useLoaded(`reset ${group} ${JSON.stringify(reset)}`, run);
-  const changed = plan.filter(({ from, to }) => from !== to);
-  const move = async (): Promise<void> => {
-    // Send the offsets that are shown, because "The end" may have moved since.
-    await resetOffsets(group, { offsets: changed });
-    notify(`Reset ${counted(changed.length, 'offset')}`);
-    onDone();
-    onClose();
-  };
   return (
-    <Modal opened onClose={onClose} size="lg" title={`Reset offsets of ${group}`}>
-      <Form
-        action={changed.length === 0 ? 'Reset' : `Reset ${counted(changed.length, 'offset')}`}
-        isDisabled={members > 0 || changed.length === 0}
-        isDangerous
-        onSubmit={move}
-        onClose={onClose}
-      >
-        <div className="bar">
-          <NativeSelect
-            label="To"
-            data-autofocus
-            value={target}
-            onChange={(event) => {
-              const next = event.currentTarget.value as Target;
-              setTarget(next);
-              setValue(next === 'earliest' || next === 'latest' ? '' : FIELDS[next].first());
-            }}
-            data={[
-              // No option is selected by default, so that pressing Enter cannot accidentally rewind the group's
-              // offsets.
-              { value: '', label: 'Choose…', disabled: true },
-              { value: 'earliest', label: 'The first message' },
-              { value: 'latest', label: 'The end' },
-              { value: 'time', label: 'A time' },
-              { value: 'last', label: 'The last N offsets' },
-              { value: 'offset', label: 'An offset' },
-            ]}
-          />
-          {target !== '' && target !== 'earliest' && target !== 'latest' && (
-            <TextInput
-              label={{ time: 'Time', last: 'Offsets per partition', offset: 'Offset' }[target]}
-              description={target === 'time' && timeZoneOf(value)}
-              type={FIELDS[target].type}
-              min={0}
-              required
-              withAsterisk={false}
-              value={value}
-              onChange={(event) => setValue(event.currentTarget.value)}
-            />
-          )}
-          {topics.length > 1 && (
-            <NativeSelect
-              label="Topic"
-              value={topic}
-              onChange={(event) => {
-                setTopic(event.currentTarget.value);
-                setPartition('');
-              }}
-              data={[{ value: '', label: 'All topics in the group' }, ...topics]}
-            />
-          )}
-          {topic !== '' && (
-            <NativeSelect
-              label="Partition"
-              value={partition}
-              onChange={(event) => setPartition(event.currentTarget.value)}
-              data={[{ value: '', label: 'All partitions' }, ...partitions]}
-            />
-          )}
-        </div>
+    <PlanDialog<{ readonly offsets: readonly ResetOffset[] }>
+      title={`Reset offsets of ${group}`}
+      verb={(preview) => (preview === undefined ? 'Reset' : `Reset ${counted(preview.offsets.length, 'offset')}`)}
+      size="lg"
+      input={reset}
+      hint={reset.to === '' ? 'Choose where the group resumes. Nothing changes until you confirm.' : undefined}
+      isDangerous
+      isDisabled={members > 0}
+      send={(confirmation) => resetOffsets(group, reset, confirmation)}
+      details={(preview) => (
         <div className="preview">
-          <DataTable
-            label="Preview"
-            columns={columns}
-            rows={plan}
-            keyOf={(each) => `${each.topic} ${each.partition}`}
-            empty={target === '' ? 'Choose where the group resumes. Nothing changes until you confirm.' : undefined}
-          />
+          <DataTable label="Preview" columns={columns} rows={preview?.offsets ?? []} keyOf={partitionName} />
         </div>
-        {failure !== undefined && <Failure failure={failure} />}
-        {note !== undefined && <p className="muted">{note}</p>}
-        {members > 0 && <p className="note">The group has {counted(members, 'member')}. Stop them first.</p>}
-      </Form>
-    </Modal>
+      )}
+      onApplied={(response) => {
+        notify(`Reset ${counted(response?.offsets.length ?? 0, 'offset')}`);
+        onDone();
+      }}
+      onClose={onClose}
+    >
+      <div className="bar">
+        <NativeSelect
+          label="To"
+          data-autofocus
+          value={target}
+          onChange={(event) => {
+            const next = event.currentTarget.value as Target;
+            setTarget(next);
+            setValue(next === 'earliest' || next === 'latest' ? '' : FIELDS[next].first());
+          }}
+          data={[
+            // No option is selected by default, so that pressing Enter cannot accidentally rewind the group's
+            // offsets.
+            { value: '', label: 'Choose…', disabled: true },
+            { value: 'earliest', label: 'The first message' },
+            { value: 'latest', label: 'The end' },
+            { value: 'time', label: 'A time' },
+            { value: 'last', label: 'The last N offsets' },
+            { value: 'offset', label: 'An offset' },
+          ]}
+        />
+        {target !== '' && target !== 'earliest' && target !== 'latest' && (
+          <TextInput
+            label={{ time: 'Time', last: 'Offsets per partition', offset: 'Offset' }[target]}
+            description={target === 'time' && timeZoneOf(value)}
+            type={FIELDS[target].type}
+            min={0}
+            required
+            withAsterisk={false}
+            value={value}
+            onChange={(event) => setValue(event.currentTarget.value)}
+          />
+        )}
+        {topics.length > 1 && (
+          <NativeSelect
+            label="Topic"
+            value={topic}
+            onChange={(event) => {
+              setTopic(event.currentTarget.value);
+              setPartition('');
+            }}
+            data={[{ value: '', label: 'All topics in the group' }, ...topics]}
+          />
+        )}
+        {topic !== '' && (
+          <NativeSelect
+            label="Partition"
+            value={partition}
+            onChange={(event) => setPartition(event.currentTarget.value)}
+            data={[{ value: '', label: 'All partitions' }, ...partitions]}
+          />
+        )}
+      </div>
+      {note !== undefined && <p className="muted">{note}</p>}
+      {members > 0 && <p className="note">The group has {counted(members, 'member')}. Stop them first.</p>}
+    </PlanDialog>
   );
 }
 

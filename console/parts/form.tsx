@@ -65,6 +65,12 @@ export function Form(props: FormProps) {
           </Button>
         )}
         <Button
+          // The second click of a double click must not confirm a plan that the first one has replaced.
+          onClickCapture={(event: MouseEvent) => {
+            if (event.detail < 2) return;
+            event.preventDefault();
+            event.stopPropagation();
+          }}
           {...(firstStep === undefined ? { type: 'submit' } : { onClick: () => run('action') })}
           loading={isBusy && props.showsProgress !== true}
           disabled={isDisabled || (isBusy && props.showsProgress === true)}

@@ -1,4 +1,4 @@
-import { Button, Modal } from '@mantine/core';
+import { Button } from '@mantine/core';
 import { useState } from 'react';
 import { type DeadLetter, type Queue, readDeadLetters, resolveDeadLetters, setDeadLetterTopic } from '../api/queues.ts';
 import { canWrite } from '../app/mode.ts';
@@ -10,7 +10,7 @@ import { clockTime, dayOf, isoTime, kindOfDay } from '../format/times.ts';
 import { Danger, OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
-import { Form } from '../parts/form.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { DataPreview } from '../topic/data-preview.tsx';
 import { TopicName } from '../topics/topic-name.tsx';
 import { estimate, MessageLink } from './cells.tsx';
@@ -52,11 +52,6 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
   const [topic, setTopic] = useState<string>();
   const close = (): void => setTopic(undefined);
   if (attempts === null) return <p className="muted">You are not authorized to view the settings of this queue.</p>;
-  const save = async (chosen: string): Promise<void> => {
-    await setDeadLetterTopic(name, chosen);
-    close();
-    onChange();
-  };
   return (
     <div className="hint">
       <p>A message that is rejected, or fails {attempts} times, is discarded.</p>
@@ -66,11 +61,16 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
         </Button>
       )}
       {topic !== undefined && (
-        <Modal opened onClose={close} title="Keep dead letters">
-          <Form action="Save" onSubmit={() => save(topic)} onClose={close}>
-            <TopicName label="Dead-letter topic" name={topic} onChange={setTopic} />
-          </Form>
-        </Modal>
+        <PlanDialog
+          title="Keep dead letters"
+          verb="Save"
+          input={topic}
+          send={(confirmation) => setDeadLetterTopic(name, topic, confirmation)}
+          onApplied={onChange}
+          onClose={close}
+        >
+          <TopicName label="Dead-letter topic" name={topic} onChange={setTopic} />
+        </PlanDialog>
       )}
     </div>
   );
@@ -108,12 +108,10 @@ function Letters({ name, total, isApproximate, onChange }: LettersProps) {
   // The last page becomes empty once its dead letters have been retried or discarded.
   if (isEmpty && pages.length > 0) turnTo(pages.slice(0, -1));
   const position = `${count(before + 1)} to ${count(before + letters.length)}${total === null ? '' : ` of ${estimate(total, isApproximate)}`}`;
-  const resolve = async ({ action, ids }: NonNullable<typeof asked>): Promise<void> => {
-    const resolved = await resolveDeadLetters(name, action, ids);
-    setWarning(resolved.warning);
-    notify(`${counted(resolved.count, 'dead letter')} ${action === 'retry' ? 'retried' : 'discarded'}`);
+  const onResolved = (resolved: { count: number; warning?: string } | undefined): void => {
+    setWarning(resolved?.warning);
+    notify(`${counted(resolved?.count ?? 0, 'dead letter')} ${asked?.action === 'retry' ? 'retried' : 'discarded'}`);
     setChecked([]);
-    close();
     reload();
     onChange();
   };
@@ -167,24 +165,14 @@ function Letters({ name, total, isApproximate, onChange }: LettersProps) {
         )}
       </div>
       {asked !== undefined && (
-        <Modal
-          opened
-          onClose={close}
+        <PlanDialog
           title={`${TITLES[asked.action]} ${asked.ids === undefined ? 'all dead letters' : counted(asked.ids.length, 'dead letter')}?`}
-        >
-          <Form
-            action={TITLES[asked.action]}
-            isDangerous={asked.action === 'discard'}
-            onSubmit={() => resolve(asked)}
-            onClose={close}
-          >
-            {asked.action === 'retry' ? (
-              <p>Only this queue receives the messages again.</p>
-            ) : (
-              <Danger>Discarded messages cannot be retried.</Danger>
-            )}
-          </Form>
-        </Modal>
+          verb={TITLES[asked.action]}
+          isDangerous={asked.action === 'discard'}
+          send={(confirmation) => resolveDeadLetters(name, asked.action, asked.ids, confirmation)}
+          onApplied={onResolved}
+          onClose={close}
+        />
       )}
     </>
   );

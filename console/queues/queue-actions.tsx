@@ -4,10 +4,9 @@ import { deleteGroup } from '../api/groups.ts';
 import type { Queue } from '../api/queues.ts';
 import { go } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
-import { counted } from '../format/numbers.ts';
 import { ResetOffsets } from '../groups/reset-offsets.tsx';
-import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 
 interface QueueActionsProps {
   readonly queue: Queue;
@@ -16,16 +15,14 @@ interface QueueActionsProps {
 
 /** The buttons and dialogs that reset and delete a queue. */
 export function QueueActions({ queue, onChange }: QueueActionsProps) {
-  const { queue: name, workers, partitions, retrying } = queue;
+  const { queue: name, workers, partitions } = queue;
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
   const close = (): void => setDialog(undefined);
-  const remove = async (): Promise<void> => {
-    await deleteGroup(name);
+  const onDeleted = (): void => {
     notify(`Deleted ${name}`);
     go(['queues']);
   };
 
-  const retries = retrying === null ? 'Any pending retries' : `The pending retries of ${counted(retrying, 'message')}`;
   return (
     <div className="actions">
       <OpenButton isDangerous onClick={() => setDialog('delete')}>
@@ -45,10 +42,14 @@ export function QueueActions({ queue, onChange }: QueueActionsProps) {
         />
       )}
       {dialog === 'delete' && (
-        <Confirm title={`Delete ${name}?`} action="Delete queue" onClose={close} onConfirm={remove}>
-          {retrying !== 0 && `${retries} will be deleted. `}
-          The queue’s settings and progress cannot be restored. Its topics and its dead-letter topic are kept.
-        </Confirm>
+        <PlanDialog
+          title={`Delete ${name}?`}
+          verb="Delete queue"
+          isDangerous
+          send={(confirmation) => deleteGroup(name, confirmation)}
+          onApplied={onDeleted}
+          onClose={close}
+        />
       )}
     </div>
   );

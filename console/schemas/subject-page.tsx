@@ -1,6 +1,7 @@
 /** A subject's versions, the differences between them, and its compatibility level. */
-import { Button, Modal, NativeSelect } from '@mantine/core';
+import { Button, NativeSelect } from '@mantine/core';
 import { useState } from 'react';
+import { type Confirmation, withOwnPlan } from '../api/plans.ts';
 import { listVersions, readCompatibility, readSchema, type SchemaVersion, setCompatibility } from '../api/schemas.ts';
 import { listTopicNames } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
@@ -11,9 +12,8 @@ import { useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
 import { formatName, LEVELS, topicOf } from '../format/schemas.ts';
 import { CopyButton } from '../parts/copy-button.tsx';
-import { Danger } from '../parts/danger.tsx';
 import { Failure } from '../parts/failure.tsx';
-import { Form } from '../parts/form.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { RegisterSchema } from './register-schema.tsx';
 import { SchemaDiff, SchemaText } from './schema-text.tsx';
@@ -168,29 +168,28 @@ interface ChangeLevelProps {
 
 function ChangeLevel({ subject, current, onClose }: ChangeLevelProps) {
   const [level, setLevel] = useState(current);
-  const save = async (): Promise<void> => {
-    await setCompatibility(subject, level);
-    notify(`Changed the compatibility to ${level}`);
-    onClose();
+  const send = async (confirmation: Confirmation) => {
+    const step = `${await readCompatibility(subject)} → ${level}`;
+    const plan = level === 'NONE' ? { steps: [step], losses: [LEVELS[level]!] } : { steps: [step, LEVELS[level]!] };
+    return withOwnPlan(confirmation, plan, () => setCompatibility(subject, level));
   };
   return (
-    <Modal opened onClose={onClose} title={`Compatibility of ${subject}`}>
-      <Form
-        action="Save"
-        isDisabled={level === current}
-        isDangerous={level === 'NONE'}
-        onSubmit={save}
-        onClose={onClose}
-      >
-        <NativeSelect
-          label="Level"
-          data-autofocus
-          value={level}
-          data={Object.keys(LEVELS)}
-          onChange={(event) => setLevel(event.currentTarget.value)}
-        />
-        {level === 'NONE' ? <Danger>{LEVELS[level]}</Danger> : <p className="outcome">{LEVELS[level]}</p>}
-      </Form>
-    </Modal>
+    <PlanDialog
+      title={`Compatibility of ${subject}`}
+      verb="Save"
+      input={level}
+      hint={level === current ? LEVELS[level] : undefined}
+      send={send}
+      onApplied={() => notify(`Changed the compatibility to ${level}`)}
+      onClose={onClose}
+    >
+      <NativeSelect
+        label="Level"
+        data-autofocus
+        value={level}
+        data={Object.keys(LEVELS)}
+        onChange={(event) => setLevel(event.currentTarget.value)}
+      />
+    </PlanDialog>
   );
 }

@@ -2,7 +2,7 @@
 import { type Message, type PageOf, type PageRequest, readLines, readMessages } from '../api/messages.ts';
 import { ApiError, type Bytes, parseJson } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
-import { describeTopic, type Partition } from '../api/topics.ts';
+import { checkSameTopic, describeTopic, type Partition } from '../api/topics.ts';
 import { count, counted } from '../format/numbers.ts';
 
 const PAGE = 1000;
@@ -61,7 +61,10 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
         let deleted: string | undefined;
         let undecoded = 0;
         try {
-          const page = await retrying(() => readPage(load, request, end, options.signal), options);
+          // Checking afterwards proves that the page, or its failure, came from the same topic.
+          const attempt = () =>
+            readPage(load, request, end, options.signal).finally(() => checkSameTopic(topic, details.topicId));
+          const page = await retrying(attempt, options);
           const isPastEnd = Number(page.next.offset) > end;
           messages = isPastEnd ? page.messages.filter((message) => offsetOf(message) < end) : page.messages;
           undecoded = page.undecoded ?? 0;

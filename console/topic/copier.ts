@@ -7,15 +7,17 @@ import {
   produceCopies,
   type WrittenOffset,
 } from '../api/messages.ts';
+import { isPlanChanged } from '../api/plans.ts';
 import { ApiError, mayHaveRun, newKey } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
-import { describeTopic } from '../api/topics.ts';
+import { checkSameTopic } from '../api/topics.ts';
 
 /** At up to three bytes per character, a request stays below the default `http.request.max.bytes`. */
 const REQUEST_CHARACTERS = 1_000_000;
 
 export interface CopyOptions extends RetryOptions {
   readonly target: string;
+  readonly targetId?: string | undefined;
   readonly placement: Placement;
   readonly skipsRejected: boolean;
 }
@@ -73,7 +75,7 @@ export class Copier {
   }
 
   async #send(request: CopyRequest, options: CopyOptions): Promise<void> {
-    const results = await retrying(() => this.#attempt(request), options).catch((cause: Error) => cause);
+    const results = await retrying(() => this.#attempt(request, options), options).catch((cause: Error) => cause);
     if (results instanceof Error) {
       return this.#onRequestFailed(this.#remaining(request.messages), results, options);
     }
@@ -89,9 +91,9 @@ export class Copier {
   }
 
   /** Resolves only if each message is known to be either written or not written. */
-  async #attempt(request: CopyRequest): Promise<readonly WrittenOffset[]> {
+  async #attempt(request: CopyRequest, { targetId }: CopyOptions): Promise<readonly WrittenOffset[]> {
     // The broker would create a missing topic automatically.
-    await describeTopic(request.target);
+    await checkSameTopic(request.target, targetId);
 
     const isRepeat = this.#unconfirmed !== undefined;
     const { offsets, isRecognized } = await produceCopies(request).catch((failure: unknown) => {
@@ -114,6 +116,7 @@ export class Copier {
   }
 
   async #onRequestFailed(batch: readonly Message[], cause: Error, options: CopyOptions): Promise<void> {
+    if (isPlanChanged(cause)) throw cause;
     const isRejected =
       cause instanceof ApiError && cause.status < 500 && (isRejection(cause.error) || cause.status === 413);
     if (!isRejected) {

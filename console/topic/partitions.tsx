@@ -1,13 +1,13 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
-import { electLeaders } from '../api/cluster.ts';
+import { electedCount, electLeaders } from '../api/cluster.ts';
 import { offsetsIn, type Partition, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
 import { count, counted } from '../format/numbers.ts';
-import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { ChangeReplicas, ResizeTopic } from './change-partitions.tsx';
 import { TierSizes, tierColumns } from './tiers.tsx';
 
@@ -17,7 +17,7 @@ interface PartitionsProps {
 }
 
 export function Partitions({ topic, onChanged }: PartitionsProps) {
-  const { name, partitions, offline } = topic;
+  const { name, partitions } = topic;
   const [dialog, setDialog] = useState<Partition | 'partitions' | 'replicationFactor' | 'unclean'>();
   const close = (): void => {
     setDialog(undefined);
@@ -54,19 +54,15 @@ export function Partitions({ topic, onChanged }: PartitionsProps) {
         <ResizeTopic topic={topic} what={dialog} onClose={close} />
       )}
       {dialog === 'unclean' && (
-        <Confirm
-          title={`Force an election for ${counted(offline, 'partition')}?`}
-          action="Elect and accept data loss"
+        <PlanDialog
+          title={`Force an election in ${name}?`}
+          verb="Elect and accept data loss"
+          isDangerous
           asksForYes
+          send={(confirmation) => electLeaders({ topic: name, unclean: true }, confirmation)}
+          onApplied={(response) => notify(`Elected ${counted(electedCount(response), 'leader')}`)}
           onClose={close}
-          onConfirm={async () => {
-            notify(`Elected ${counted(await electLeaders({ topic: name, unclean: true }), 'leader')}`);
-            close();
-          }}
-        >
-          An out-of-sync replica becomes the leader. Any messages that it lacks are permanently lost, even though they
-          were acknowledged. Do this only if the previous leader’s disk cannot be recovered.
-        </Confirm>
+        />
       )}
     </>
   );

@@ -35,6 +35,7 @@ export async function countMatches(topic: string, view: View, signal: AbortSigna
   const endNote = openTransactionNote('The redrive', partitions);
   return {
     read,
+    countedMs: Date.now(),
     topicId,
     ids,
     total,

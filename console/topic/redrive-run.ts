@@ -1,5 +1,6 @@
 import { someOf } from '../../src/common/text/wording.ts';
 import { idOf, type Message } from '../api/messages.ts';
+import { planChanged } from '../api/plans.ts';
 import { count, counted } from '../format/numbers.ts';
 import { Copier, CopyError, type CopyOptions } from './copier.ts';
 import type { RedriveHistory } from './redrive-history.ts';
@@ -7,7 +8,7 @@ import type { CountedMatches } from './redrive-plan.ts';
 
 const MAX_LISTED_IDS = 100;
 
-export interface RedriveChoices extends Pick<CopyOptions, 'target' | 'placement' | 'skipsRejected'> {
+export interface RedriveChoices extends Pick<CopyOptions, 'target' | 'targetId' | 'placement' | 'skipsRejected'> {
   readonly history: RedriveHistory;
   /** The IDs of the matches to leave out, because an earlier redrive has sent them. */
   readonly omitted: ReadonlySet<string>;
@@ -79,8 +80,10 @@ export class RedriveRun {
     const { history, omitted } = options;
     const { sent } = this.#copier;
     const messages = page.filter((message) => !omitted.has(idOf(message)));
+    if (history.isOutdated) throw planChanged(`Another tab has sent messages to ${options.target} in the meantime.`);
+
     // Save before sending too, because the page may be closed at any moment.
-    history.save([], messages.length);
+    history.save([], messages.length, options.placement);
     try {
       await this.#copier.copy(messages, options);
     } finally {

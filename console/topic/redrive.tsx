@@ -7,7 +7,7 @@ import { count, counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
 import type { View } from './message-list.ts';
-import { RedriveHistory } from './redrive-history.ts';
+import { RedriveHistory, siteStorage } from './redrive-history.ts';
 import { placementsFor } from './redrive-plan.ts';
 import { useRedrive } from './use-redrive.ts';
 
@@ -24,13 +24,10 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
   const [chosen, setChosen] = useState<string>();
   const target = chosen ?? [...topics].find((name) => origins.length === 1 && name === origins[0]) ?? '';
 
-  const { data: details, failure: targetFailure } = useLoaded(`redrive target ${target}`, async (signal) =>
-    target === '' ? undefined : describeTopic(target, signal),
+  const { data: details, failure: targetFailure } = useLoaded(
+    `redrive target ${target} ${matches?.countedMs}`,
+    async (signal) => (target === '' ? undefined : describeTopic(target, signal)),
   );
-  const placements = placementsFor(matches, target, details?.partitions.length ?? 0);
-  const [chosenPlacement, setPlacement] = useState<string>();
-  const available = placements.filter(({ disabled }) => !disabled);
-  const placement = (available.find(({ value }) => value === chosenPlacement) ?? available[0]!).value;
 
   const [skipsRejected, setSkipsRejected] = useState(false);
 
@@ -42,6 +39,12 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
   }, [matches, targetId]);
   const [repeats, setRepeats] = useState(false);
   const omitted = earlier === undefined || repeats ? new Set<string>() : earlier.sent;
+
+  const placements = placementsFor(matches, target, details?.partitions.length ?? 0);
+  const [chosenPlacement, setPlacement] = useState<string>();
+  const available = placements.filter(({ disabled }) => !disabled);
+  const preferred = chosenPlacement ?? earlier?.history.placement;
+  const placement = (available.find(({ value }) => value === preferred) ?? available[0]!).value;
 
   if (summary !== undefined) {
     return (
@@ -67,7 +70,7 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
         showsProgress
         action={action}
         isDisabled={total === omitted.size || earlier === undefined}
-        onSubmit={() => send({ target, placement, skipsRejected, history: earlier!.history, omitted })}
+        onSubmit={() => send({ target, targetId, placement, skipsRejected, history: earlier!.history, omitted })}
         onClose={cancel}
       >
         <p role="status">{status}</p>
@@ -120,13 +123,4 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
       </Form>
     </Modal>
   );
-}
-
-function siteStorage(): Storage | undefined {
-  try {
-    return localStorage;
-  } catch {
-    // Browsers throw if the user has blocked site data.
-    return undefined;
-  }
 }

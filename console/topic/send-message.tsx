@@ -19,6 +19,7 @@ import { hasLineBreak, withLineBreaksOf, withLineFeeds } from '../format/line-br
 import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
 import { type Content, DataInput } from './data-input.tsx';
+import { useResend } from './use-resend.ts';
 
 interface SendMessageProps {
   readonly topic: string;
@@ -62,6 +63,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
   const origin = original && originalTopicOf(original);
   const target = chosen ?? [...topics].find((name) => name === origin) ?? topic;
   const { data: details } = useLoaded(`target ${target}`, (signal) => describeTopic(target, signal));
+  const resend = useResend(original, details?.topicId);
   const [chosenPartition, setPartition] = useState<string>();
   const isRedrive = original !== undefined && target !== topic && key.data === original.key;
   const originalPartition = isRedrive ? originalPartitionOf(original, target) : undefined;
@@ -80,7 +82,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
       headers: headers.map(({ key: name, value: content }) => ({ key: name, value: content })),
       ...(partitioner === undefined && { partition: Number(partition) }),
     };
-    const written = await produce(target, message, partitioner);
+    const written = await resend.recorded(() => produce(target, message, partitioner));
     notify(`Sent to ${target === topic ? '' : `${target}, `}partition ${written.partition}, offset ${written.offset}`);
     if (written.mayBeDuplicate) notify('It may have been written twice: the broker had no record of the first attempt');
     onSent();
@@ -90,12 +92,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
     setHeaders(headers.map((header) => (header.id === id ? { ...header, ...change } : header)));
   return (
     <DraftModal onClose={onClose} size="lg" title={original === undefined ? 'Send a message' : 'Send again'}>
-      <Form
-        action="Send"
-        isDisabled={originalPartition !== undefined && details === undefined}
-        onSubmit={send}
-        onClose={onClose}
-      >
+      <Form action="Send" isDisabled={!resend.isReady} onSubmit={send} onClose={onClose}>
         {original !== undefined && (
           <NativeSelect
             label="Topic"
@@ -155,6 +152,9 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
             ...Array.from({ length: details?.partitions.length ?? 0 }, (_, index) => String(index)),
           ]}
         />
+        {resend.wasSent && (
+          <p className="note">This browser has already sent this message to {target}. Another copy is a duplicate.</p>
+        )}
       </Form>
     </DraftModal>
   );

@@ -2,6 +2,7 @@ import { Button, Tabs } from '@mantine/core';
 import { useRef, useState } from 'react';
 import type { ApplicationFinding } from '../api/diagnostics.ts';
 import { type Message, withHeadersInOrder } from '../api/messages.ts';
+import type { Confirmation } from '../api/plans.ts';
 import { deleteTopic, describeTopic, emptyTopic, offsetsIn, pathOf, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go, href, place } from '../app/navigation.ts';
@@ -11,9 +12,9 @@ import { useLoaded } from '../app/use-loaded.ts';
 import { Configs } from '../configs/configs.tsx';
 import { ApplicationFindings, useFindings } from '../findings/application-findings.tsx';
 import { count, counted } from '../format/numbers.ts';
-import { Confirm } from '../parts/confirm.tsx';
 import { OpenButton } from '../parts/danger.tsx';
 import { Failure } from '../parts/failure.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { TopicMark } from '../parts/topic-mark.tsx';
 import { QueueTopicWarning } from '../queues/topic-warning.tsx';
 import { TopicSchemas } from '../schemas/topic-schemas.tsx';
@@ -51,10 +52,13 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   const sendAgain = (message: Message): void => {
     withHeadersInOrder(message).then(setDraft, (cause: Error) => notify(cause.message));
   };
-  const messages =
-    topic === undefined || topic.offline > 0
-      ? 'Its messages'
-      : `Its messages (${counted(allOffsets(topic), 'offset')})`;
+  const refresh = (): void => {
+    setSent((before) => before + 1);
+    reload();
+  };
+  // Refresh after a failure too, because some partitions may have been emptied.
+  const empty = (confirmation: Confirmation) =>
+    emptyTopic(name, confirmation).finally(() => 'plan' in confirmation && refresh());
   const title = (
     <PageTitle title={name}>
       <a className="parent" href={href(['topics'])}>
@@ -121,45 +125,33 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           topic={name}
           original={draft === 'new' ? undefined : draft}
           onClose={() => setDraft(undefined)}
-          onSent={() => {
-            setSent(sent + 1);
-            reload();
-          }}
+          onSent={refresh}
         />
       )}
       {asked === 'empty' && (
-        <Confirm
+        <PlanDialog
           title={`Empty ${name}?`}
-          action="Delete all messages"
+          verb="Delete all messages"
+          isDangerous
+          send={empty}
+          details={() => <QueueTopicWarning topic={name} />}
+          onApplied={() => notify(`Emptied ${name}`)}
           onClose={() => setAsked(undefined)}
-          onConfirm={async () => {
-            // Reload after a failure too, because some partitions may have been emptied.
-            await emptyTopic(name).finally(() => {
-              setSent(sent + 1);
-              reload();
-            });
-            notify(`Emptied ${name}`);
-            setAsked(undefined);
-          }}
-        >
-          {messages} cannot be restored. The topic, its configs and its groups are kept.
-          <QueueTopicWarning topic={name} />
-        </Confirm>
+        />
       )}
       {asked === 'delete' && (
-        <Confirm
+        <PlanDialog
           title={`Delete ${name}?`}
-          action="Delete topic"
-          onClose={() => setAsked(undefined)}
-          onConfirm={async () => {
-            await deleteTopic(name);
+          verb="Delete topic"
+          isDangerous
+          send={(confirmation) => deleteTopic(name, confirmation)}
+          details={() => <QueueTopicWarning topic={name} />}
+          onApplied={() => {
             notify(`Deleted ${name}`);
             go(['topics']);
           }}
-        >
-          {messages} cannot be restored.
-          <QueueTopicWarning topic={name} />
-        </Confirm>
+          onClose={() => setAsked(undefined)}
+        />
       )}
     </>
   );

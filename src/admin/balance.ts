@@ -96,9 +96,17 @@ export async function previewBalance(
   return { layout, moves, findings };
 }
 
-/** Resolves when the cluster is balanced. Rejects with the errors of `executeReassignments`. */
-export function balanceCluster(cluster: Cluster, options: RunOptions & { readonly sampleMs: number }): Promise<void> {
-  return planAndMove(cluster, () => previewBalance(cluster, options), options);
+/**
+ * Resolves when the cluster is balanced. Rejects with the errors of `executeReassignments`.
+ * @param options with `confirmed`, runs these reassignments and no others
+ */
+export async function balanceCluster(
+  cluster: Cluster,
+  options: RunOptions & { readonly sampleMs: number; readonly confirmed?: Preview | undefined },
+): Promise<void> {
+  if (options.confirmed === undefined) return planAndMove(cluster, () => previewBalance(cluster, options), options);
+  await awaitEarlierReassignments(cluster, options);
+  await runReassignments(cluster, options.confirmed.moves, options);
 }
 
 /**

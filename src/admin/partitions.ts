@@ -63,19 +63,22 @@ export type RecordDeletion = TopicPartition &
 /**
  * Deletes the records before an offset (default: all records), and returns each partition's result. Deletes nothing and
  * rejects if any partition is leaderless. Never retries, since a retry would also delete records written in the meantime.
+ * @param before the offset for the partitions that have none of their own
  */
 export async function deleteRecordsOfEach(
   cluster: Cluster,
-  partitions: readonly TopicPartition[],
+  partitions: readonly (TopicPartition & { readonly before?: number })[],
   before = HIGH_WATERMARK,
 ): Promise<RecordDeletion[]> {
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
   for (const error of leaderless.values()) throw error;
 
+  const offsets = new Map(partitions.map((each) => [partitionName(each), each.before]));
+  const offsetOf = (topic: string, partition: number) => offsets.get(partitionName({ topic, partition })) ?? before;
   const responses = [...byLeader].map(async ([leader, led]): Promise<RecordDeletion[]> => {
     const topics = byTopic(led).map(([name, indexes]) => ({
       name,
-      partitions: indexes.map((partitionIndex) => ({ partitionIndex, offset: before })),
+      partitions: indexes.map((partitionIndex) => ({ partitionIndex, offset: offsetOf(name, partitionIndex) })),
     }));
     const body = { topics, timeoutMs: cluster.config.requestTimeoutMs };
     try {

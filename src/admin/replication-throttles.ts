@@ -1,5 +1,6 @@
 /** Lists, sets and removes replication throttles (KIP-73), regardless of which tool set them. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
+import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
 import { RATES, throttleReassignments } from './reassignment-throttles.ts';
@@ -53,6 +54,21 @@ export function listThrottles(cluster: Cluster): Promise<Throttles> {
     }));
     return { brokers: rates, topics: lists.filter(({ leader, follower }) => leader !== null || follower !== null) };
   });
+}
+
+/**
+ * Whether there are throttles that `removeLeftoverThrottles` would remove once no replica needs them. False for a user
+ * who may not see them.
+ */
+export async function hasReassignmentThrottles(cluster: Cluster): Promise<boolean> {
+  try {
+    const { brokers, topics } = await listThrottles(cluster);
+    const lists = topics.flatMap(({ leader, follower }) => [leader, follower]).filter(Boolean);
+    return lists.length > 0 ? lists.some((list) => list !== '*') : brokers.some(({ broker }) => broker !== null);
+  } catch (failure) {
+    if (failure instanceof KafkaError && failure.error.endsWith('AUTHORIZATION_FAILED')) return false;
+    throw failure;
+  }
 }
 
 /**

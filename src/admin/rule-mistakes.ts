@@ -54,6 +54,17 @@ export async function alterMeantQuotas(
   typed: QuotaOwner,
   changes: Parameters<typeof alterQuotas>[2],
 ): Promise<QuotaOwner> {
+  const owner = await checkedQuotaOwner(cluster, typed, changes);
+  await alterQuotas(cluster, owner, changes);
+  return owner;
+}
+
+/** The owner that `alterMeantQuotas` would change. */
+export async function checkedQuotaOwner(
+  cluster: Cluster,
+  typed: QuotaOwner,
+  changes: Parameters<typeof alterQuotas>[2],
+): Promise<QuotaOwner> {
   const isStored = quotaMistake(typed) !== undefined && (await describeQuotas(cluster, typed, true)).length > 0;
   // A removal is never corrected: if it were repeated for `ann `, it would remove the quota of `ann`.
   const isRemoval = changes.every(([, value]) => value === null);
@@ -64,8 +75,6 @@ export async function alterMeantQuotas(
     const stored = isStored ? '. The quota that is stored under this name can only be removed' : '';
     throw new KafkaError('INVALID_REQUEST', `no quota was changed: ${mistake}${stored}`);
   }
-
-  await alterQuotas(cluster, owner, changes);
   return owner;
 }
 

@@ -17,6 +17,7 @@ import { asSteps, awaitEarlierReassignments, type RunOptions, runReassignments }
 import { MIN_ISR } from './health/partition-health.ts';
 import { readLayout } from './layout.ts';
 import { addPartitions } from './partitions.ts';
+import { configLosses } from './plans/config-plans.ts';
 import { removeLeftoverThrottles } from './reassignment-throttles.ts';
 import type { Transfer } from './reassignments.ts';
 import { replicasFor } from './replicas.ts';
@@ -78,23 +79,34 @@ interface MinIsr {
 export interface TopicPlan {
   /** The changes, sorted by topic name. Includes topics that need no change. */
   readonly topics: TopicChange[];
+  readonly topicIds: string[];
   readonly moves: Transfer[];
+  /** What the config changes would destroy. */
+  readonly losses: string[];
   readonly minIsrs: ReadonlyMap<string, MinIsr>;
 }
 
 /**
  * Plans the topic changes. Every change is validated against the cluster up front, so that nothing is applied if any of
  * them is invalid.
+ * @param onlyIds the topics of an earlier plan, which must not grow to include topics that were created since
  */
-export async function planTopicChanges(cluster: Cluster, request: TopicChangeRequest): Promise<TopicPlan> {
+export async function planTopicChanges(
+  cluster: Cluster,
+  request: TopicChangeRequest,
+  onlyIds?: readonly string[],
+): Promise<TopicPlan> {
   const { partitions: count, replicationFactor: factor } = request;
-  const matched = await matchTopics(cluster, request.topics);
+  const allowed = onlyIds && new Set(onlyIds);
+  const matched = (await matchTopics(cluster, request.topics)).filter(({ topicId }) => allowed?.has(topicId) ?? true);
   const moves = factor === undefined ? [] : await movesFor(cluster, matched, factor);
   const topics: TopicChange[] = [];
+  const losses: string[] = [];
   const minIsrs = new Map<string, MinIsr>();
   for (const { name, partitions } of matched) {
     const sizes = moves.filter(({ topic }) => topic === name).map(({ from }) => from.length);
-    const { configs, minIsr } = await configsFor(cluster, name, request, sizes);
+    const { configs, described, minIsr } = await configsFor(cluster, name, request, sizes);
+    losses.push(...configLosses(described, configs).map((loss) => `${name}: ${loss}`));
     const isGrowing = count !== undefined && count !== partitions.length;
     if (isGrowing) await cluster.retrying(() => addPartitions(cluster, name, count, { validateOnly: true }));
     await writeConfigs(cluster, name, configs, true);
@@ -107,7 +119,7 @@ export async function planTopicChanges(cluster: Cluster, request: TopicChangeReq
     });
     if (minIsr !== undefined) minIsrs.set(name, minIsr);
   }
-  return { topics, moves, minIsrs };
+  return { topics, topicIds: matched.map(({ topicId }) => topicId), moves, losses, minIsrs };
 }
 
 /** Throws INVALID_REQUEST if the plan would damage a system topic. Changing the replication factor is allowed. */
@@ -137,7 +149,7 @@ export async function changeTopics(
   const hasWaited =
     request.replicationFactor !== undefined &&
     (await awaitEarlierReassignments(cluster, options, ({ topic }) => names.has(topic)));
-  const { topics, moves, minIsrs } = hasWaited ? await planTopicChanges(cluster, request) : planned;
+  const { topics, moves, minIsrs } = hasWaited ? await planTopicChanges(cluster, request, planned.topicIds) : planned;
 
   const lowered = new Map([...minIsrs].filter(([, { before, during }]) => during < before));
   let lacking: string[];
@@ -218,7 +230,7 @@ async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor:
 async function configsFor(cluster: Cluster, topic: string, request: TopicChangeRequest, sizes: readonly number[]) {
   const { replicationFactor: factor } = request;
   const wanted = new Map(Object.entries(request.configs));
-  if (factor === undefined && wanted.size === 0) return { configs: [] };
+  if (factor === undefined && wanted.size === 0) return { configs: [], described: [] };
 
   const resource = { type: ConfigResourceType.TOPIC, name: topic };
   const described = await cluster.retrying(
@@ -260,6 +272,7 @@ async function configsFor(cluster: Cluster, topic: string, request: TopicChangeR
   return {
     // Writing `min.insync.replicas` removes the pending value, so it is written even if it does not change.
     configs: configs.filter(({ name, from, to }) => from !== to || (name === MIN_ISR && pending !== null)),
+    described,
     minIsr: { before, during, after, own, ownAfter, pending },
   };
 }

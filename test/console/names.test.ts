@@ -23,8 +23,11 @@ describe.each(['', '.', '..', '%2e', '-', 'a/b', '50 %', '#1', 'why?', '=', 'ü+
       await call('POST', `/groups/-/offsets?${new URLSearchParams({ group })}`, { topic: 't', to: 'latest' });
       expect((await listGroups()).map((each) => each.group)).toEqual([group]);
       expect(await describeGroup(group)).toMatchObject({ group, offsets: [{ topic: 't', offset: 1 }] });
-      expect(await resetOffsets(group, { to: 'earliest' })).toEqual([{ topic: 't', partition: 0, from: 1, to: 0 }]);
-      await deleteGroup(group);
+      const reset = await resetOffsets(group, { to: 'earliest' }, { preview: true });
+      const { offsets } = await resetOffsets(group, { to: 'earliest' }, { plan: reset.plan!.id });
+      expect(offsets).toEqual([{ topic: 't', partition: 0, from: 1, to: 0 }]);
+      const deletion = await deleteGroup(group, { preview: true });
+      await deleteGroup(group, { plan: deletion!.plan!.id });
       expect(await listGroups()).toEqual([]);
     });
 

@@ -39,3 +39,16 @@ test('a full storage does not stop a redrive, and keeps the last record that fit
   const later = new RedriveHistory(store, 'source', 'target');
   expect([[...later.sent], later.unconfirmed]).toEqual([['0:1'], 5]);
 });
+
+test('two tabs keep each other’s records, and each notices that its own are outdated', () => {
+  const store = newStore();
+  const first = new RedriveHistory(store, 'source', 'target');
+  const second = new RedriveHistory(store, 'source', 'target');
+  first.save(at(0, 1), 2, 'same');
+  expect([first.isOutdated, second.isOutdated]).toEqual([false, true]);
+
+  second.save(at(0, 5));
+  expect([first.isOutdated, second.isOutdated]).toEqual([true, true]);
+  const { sent, unconfirmed, placement } = new RedriveHistory(store, 'source', 'target');
+  expect([[...sent], unconfirmed, placement]).toEqual([['0:1', '0:5'], 2, 'same']);
+});

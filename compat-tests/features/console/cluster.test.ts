@@ -120,7 +120,9 @@ test('a topic gets more partitions, more replicas and a new leader, and is empti
     await page.reload();
     await page.getByRole('button', { name: 'Partition 0' }).click();
     await dialog.getByLabel('Leader').selectOption(String(leader));
-    await dialog.getByText(`Broker ${leader} becomes leader immediately`).waitFor();
+    await dialog
+      .getByText(new RegExp(`drafts-0: brokers .* → ${leader},|Broker ${leader} becomes the leader`))
+      .waitFor();
     await seriousOn(page, 'the form of a partition');
     await save();
     await page.getByRole('row', { name: 'Partition 0' }).getByText(`broker ${leader} leads`).waitFor();
@@ -209,6 +211,7 @@ test('a user gets a password, ACLs and a quota', () =>
     await page.getByRole('button', { name: 'New quota' }).click();
     await dialog.getByLabel('User').fill('anna');
     await dialog.getByLabel('Writes').fill('10 MB');
+    await dialog.getByText('producer_byte_rate no limit → 10 MB').waitFor();
     await seriousOn(page, 'the form of a quota');
     await page.keyboard.press('Enter');
     await page.getByRole('row', { name: 'user anna Writes 10 MB per second' }).waitFor();

@@ -69,27 +69,31 @@ test('a second click on Check does not register a schema', () =>
 
 test('a second Enter does not apply a preview, and a preview that is out of date is shown again', async () => {
   await post(`${url}/topics`, { name: 'grow-a', partitions: 1 });
-  await onPage(`${url}/#/cluster/operations`, async (page) => {
-    await button(page, 'Change topics').click();
-    const dialog = page.getByRole('dialog');
-    await dialog.getByLabel('Topics').fill('grow-*');
-    await dialog.getByLabel('Partitions').fill('12');
-    for (let presses = 0; presses < 2; presses++) {
+  await onPage(
+    `${url}/#/cluster/operations`,
+    async (page) => {
+      await button(page, 'Change topics').click();
+      const dialog = page.getByRole('dialog');
+      await dialog.getByLabel('Topics').fill('grow-*');
+      await dialog.getByLabel('Partitions').fill('12');
+      for (let presses = 0; presses < 2; presses++) {
+        await dialog.locator('[type=submit]:enabled').waitFor();
+        await Promise.all([page.waitForResponse(/topics$/), page.keyboard.press('Enter')]);
+        await dialog.getByText('grow-a: partitions 1 → 12').waitFor();
+      }
       await dialog.locator('[type=submit]:enabled').waitFor();
-      await Promise.all([page.waitForResponse(/topics$/), page.keyboard.press('Enter')]);
-      await dialog.getByText('grow-a: partitions 1 → 12').waitFor();
-    }
-    await dialog.locator('[type=submit]:enabled').waitFor();
 
-    await post(`${url}/topics`, { name: 'grow-b', partitions: 1 });
-    await button(page, 'Change').and(dialog.getByRole('button')).click();
-    await dialog.getByText('has changed since the preview').waitFor();
-    await dialog.getByText('grow-b: partitions 1 → 12').waitFor();
-    assert.equal((await describeTopic('grow-a')).partitions.length, 1);
+      await post(`${url}/topics`, { name: 'grow-b', partitions: 1 });
+      await button(page, 'Change').and(dialog.getByRole('button')).click();
+      await dialog.getByText('has changed since the preview').waitFor();
+      await dialog.getByText('grow-b: partitions 1 → 12').waitFor();
+      assert.equal((await describeTopic('grow-a')).partitions.length, 1);
 
-    await button(page, 'Change').and(dialog.getByRole('button')).click();
-    await until('the partitions', async () => (await describeTopic('grow-b')).partitions.length === 12);
-  });
+      await button(page, 'Change').and(dialog.getByRole('button')).click();
+      await until('the partitions', async () => (await describeTopic('grow-b')).partitions.length === 12);
+    },
+    permitsFailures,
+  );
 });
 
 test('a reset applies the offsets of its preview', async () => {

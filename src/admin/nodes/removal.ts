@@ -44,12 +44,12 @@ export async function planNodeRemoval(
  * Moves all replicas off a node, removes the node from the quorum and unregisters it. Rejects with the errors of
  * `planNodeRemoval` and `executeReassignments`.
  * @param options if `wait` is set, waits until the node has stopped. Otherwise, resolves with `empty` if the node has
- * been drained but is still running
+ * been drained but is still running. `confirmed` are the reassignments to begin with
  */
 export async function removeNode(
   cluster: Cluster,
   id: number,
-  options: RunOptions & { readonly wait: boolean },
+  options: RunOptions & { readonly wait: boolean; readonly confirmed?: Preview | undefined },
 ): Promise<'empty' | 'removed'> {
   const { signal, onEvent, wait } = options;
   const succeed = (text: string): void => onEvent({ type: 'finding', finding: { status: 'ok', text } });
@@ -58,7 +58,7 @@ export async function removeNode(
   await planEmptying(cluster, id);
   if (node.isBroker) await setExcluded(cluster, id, true);
 
-  await empty(cluster, id, options);
+  await empty(cluster, id, options, options.confirmed);
   if (!keepsVoteWhileRunning) await leaveQuorum(cluster, id, options);
   if (await isRunning()) {
     // Repeat the check, because draining may have taken hours and new topics may have been created in the meantime.
@@ -126,7 +126,8 @@ async function planEmptying(cluster: Cluster, id: number): Promise<Preview> {
   return { layout, moves, findings: [] };
 }
 
-async function empty(cluster: Cluster, id: number, options: RunOptions): Promise<void> {
+async function empty(cluster: Cluster, id: number, options: RunOptions, confirmed?: Preview): Promise<void> {
+  const pending = confirmed === undefined ? [] : [confirmed];
   for (;;) {
     // Cancel reassignments that would add replicas to this broker. They are pointless now, and would never complete if
     // the broker is down.
@@ -136,7 +137,7 @@ async function empty(cluster: Cluster, id: number, options: RunOptions): Promise
     )) {
       options.onEvent({ type: 'step', text: `cancelled the reassignment of ${partitionName(each)} to broker ${id}` });
     }
-    await planAndMove(cluster, () => planEmptying(cluster, id), options);
+    await planAndMove(cluster, async () => pending.pop() ?? planEmptying(cluster, id), options);
     if (!(await hasReplicas(cluster, id))) return;
     await sleep(cluster.ports.clock, POLL_MS, options.signal);
   }

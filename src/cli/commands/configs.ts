@@ -2,8 +2,9 @@
 
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { configLosses } from '../../admin/plans/config-plans.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { MissingTopicError } from '../../client/errors.ts';
+import { MissingTopicError, requestError } from '../../client/errors.ts';
 import {
   alterConfigs,
   type ConfigChange,
@@ -11,6 +12,7 @@ import {
   describeConfigs,
 } from '../../client/resources/configs.ts';
 import { parseConfig, UsageError } from './arguments.ts';
+import { showConsequences } from './confirm.ts';
 import { byText } from './output.ts';
 import type { Session } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
@@ -173,11 +175,12 @@ export async function unsetConfig(
 }
 
 async function alter(
-  { cluster, output }: Session,
+  session: Session,
   wanted: ConfigResource,
   changes: readonly ConfigChange[],
   { validateOnly = false, force = false }: SetConfigFlags,
 ): Promise<void> {
+  const { cluster, output } = session;
   if (wanted.type === ConfigResourceType.TOPIC && !force) {
     // With SUBTRACT, the argument lists the items to remove, so the resulting value is unknown.
     const results = changes.map(({ name, value, configOperation }) => ({
@@ -186,8 +189,20 @@ async function alter(
     }));
     (await systemTopicsOf(cluster)).rejectConfigChanges(wanted.name, results);
   }
+  const losses = wanted.type === ConfigResourceType.TOPIC ? await lossesBy(cluster, wanted, changes) : [];
   await alterConfigs(cluster, wanted, changes, { validateOnly }).catch(rethrowFor(wanted));
+  showConsequences(session, { warnings: [], losses });
   const names = changes.map(({ name }) => name);
   output.json({ changed: validateOnly ? [] : names });
   output.line(validateOnly ? 'the change would be accepted' : `changed: ${names.join(', ')}`);
+}
+
+async function lossesBy(cluster: Cluster, topic: ConfigResource, changes: readonly ConfigChange[]): Promise<string[]> {
+  const added = changes.filter(({ configOperation }) => configOperation !== AlterConfigOp.SUBTRACT);
+  // The change itself reports a missing topic or permission.
+  const described = await describeConfigs(cluster, topic).catch((failure: unknown) => void requestError(failure));
+  return configLosses(
+    described ?? [],
+    added.map(({ name, value }) => ({ name, to: value })),
+  );
 }

@@ -2,6 +2,8 @@
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { planOfReset } from '../../admin/plans/group-plans.ts';
+import { NO_PINS } from '../../admin/plans/plan.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
 import { summarizeGroups } from '../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, type Lag, lagsOf } from '../../client/groups/groups.ts';
@@ -18,6 +20,7 @@ import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { count } from '../../common/text/wording.ts';
 import { parseOffset, UsageError } from './arguments.ts';
+import { showConsequences } from './confirm.ts';
 import { byText, type Output } from './output.ts';
 import type { Session } from './session.ts';
 
@@ -176,9 +179,11 @@ export function parseTopics(texts: readonly string[] = []) {
   });
 }
 
-export async function resetGroup({ cluster, output }: Session, groupId: string, flags: ResetFlags): Promise<void> {
+export async function resetGroup(session: Session, groupId: string, flags: ResetFlags): Promise<void> {
+  const { cluster, output } = session;
   const moves = await planReset(cluster, groupId, parseOffset(flags.to), parseTopics(flags.topic));
-  if (flags.dryRun !== true) await moveOffsets(cluster, groupId, moves);
+  if (flags.dryRun === true) showConsequences(session, (await planOfReset(cluster, moves, NO_PINS)).plan);
+  else await moveOffsets(cluster, groupId, moves);
   output.table(
     moves.map((move) => ({ ...move })),
     ['topic', 'partition', 'from', 'to'],

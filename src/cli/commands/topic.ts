@@ -4,6 +4,8 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { planOfTopicChanges } from '../../admin/plans/cluster-plans.ts';
+import { planTopicDeletions } from '../../admin/plans/topic-plans.ts';
 import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
 import {
   changeTopics,
@@ -25,7 +27,7 @@ import { parseConfig, UsageError } from './arguments.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
 import { showTransfers } from './cluster/reassignments.ts';
 import { configEntries } from './configs.ts';
-import { isConfirmed } from './confirm.ts';
+import { isPlanConfirmed, showConsequences } from './confirm.ts';
 import { byText, type Output } from './output.ts';
 import type { Session } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
@@ -187,6 +189,7 @@ export async function alterTopics(
   if (flags.force !== true) refuseSystemTopicChanges(plan, await systemTopicsOf(cluster));
   for (const change of plan.topics) output.line(`${change.topic}: ${changeText(change)}`);
   if (dryRun) showTransfers(session, plan.moves);
+  showConsequences(session, planOfTopicChanges(plan));
   return runInterruptible(session, async (signal) => {
     if (!dryRun) await changeTopics(cluster, request, plan, { bytesPerSecond, signal, onEvent: showEvent(session) });
     output.json({ topics: plan.topics, moves: plan.moves, changed: !dryRun });
@@ -217,7 +220,9 @@ export async function deleteTopics(
   }
 
   const action = `the deletion of ${names.join(', ')}`;
-  if (!dryRun && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
+  const planner = () => planTopicDeletions(cluster, names);
+  if (dryRun) showConsequences(session, await planner());
+  else if (flags.yes !== true && !(await isPlanConfirmed(session, action, planner))) return ExitCode.FAILED;
 
   const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs, isForced: flags.force === true };
   const deletion = async () =>

@@ -6,6 +6,7 @@ import { byTopic, partitionName, type TopicPartition } from '../../../protocol/t
 import type { Cluster } from '../cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../consume/offset-spec.ts';
 import { errorOf, throwIfFailed } from '../errors.ts';
+import { deliveriesOf, startOffsetOf } from '../share/deliveries.ts';
 import { retryTopicOf } from '../share/retry-topic.ts';
 import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { commitOffsets, committedOffsets } from './committed-offsets.ts';
@@ -79,7 +80,14 @@ async function currentOffsets(
   groupId: string,
 ): Promise<ReadonlyMap<string, TopicPartition & { readonly offset: number | null }>> {
   if (!(await isShareGroup(cluster, groupId))) return committedOffsets(cluster, groupId, null);
-  return new Map((await shareOffsets(cluster, groupId)).map((each) => [partitionName(each), each]));
+  const stored = await shareOffsets(cluster, groupId);
+  const leaders = await deliveriesOf(cluster, groupId, stored);
+  return new Map(
+    stored.map((each) => {
+      const name = partitionName(each);
+      return [name, { ...each, offset: startOffsetOf(each.offset, leaders.get(name)) }];
+    }),
+  );
 }
 
 /** Lists the selected partitions in order. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist. */

@@ -184,15 +184,51 @@ export async function countDeadLetters(
   const log = await findLog(cluster, queue);
   if (log === undefined) return { count: 0, deleted: 0, isExact: true };
 
-  const firsts = new FirstLetters();
-  let count = 0;
-  const unread = await scan(cluster, log, await unresolved(cluster, log), (letter) => {
-    if (!firsts.isRepeat(letter)) count++;
-  });
+  const { count, isExact } = await countAt(cluster, log, await unresolved(cluster, log));
 
   const shortened = log.bounds.flatMap(([start], partition) => (start > 0 ? { topic: log.topic, partition } : []));
   const deleted = [...(await deletedJobs(cluster, queue, shortened)).values()].reduce((sum, each) => sum + each, 0);
-  return { count: count + unread, deleted, isExact: unread === 0 };
+  return { count, deleted, isExact };
+}
+
+/** Counts the unresolved dead letters of a selection that precede the `ends` of their partitions, as `countDeadLetters` does. */
+export async function countSelected(
+  cluster: Cluster,
+  log: DeadLetterLog,
+  selection: Selection,
+  ends: readonly number[],
+): Promise<{ count: number; isExact: boolean }> {
+  const open = preceding(await unresolved(cluster, log), ends);
+  const wanted = selection === 'all' ? open : offsetsOf(log, selection.map(parseId));
+  return countAt(
+    cluster,
+    log,
+    open.map((ranges, partition) => within(ranges, wanted[partition]!)),
+  );
+}
+
+async function countAt(cluster: Cluster, log: DeadLetterLog, offsets: Offsets) {
+  const firsts = new FirstLetters();
+  let count = 0;
+  const unread = await scan(cluster, log, offsets, (letter) => {
+    if (!firsts.isRepeat(letter)) count++;
+  });
+  return { count: count + unread, isExact: unread === 0 };
+}
+
+function preceding(offsets: Offsets, ends: readonly number[]): Offsets {
+  return offsets.map((ranges, partition) => within(ranges, [[0, ends[partition] ?? 0]]));
+}
+
+function offsetsOf(log: DeadLetterLog, places: readonly Omit<Position, 'topic'>[]): Offsets {
+  return log.bounds.map((_, index) => rangesOf(places.filter(({ partition }) => partition === index)));
+}
+
+/** Rejects with RESOURCE_NOT_FOUND if the queue has no dead-letter topic. */
+export async function requireLog(cluster: Cluster, queue: string): Promise<DeadLetterLog> {
+  const log = await cluster.retrying(() => findLog(cluster, queue));
+  if (log === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `queue ${queue} has no dead-letter topic`);
+  return log;
 }
 
 /**
@@ -200,17 +236,17 @@ export async function countDeadLetters(
  * retried message goes to the queue's retry topic with its attempt count reset. If some dead letters cannot be found or
  * restored, it processes the rest and then rejects with RESOURCE_NOT_FOUND. The `warning` reports messages that were
  * retried without their headers.
+ * @param options `ends` limits `'all'` to the letters before an offset in each partition
  */
 export async function resolveDeadLetters(
   cluster: Cluster,
   queue: string,
   action: 'retry' | 'discard',
   selection: Selection,
-  signal?: AbortSignal,
+  { signal, ends }: { readonly signal?: AbortSignal; readonly ends?: readonly number[] | undefined } = {},
 ): Promise<{ count: number; warning?: string }> {
   const places = selection === 'all' ? undefined : selection.map(parseId);
-  const log = await cluster.retrying(() => findLog(cluster, queue));
-  if (log === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `queue ${queue} has no dead-letter topic`);
+  const log = await requireLog(cluster, queue);
   if (action === 'retry' && !log.isReadCommitted) {
     const fix = `set isolation to read_committed, or run \`${shellCommand`samsa config set group ${queue} share.isolation.level=read_committed`}\``;
     throw new KafkaError(
@@ -223,7 +259,7 @@ export async function resolveDeadLetters(
   await finishArchiving(cluster, queue).catch(unknown);
 
   const resolution = new Resolution(cluster, log, action, signal);
-  await resolution.run(places);
+  await resolution.run(places, ends ?? log.bounds.map(([, end]) => end));
 
   const { count, failureCount, firstFailure, headerlessCount, firstHeaderless } = resolution;
   const more = (total: number) => (total > 1 ? ` (and ${total - 1} more)` : '');
@@ -281,20 +317,18 @@ class Resolution {
     this.#originals = new Originals(cluster, log.queue);
   }
 
-  /** @param places the positions of the dead letters to process, or undefined to process all of them */
-  async run(places: readonly Omit<Position, 'topic'>[] | undefined): Promise<void> {
+  /** @param places the positions of the dead letters to process, or undefined for all that precede `ends` */
+  async run(places: readonly Omit<Position, 'topic'>[] | undefined, ends: readonly number[]): Promise<void> {
     const cluster = this.#cluster;
     const log = this.#log;
     const missing = (place: Omit<Position, 'topic'>) => this.#fail(place, `does not exist in queue ${log.queue}`);
     const isStored = ({ partition, offset }: Omit<Position, 'topic'>): boolean =>
       contains(log.bounds.slice(partition, partition + 1), offset);
     for (const place of places ?? []) if (!isStored(place)) missing(place);
-    const stored = places?.filter(isStored);
-    const wanted =
-      stored && log.bounds.map((_, index) => rangesOf(stored.filter(({ partition }) => partition === index)));
+    const wanted = places && offsetsOf(log, places.filter(isStored));
     let left: Offsets = await cluster.retrying(async () => {
       const open = await unresolved(cluster, log);
-      return wanted === undefined ? open : withTwins(cluster, log, open, wanted);
+      return wanted === undefined ? preceding(open, ends) : withTwins(cluster, log, open, wanted);
     });
     while (left.some((ranges) => ranges.length > 0)) {
       this.#signal?.throwIfAborted();

@@ -50,6 +50,14 @@ export async function deliveriesOf(
   return found;
 }
 
+/**
+ * Where a queue is in a partition. The stored start offset can stay behind completed jobs until the next
+ * acknowledgement, so only the leader knows.
+ */
+export function startOffsetOf(stored: number | null, leader: Deliveries | undefined): number | null {
+  return stored === null ? null : Math.max(stored, leader?.startOffset ?? stored);
+}
+
 /** Whether a partition is writing dead letters while no worker holds any of its jobs, as it does after a fault. */
 export function isMovingToDeadLetters(deliveries: Deliveries | undefined): boolean {
   return deliveries?.isArchiving === true && deliveries.holders.length === 0;

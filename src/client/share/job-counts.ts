@@ -11,7 +11,13 @@ import { scheduledCount } from '../samsa/scheduling.ts';
 import { type Backlog, backlogIn } from './backlog.ts';
 import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
-import { type Deliveries, deletedJobs, isMovingToDeadLetters, settledDeliveriesOf } from './deliveries.ts';
+import {
+  type Deliveries,
+  deletedJobs,
+  isMovingToDeadLetters,
+  settledDeliveriesOf,
+  startOffsetOf,
+} from './deliveries.ts';
 import type { Range } from './offset-ranges.ts';
 import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';
 import { retryTopicOf } from './retry-topic.ts';
@@ -111,7 +117,8 @@ export async function countJobs(
   let deleted = 0;
   let isExact = ![...deliveries.values()].some(isMovingToDeadLetters);
   for (const [at, place] of places.entries()) {
-    const offset = offsets.get(partitionName(place))?.offset ?? null;
+    const name = partitionName(place);
+    const offset = startOffsetOf(offsets.get(name)?.offset ?? null, deliveries.get(name));
     const found = await backlogOf(place, bounds?.[at]);
     deleted += Math.max(found?.deleted ?? 0, reported.get(partitionName(place)) ?? 0);
     isExact &&= found?.isExact ?? true;

@@ -160,5 +160,7 @@ function isCancellation(failure: unknown): boolean {
 
 function repeatable({ method, routeOptions, params, body }: FastifyRequest): Operation['request'] {
   const path = (routeOptions.url ?? '').replace(':id', () => String(Object(params).id));
-  return { method, path, body: Object(body) };
+  // The confirmed plan does not describe what remains after an interruption.
+  const { plan: _, ...rest } = Object(body);
+  return { method, path, body: rest };
 }

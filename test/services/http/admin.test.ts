@@ -61,7 +61,7 @@ describe('configs', () => {
       (await call('PATCH', '/topics/t/configs', { configs: { 'retention.ms': value }, preview })).body;
     const own = async () => (await call('GET', '/topics/t')).body.configs;
     const configs = [{ name: 'retention.ms', from: '604800000', to: '129600000' }];
-    expect(await change('1.5 days', true)).toEqual({ configs, changed: false });
+    expect(await change('1.5 days', true)).toEqual({ configs, plan: expect.any(Object), changed: false });
     expect(await own()).toEqual({});
     expect(await change('36h')).toEqual({ configs, changed: true });
     expect(await own()).toEqual({ 'retention.ms': '129600000' });

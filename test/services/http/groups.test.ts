@@ -151,7 +151,7 @@ describe('POST /groups/{group}/offsets', () => {
       { topic: 't', partition: 1, from: null, to: expected[1] },
     ];
     const reset = (body: object) => http.call('POST', '/groups/readers/offsets', { to, ...body });
-    expect((await reset({ preview: true })).body).toEqual({ offsets: moves, changed: false });
+    expect((await reset({ preview: true })).body).toEqual({ offsets: moves, plan: expect.any(Object), changed: false });
     expect((await reset({})).body).toEqual({ offsets: moves, changed: true });
     const { offsets } = (await http.call('GET', '/groups/readers')).body;
     expect(offsets.map(({ offset }: { offset: number }) => offset)).toEqual(expected);

@@ -1,14 +1,11 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { holdElections, planElections } from '../../../admin/elections.ts';
+import { planOfElections } from '../../../admin/plans/cluster-plans.ts';
 import { count } from '../../../common/text/wording.ts';
 import { ExitCode } from '../../exit-code.ts';
-import { isConfirmed } from '../confirm.ts';
+import { isPlanConfirmed, showConsequences } from '../confirm.ts';
 import type { Session } from '../session.ts';
 import type { ChoiceFlags } from './reassignments.ts';
-
-const WARNING =
-  'An unclean election loses the acknowledged messages that the new leader lacks, even if the old leader returns.\n' +
-  'If the in-sync brokers can be restarted, restart them instead.\n';
 
 export async function elect(
   session: Session,
@@ -18,12 +15,16 @@ export async function elect(
   const { cluster, output, stderr } = session;
   const { partition, dryRun = false, unclean = false } = flags;
   const kind = unclean ? 'unclean' : 'preferred';
-  const planned = await planElections(cluster, kind, { topics, partition });
+  let planned = await planElections(cluster, kind, { topics, partition });
   const possible = planned.filter(({ error }) => error === null);
   if (unclean && possible.length > 0) {
-    stderr.write(WARNING);
-    const action = `an unclean election for ${possible.map(partitionName).join(', ')}`;
-    if (!dryRun && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
+    // Elections that are impossible are reported at the end.
+    const planner = async () => {
+      planned = await planElections(cluster, kind, { topics, partition });
+      return { ...planOfElections(kind, planned), warnings: [] };
+    };
+    if (dryRun || flags.yes === true) showConsequences(session, await planner());
+    else if (!(await isPlanConfirmed(session, 'an unclean election', planner))) return ExitCode.FAILED;
   }
   const partitions = dryRun ? planned : await holdElections(cluster, kind, planned);
   const won = partitions.filter(({ error }) => error === null);

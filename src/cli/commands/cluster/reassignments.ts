@@ -7,10 +7,12 @@ import {
   planManualReassignments,
   runManualReassignments,
 } from '../../../admin/manual-reassignments.ts';
+import { planOfReassignments } from '../../../admin/plans/cluster-plans.ts';
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
 import { count } from '../../../common/text/wording.ts';
 import { parseAssignment, readTextArgument, UsageError } from '../arguments.ts';
+import { showConsequences } from '../confirm.ts';
 import type { Session } from '../session.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
 
@@ -55,6 +57,7 @@ export async function startMoves(
   showTransfers(session, plan.moves);
   for (const move of plan.logDirs) output.line(`${partitionName(move)} moves to ${move.path} on broker ${move.broker}`);
   if (plan.moves.length + plan.logDirs.length === 0) output.line('nothing to move');
+  showConsequences(session, planOfReassignments(plan));
   return runInterruptible(session, async (signal) => {
     if (flags.dryRun === true) return;
     await runManualReassignments(cluster, assignments, { bytesPerSecond, signal, onEvent: showEvent(session) });

@@ -1,4 +1,6 @@
 /** Schemas of users, ACLs and quotas. */
+
+import { confirmation } from './plans.ts';
 import { closedObject, listOf, objectOf, requestBody } from './schemas.ts';
 
 const name = { type: 'string', minLength: 1, maxLength: 512 } as const;
@@ -12,6 +14,7 @@ export const userList = objectOf({
 export const newPassword = requestBody(['password'], [{ password: 'a long secret' }], {
   password: { type: 'string', minLength: 1, maxLength: 4096 },
   isNew: { type: 'boolean', description: 'Fail with status 409 instead of changing the password of an existing user' },
+  ...confirmation,
 });
 
 export const identity = objectOf({
@@ -108,4 +111,5 @@ export const quotaChanges = requestBody(['values'], [{ user: 'alice', values: { 
     minProperties: 1,
     maxProperties: 20,
   },
+  ...confirmation,
 });

@@ -1,3 +1,4 @@
+import { confirmation, withPlan } from './plans.ts';
 import { listOf, objectOf, requestBody } from './schemas.ts';
 
 const text = { type: ['string', 'null'] } as const;
@@ -40,10 +41,10 @@ export const configChanges = requestBody(['configs'], [{ configs: { 'retention.m
     minProperties: 1,
     maxProperties: 500,
   },
-  preview: { type: 'boolean', description: 'Validate the values without applying them' },
+  ...confirmation,
 });
 
-export const changedConfigs = objectOf({
+export const changedConfigs = withPlan({
   configs: listOf({
     name: { type: 'string' },
     from: text,

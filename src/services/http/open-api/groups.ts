@@ -1,3 +1,4 @@
+import { confirmation, withPlan } from './plans.ts';
 import { queueSummary } from './queues.ts';
 import { closedObject, listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
@@ -26,6 +27,8 @@ export const groupQuery = {
     },
   },
 } as const;
+
+export const groupDeletionQuery = closedObject([], { ...groupQuery.properties, ...confirmation });
 
 export const groupDetailsQuery = {
   type: 'object',
@@ -135,10 +138,10 @@ export const offsetReset = requestBody([], [{ to: 'earliest', preview: true }], 
     description:
       'The exact new offsets, such as those that a preview returned. Use it instead of `to`, `topic` and `partition`. `from` is ignored',
   },
-  preview: { type: 'boolean', description: 'Dry run: change nothing' },
+  ...confirmation,
 });
 
-export const movedOffsets = objectOf({
+export const movedOffsets = withPlan({
   offsets: listOf({ ...place, from: knownOffset, to: offset }),
   changed: { type: 'boolean', description: 'Whether the offsets were changed. False for a preview' },
 });

@@ -1,6 +1,7 @@
 /** Schemas for cluster operations: reassignments, elections, controllers, features and throttles. */
 import { cluster } from './cluster.ts';
 import { configChanges } from './configs.ts';
+import { confirmation, plan, withPlan } from './plans.ts';
 import { closedObject, listOf, objectOf, partition, topicName } from './schemas.ts';
 import { newTopic, topicGrowth } from './topics.ts';
 
@@ -10,11 +11,6 @@ const text = { type: 'string' } as const;
 const textOrNull = { type: ['string', 'null'] } as const;
 const ids = { type: 'array', items: count } as const;
 const nodeId = { type: 'integer', minimum: 0, maximum: partition.maximum, description: 'A node.id' } as const;
-const preview = {
-  type: 'boolean',
-  default: false,
-  description: 'Dry run: validate and plan without changing anything',
-} as const;
 const changed = { type: 'boolean', description: 'Whether the change was applied. False for a preview' } as const;
 
 const pattern = {
@@ -44,7 +40,7 @@ function bodyOf<const Properties extends object, const Required extends readonly
   example: object,
 ) {
   const examples = [{ ...example, preview: true }];
-  const all = { ...properties, preview };
+  const all = { ...properties, ...confirmation };
   return { type: 'object', properties: all, required, additionalProperties: false, examples } as const;
 }
 
@@ -110,8 +106,8 @@ const move = { topic: topicName, partition, from: ids, to: ids } as const;
 const share = objectOf({ replicas: count, leads: count, bytes: count });
 const numberChange = { anyOf: [objectOf({ from: count, to: count }), { type: 'null' }] } as const;
 
-/** The plan of an operation. Lists that do not apply to the operation are omitted. */
-export const plan = {
+/** The details of an operation's plan. Lists that do not apply to the operation are omitted. */
+export const operationDetails = {
   type: 'object',
   properties: {
     moves: {
@@ -132,6 +128,7 @@ export const plan = {
     }),
     steps: { type: 'array', items: text, description: 'The steps of the plan that are not partition reassignments' },
     findings: cluster.properties.findings,
+    plan,
     changed,
   },
   required: ['moves', 'changed'],
@@ -168,7 +165,7 @@ const moving = listOf({
 });
 export const moveList = objectOf({ moves: moving });
 export const cancellation = bodyOf({ topics: { ...patterns, description: 'Default: all' }, partition }, [], {});
-export const cancelled = objectOf({
+export const cancelled = withPlan({
   moves: moving,
   spared: {
     ...moving,
@@ -194,7 +191,7 @@ export const election = bodyOf(
   {},
 );
 
-export const elected = objectOf({
+export const elected = withPlan({
   partitions: listOf({
     topic: topicName,
     partition,
@@ -214,7 +211,7 @@ export const controllerList = objectOf({
   }),
 });
 export const vote = bodyOf({ isVoter: { type: 'boolean' }, address }, ['isVoter'], { isVoter: true });
-export const voterChange = objectOf({
+export const voterChange = withPlan({
   from: { ...ids, description: 'The previous voters' },
   to: ids,
   changed: {
@@ -241,7 +238,7 @@ export const featureUpdate = bodyOf(
   [],
   { levels: { 'kraft.version': 1 } },
 );
-export const featureChanges = objectOf({ features: listOf({ feature: text, from: count, to: count }), changed });
+export const featureChanges = withPlan({ features: listOf({ feature: text, from: count, to: count }), changed });
 
 const rateOrNull = { type: ['number', 'null'], description: 'Bytes per second' } as const;
 const replicaList = { ...textOrNull, description: '`partition:broker,…`, or `*`' } as const;
@@ -258,7 +255,7 @@ export const newThrottle = bodyOf(
   ['throttle'],
   { throttle: '20MB' },
 );
-export const throttleSet = objectOf({
+export const throttleSet = withPlan({
   bytesPerSecond: count,
   brokers: ids,
   topics: { type: 'array', items: topicName },
@@ -270,4 +267,4 @@ export const throttleRemoval = bodyOf(
   [],
   {},
 );
-export const throttlesRemoved = objectOf({ ...throttleList.properties, changed });
+export const throttlesRemoved = withPlan({ ...throttleList.properties, changed });

@@ -1,4 +1,6 @@
 /** JSON Schemas for the queue API. A queue is a Kafka share group. */
+
+import { confirmation, plan } from './plans.ts';
 import {
   closedObject,
   listOf,
@@ -145,6 +147,7 @@ export const queueSettings = requestBody([], [{ attempts: 3, deadLetterTopic: 'd
       'The dead-letter topic, which is created if necessary. The name must start with `dlq.`, or be empty to discard failed messages. Default: `dlq.` and the name of the queue',
   },
   isolation: { type: 'string', enum: ['read_uncommitted', 'read_committed'] },
+  ...confirmation,
 });
 
 const counts = {
@@ -244,6 +247,7 @@ export const deadLetterList = objectOf({
 export const deadLetterSelection = requestBody([], [{ ids: ['0:17'] }], {
   ids: { type: 'array', items: deadLetterId, maxItems: 1000 },
   all: { type: 'boolean', description: 'Set this to true to select all dead letters instead of listing them in `ids`' },
+  ...confirmation,
 });
 
 export const resolvedCount = {
@@ -258,5 +262,6 @@ export const resolvedCount = {
       type: 'string',
       description: 'Present if some were retried without their original headers and timestamp',
     },
+    plan,
   },
 } as const;

@@ -1,3 +1,4 @@
+import { confirmation } from './plans.ts';
 import { closedObject, listOf, objectOf, offset, partition, problemSchema, requestBody, topicName } from './schemas.ts';
 
 const MAX_PARTITIONS = 10_000;
@@ -152,6 +153,7 @@ export const topicGrowth = requestBody(['partitions'], [{ partitions: 6 }], {
 export const messageDeletion = closedObject([], {
   partition: { ...partition, description: 'Deletes messages from this partition only' },
   before: { ...offset, description: 'Deletes only the messages in `partition` that precede this offset' },
+  ...confirmation,
 });
 
 const partitionDeletion = {

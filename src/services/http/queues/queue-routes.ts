@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { planDeadLetters, planQueueSettings } from '../../../admin/plans/group-plans.ts';
 import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
 import { applyFailureDefaults } from '../../../client/share/failure-defaults.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
@@ -9,8 +10,10 @@ import { describeQueue } from '../../../client/share/queue-state.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import { listAsJson } from '../../records/json/sliced-json.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
+import { planIfAsked } from '../confirmation.ts';
 import type { HttpContext } from '../context.ts';
 import { NoMemory, reserve } from '../messages/message-memory.ts';
+import { previewed } from '../open-api/plans.ts';
 import {
   deadLetterList,
   deadLetterQuery,
@@ -66,17 +69,21 @@ function configureQueueRoute(app: FastifyInstance, context: HttpContext): void {
       description: 'Settings are share group configs, so they apply to workers in every language.',
       params: queueParams,
       body: queueSettings,
-      response: { 204: { description: 'The settings are in effect', type: 'null' } },
+      response: { 200: previewed, 204: { description: 'The settings are in effect', type: 'null' } },
     }),
     async (request, reply) => {
       const { cluster } = context.clientOf(request);
       const { queue } = request.params;
-      await prepareQueue(cluster, queue, request.body, (refusal) => {
+      const { preview, plan: _, ...settings } = request.body;
+      const planned = await planIfAsked(request.body, () => planQueueSettings(cluster, queue, settings));
+      if (preview) return planned;
+
+      await prepareQueue(cluster, queue, settings, (refusal) => {
         throw refusal;
       });
       // A missing backoff does not fail the request. Workers report it when they start.
-      await applyFailureDefaults(cluster, queue, request.body, [queue]);
-      reply.status(204);
+      await applyFailureDefaults(cluster, queue, settings, [queue]);
+      return reply.status(204).send();
     },
   );
 }
@@ -135,8 +142,15 @@ function resolveDeadLettersRoutes(app: FastifyInstance, context: HttpContext): v
 
         reserveMemory(request, context);
         const { cluster } = context.clientOf(request);
+        const { queue } = request.params;
+        const selection = ids ?? 'all';
+        const planned = await planIfAsked(request.body, (pins) =>
+          planDeadLetters(cluster, queue, action, selection, pins),
+        );
+        if (planned !== undefined && request.body.preview) return { count: planned.count, plan: planned.plan };
+
         const signal = abortSignalOf(reply.raw, context.stopping);
-        return resolveDeadLetters(cluster, request.params.queue, action, ids ?? 'all', signal);
+        return resolveDeadLetters(cluster, queue, action, selection, { signal, ends: planned?.ends });
       },
     );
   }

@@ -1,6 +1,7 @@
 /** Routes for consumer groups, including their members, offsets and lag. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { planGroupDeletion, planOfReset } from '../../../admin/plans/group-plans.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/consume/offset-spec.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
@@ -9,8 +10,10 @@ import { moveOffsets, type OffsetMove, planExactReset, planReset } from '../../.
 import { timeLags } from '../../../client/groups/time-lag.ts';
 import { summarizeQueues } from '../../../client/share/queue-state.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
+import { planIfAsked } from '../confirmation.ts';
 import type { HttpContext } from '../context.ts';
 import {
+  groupDeletionQuery,
   groupDetails,
   groupDetailsQuery,
   groupList,
@@ -20,6 +23,7 @@ import {
   movedOffsets,
   offsetReset,
 } from '../open-api/groups.ts';
+import { previewed } from '../open-api/plans.ts';
 import { documented } from '../open-api/schemas.ts';
 
 const TIME_LAG_TIMEOUT_MS = 2000;
@@ -120,17 +124,20 @@ function resetOffsetsRoute(app: FastifyInstance, context: HttpContext): void {
       response: { 200: { description: 'The old and new offset of each partition', ...movedOffsets } },
     }),
     async (request): Promise<FromSchema<typeof movedOffsets>> => {
-      const { preview = false } = request.body;
       const { cluster } = context.clientOf(request);
       const group = nameOf(request);
-      const offsets = await planOf(cluster, group, request.body, context.clock.now());
-      if (!preview) await moveOffsets(cluster, group, offsets);
-      return { offsets, changed: !preview };
+      const moves = await movesOf(cluster, group, request.body, context.clock.now());
+      const planned = await planIfAsked(request.body, (pins) => planOfReset(cluster, moves, pins));
+      const offsets = planned?.offsets ?? moves;
+      if (request.body.preview) return { offsets, plan: planned?.plan, changed: false };
+
+      await moveOffsets(cluster, group, offsets);
+      return { offsets, changed: true };
     },
   );
 }
 
-function planOf(
+function movesOf(
   cluster: Cluster,
   group: string,
   { to, topic, partition, offsets }: FromSchema<typeof offsetReset>,
@@ -149,18 +156,22 @@ function planOf(
 }
 
 function deleteGroupRoute(app: FastifyInstance, context: HttpContext): void {
-  app.delete<GroupRoute>(
+  app.delete<GroupRoute & { Querystring: FromSchema<typeof groupDeletionQuery> }>(
     '/groups/:group',
     documented({
       operationId: 'deleteGroup',
       summary: 'Delete a group without members, and its offsets',
       params: groupParams,
-      querystring: groupQuery,
-      response: { 204: { description: 'The group was deleted', type: 'null' } },
+      querystring: groupDeletionQuery,
+      response: { 200: previewed, 204: { description: 'The group was deleted', type: 'null' } },
     }),
     async (request, reply) => {
-      await deleteGroup(context.clientOf(request).cluster, nameOf(request));
-      reply.status(204);
+      const { cluster } = context.clientOf(request);
+      const planned = await planIfAsked(request.query, () => planGroupDeletion(cluster, nameOf(request)));
+      if (request.query.preview) return planned;
+
+      await deleteGroup(cluster, nameOf(request));
+      return reply.status(204).send();
     },
   );
 }

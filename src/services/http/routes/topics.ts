@@ -7,6 +7,7 @@ import {
 } from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { planTopicDeletion } from '../../../admin/plans/topic-plans.ts';
 import { topicTiers } from '../../../admin/tiers.ts';
 import type { Cluster, TopicMetadata } from '../../../client/cluster.ts';
 import { listOffsetsOnce } from '../../../client/consume/offsets.ts';
@@ -18,8 +19,10 @@ import { leadersBytes, sumOf } from '../../../client/resources/log-dirs.ts';
 import { rejectUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
+import { planIfAsked } from '../confirmation.ts';
 import type { HttpContext } from '../context.ts';
 import { describeCreated } from '../created-topic.ts';
+import { confirmationQuery, previewed } from '../open-api/plans.ts';
 import { closedObject, documented } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
 
@@ -100,21 +103,25 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     },
   );
 
-  app.delete<TopicRoute>(
+  app.delete<TopicRoute & { Querystring: FromSchema<typeof confirmationQuery> }>(
     '/topics/:name',
     documented({
       operationId: 'deleteTopic',
       summary: 'Delete a topic and its messages',
       params: topicParams,
-      response: { 204: { description: 'The topic was deleted', type: 'null' } },
+      querystring: confirmationQuery,
+      response: { 200: previewed, 204: { description: 'The topic was deleted', type: 'null' } },
     }),
     async (request, reply) => {
       const { name } = request.params;
       context.systemTopics.refuse(name, 'deleting it');
       const client = context.clientOf(request);
+      const planned = await planIfAsked(request.query, () => planTopicDeletion(client.cluster, name));
+      if (request.query.preview) return planned;
+
       const [deleted] = await withRetriesDeleted(client.cluster, () => client.deleteTopics([name]));
       throwIfFailed(deleted!, `Deleting ${name}`);
-      reply.status(204);
+      return reply.status(204).send();
     },
   );
 }

@@ -1,6 +1,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { planOfConfigs } from '../../../../admin/plans/config-plans.ts';
+import { currentTopic } from '../../../../admin/plans/topic-plans.ts';
 import { alterConfigs, type DescribedConfig, describeConfigs } from '../../../../client/resources/configs.ts';
 import { listenerBaseName, unitSynonyms } from '../../../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../../../common/config/catalogue/key.ts';
@@ -15,6 +17,7 @@ import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { ruleOf } from '../../../../common/config/value-rules.ts';
 import { didYouMean } from '../../../../common/text/closest-name.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import { planIfAsked } from '../../confirmation.ts';
 import type { HttpContext } from '../../context.ts';
 import { brokerParams, changedConfigs, configChanges, configList } from '../../open-api/configs.ts';
 import { documented } from '../../open-api/schemas.ts';
@@ -64,7 +67,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
         response: { 200: { description: 'The old and new value of each config', ...changedConfigs } },
       }),
       async (request): Promise<FromSchema<typeof changedConfigs>> => {
-        const { configs, preview = false } = request.body;
+        const { configs, preview } = request.body;
         const { level, ...resource } = ownerOf(request.params);
         const changes = Object.entries(configs).map(([name, value]) => ({
           name,
@@ -74,12 +77,19 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
         const before = new Map((await read(request)).map((config) => [config.name, config]));
         for (const { name } of changes) if (!before.has(name)) rejectUnknown(name, level);
         if (level === 'topic') context.systemTopics.rejectConfigChanges(resource.name, changes);
-        await alterConfigs(context.clientOf(request).cluster, resource, changes, { validateOnly: preview });
+
         const results = changes.map(({ name, value }) => {
           const { value: from = null, inherited = null, isSecret = isSecretKey(name) } = before.get(name) ?? {};
           return { name, from, to: isSecret ? null : (value ?? inherited) };
         });
-        return { configs: results, changed: !preview };
+        const { cluster } = context.clientOf(request);
+        const planned = await planIfAsked(request.body, async () => {
+          const owner = level === 'topic' ? (await currentTopic(cluster, resource.name)).topicId : resource.name;
+          return { plan: planOfConfigs(owner, results) };
+        });
+
+        await alterConfigs(cluster, resource, changes, { validateOnly: preview });
+        return { configs: results, ...(preview && planned), changed: !preview };
       },
     );
   }

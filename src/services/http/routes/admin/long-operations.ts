@@ -5,9 +5,12 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { Finding } from '../../../../../protocol/samsa/broker-reports.ts';
+import type { Plan } from '../../../../admin/plans/plan.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
-import { count } from '../../../../common/text/wording.ts';
+import { adviceLine } from '../../../../common/text/advice.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import { checkedPlan, planIfAsked } from '../../confirmation.ts';
 import type { HttpContext } from '../../context.ts';
 import {
   balancing,
@@ -15,7 +18,7 @@ import {
   lastOperation,
   nodeParams,
   operation,
-  plan,
+  operationDetails,
   removal,
   replacement,
   topicChangeRequest,
@@ -26,11 +29,11 @@ import { abortSignalOf } from '../../server/lifecycle.ts';
 import { addressOf, adminAccess, rateOf } from './operation-support.ts';
 import { runnableFindings } from './runnable-findings.ts';
 
-type HandlerResponse = Promise<FromSchema<typeof plan> | Operation>;
+type HandlerResponse = Promise<FromSchema<typeof operationDetails> | Operation>;
 type NodeRoute<Body> = { Params: FromSchema<typeof nodeParams>; Body: FromSchema<Body> };
 
 const response = {
-  200: { description: 'The plan', ...plan },
+  200: { description: 'The plan', ...operationDetails },
   202: {
     description: 'The operation has started. `GET /cluster/operation` on this broker shows its progress',
     ...operation,
@@ -61,19 +64,25 @@ function balanceRoute(app: FastifyInstance, context: HttpContext): void {
       const { preview, sampleMs, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
       const settings = { sampleMs, bytesPerSecond: rateOf(throttle) };
-      if (!preview) {
-        const work: Work = (own, run) => admin.balanceCluster(own, { ...run, ...settings });
+      const planned = await planIfAsked(request.body, async (pins) => {
+        if (pins.size === 0) {
+          const signal = abortSignalOf(reply.raw, context.stopping);
+          const balance = await admin.previewBalance(cluster, { ...settings, signal });
+          return { ...balance, plan: admin.planOfBalance(balance) };
+        }
+        const layout = await admin.readLayout(cluster);
+        const balance = { layout, moves: admin.pinnedMoves(layout, pins, 'replicas'), findings: [] };
+        return { ...balance, plan: admin.planOfBalance(balance) };
+      });
+      if (!preview || planned === undefined) {
+        const work: Work = (own, run) => admin.balanceCluster(own, { ...run, ...settings, confirmed: planned });
         return startOperation(context, request, reply, 'Balance', work);
       }
 
-      const signal = abortSignalOf(reply.raw, context.stopping);
-      const { layout, moves, findings } = await admin.previewBalance(cluster, { ...settings, signal });
-      return {
-        moves,
-        brokers: admin.sharesOf(layout, moves),
-        findings: await runnableFindings(cluster, findings),
-        changed: false,
-      };
+      const { layout, moves } = planned;
+      const findings = await runnableFindings(cluster, planned.findings);
+      const plan = withFindings(await admin.withCleanup(cluster, planned.plan), findings);
+      return { moves, brokers: admin.sharesOf(layout, moves), findings, plan, changed: false };
     },
   );
 }
@@ -96,16 +105,16 @@ function removeNodeRoute(app: FastifyInstance, context: HttpContext): void {
       const { preview, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
       const settings = { bytesPerSecond: rateOf(throttle), wait: true };
-      const { layout, moves, isVoter, isBroker } = await admin.planNodeRemoval(cluster, id);
+      const current = await admin.planNodeRemoval(cluster, id);
+      const { moves, steps, plan } = await checkedPlan(request.body, (pins) => admin.planOfRemoval(id, current, pins));
       if (!preview) {
-        const work: Work = (own, run) => admin.removeNode(own, id, { ...run, ...settings });
+        const confirmed = request.body.plan === undefined ? undefined : { ...current, moves };
+        const work: Work = (own, run) => admin.removeNode(own, id, { ...run, ...settings, confirmed });
         return startOperation(context, request, reply, `Removal of node ${id}`, work);
       }
 
-      const steps: string[] = [];
-      if (isVoter) steps.push(`node ${id} leaves the quorum`);
-      if (isVoter || isBroker) steps.push(`node ${id} is unregistered when it has stopped`);
-      return { moves, brokers: admin.sharesOf(layout, moves), steps, changed: false };
+      const brokers = admin.sharesOf(current.layout, moves);
+      return { moves, brokers, steps, plan: await admin.withCleanup(cluster, plan), changed: false };
     },
   );
 }
@@ -128,17 +137,16 @@ function replaceNodeRoute(app: FastifyInstance, context: HttpContext): void {
       const { preview, throttle, address } = request.body;
       const { admin, cluster } = await access(request, preview);
       const settings = { bytesPerSecond: rateOf(throttle), address: addressOf(address) };
-      const { isRunning, needsVote, replicas, bytes, findings } = await admin.planReplacement(cluster, id);
+      const current = await admin.planReplacement(cluster, id);
+      const planned = await checkedPlan(request.body, () => ({ plan: admin.planOfReplacement(id, current) }));
       if (!preview) {
         const work: Work = (own, run) => admin.replaceNode(own, id, { ...run, ...settings });
         return startOperation(context, request, reply, `Replacement of node ${id}`, work);
       }
 
-      const steps: string[] = [];
-      if (!isRunning) steps.push(`node ${id} must start with an empty disk`);
-      if (needsVote) steps.push(`node ${id} becomes a voter again`);
-      if (replicas > 0) steps.push(`node ${id} is copying ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`);
-      return { moves: [], steps, findings: await runnableFindings(cluster, findings), changed: false };
+      const findings = await runnableFindings(cluster, current.findings);
+      const plan = withFindings(await admin.withCleanup(cluster, planned.plan), findings);
+      return { moves: [], steps: planned.plan.steps, findings, plan, changed: false };
     },
   );
 }
@@ -160,7 +168,8 @@ function reassignPartitionsRoute(app: FastifyInstance, context: HttpContext): vo
       const { admin, cluster } = await access(request, preview);
       const bytesPerSecond = rateOf(throttle);
       const planned = await admin.planManualReassignments(cluster, partitions);
-      if (preview) return { ...planned, changed: false };
+      const { plan } = await checkedPlan(request.body, () => ({ plan: admin.planOfReassignments(planned) }));
+      if (preview) return { ...planned, plan: await admin.withCleanup(cluster, plan), changed: false };
 
       const work: Work = (own, run) => admin.runManualReassignments(own, partitions, { ...run, bytesPerSecond });
       return startOperation(context, request, reply, 'Partition reassignment', work);
@@ -183,7 +192,7 @@ function changeTopicsRoute(app: FastifyInstance, context: HttpContext): void {
       response,
     }),
     async (request, reply): HandlerResponse => {
-      const { preview, throttle, configs: given = {}, ...rest } = request.body;
+      const { preview, plan: _, throttle, configs: given = {}, ...rest } = request.body;
       const isLong = rest.replicationFactor !== undefined;
       if (!isLong && rest.partitions === undefined && Object.keys(given).length === 0) {
         throw new KafkaError('INVALID_REQUEST', 'nothing to change: specify partitions, replicationFactor or configs');
@@ -199,15 +208,14 @@ function changeTopicsRoute(app: FastifyInstance, context: HttpContext): void {
 
       const planned = await admin.planTopicChanges(cluster, changeRequest);
       admin.refuseSystemTopicChanges(planned, context.systemTopics);
+      const { plan } = await checkedPlan(request.body, () => ({ plan: admin.planOfTopicChanges(planned) }));
+      const details = { topics: planned.topics, moves: planned.moves };
+      if (preview) return { ...details, plan: isLong ? await admin.withCleanup(cluster, plan) : plan, changed: false };
 
       const work: Work = (own, run) => admin.changeTopics(own, changeRequest, planned, { ...run, bytesPerSecond });
-      if (!preview && isLong) {
-        return startOperation(context, request, reply, `Change of ${changeRequest.topics.join(', ')}`, work);
-      }
-      if (!preview) {
-        await context.outliving(request, (own) => work(own.cluster, { signal: context.stopping, onEvent() {} }));
-      }
-      return { topics: planned.topics, moves: planned.moves, changed: !preview };
+      if (isLong) return startOperation(context, request, reply, `Change of ${changeRequest.topics.join(', ')}`, work);
+      await context.outliving(request, (own) => work(own.cluster, { signal: context.stopping, onEvent() {} }));
+      return { ...details, changed: true };
     },
   );
 }
@@ -250,6 +258,11 @@ function currentOperationRoutes(app: FastifyInstance, context: HttpContext): voi
       return { operation: context.operations.last };
     },
   );
+}
+
+function withFindings(plan: Plan, findings: readonly Finding[]): Plan {
+  const warnings = findings.map((finding) => `${finding.text}. ${adviceLine(finding)}`.trim());
+  return { ...plan, warnings: [...plan.warnings, ...warnings] };
 }
 
 /** Starts `work` in the background, and sets the response status to 202. */

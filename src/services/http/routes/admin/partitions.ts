@@ -4,11 +4,14 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { partitionName } from '../../../../../protocol/topic-partition.ts';
 import { addPartitions, deleteRecordsOfEach, type RecordDeletion } from '../../../../admin/partitions.ts';
+import { planRecordDeletion } from '../../../../admin/plans/topic-plans.ts';
 import { type Cluster, isTransientFailure, type TopicMetadata } from '../../../../client/cluster.ts';
 import { requestError } from '../../../../client/errors.ts';
 import { someOf } from '../../../../common/text/wording.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import { planIfAsked } from '../../confirmation.ts';
 import type { HttpContext } from '../../context.ts';
+import { previewed } from '../../open-api/plans.ts';
 import { documented, failuresWith } from '../../open-api/schemas.ts';
 import { deletedMessages, deletionProblem, messageDeletion, topicGrowth, topicParams } from '../../open-api/topics.ts';
 import { ProblemError, problemOf } from '../../problem.ts';
@@ -57,11 +60,11 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
       params: topicParams,
       querystring: messageDeletion,
       response: {
-        200: { description: 'The new log start offsets', ...deletedMessages },
+        200: { description: 'The new log start offsets, or the plan', anyOf: [deletedMessages, previewed] },
         ...failuresWith(deletionProblem),
       },
     }),
-    async (request): Promise<FromSchema<typeof deletedMessages>> => {
+    async (request): Promise<FromSchema<typeof deletedMessages | typeof previewed>> => {
       const { name: topic } = request.params;
       const { partition, before } = request.query;
       if (before !== undefined && partition === undefined) {
@@ -71,7 +74,12 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
       context.systemTopics.refuse(topic, 'deleting its records');
       const chosen = await partitionsOf(cluster, topic, partition);
       const places = chosen.map(({ partitionIndex }) => ({ topic, partition: partitionIndex }));
-      const results = await deleteRecordsOfEach(cluster, places, before);
+      const planned = await planIfAsked(request.query, (pins) =>
+        planRecordDeletion(cluster, topic, request.query, pins),
+      );
+      if (planned !== undefined && request.query.preview) return { plan: planned.plan };
+
+      const results = await deleteRecordsOfEach(cluster, planned?.deletions ?? places, before);
       return deletionResponse(
         topic,
         results.sort((a, b) => a.partition - b.partition),

@@ -5,6 +5,7 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import { checkedPlan, previewOrRun } from '../../confirmation.ts';
 import type { HttpContext } from '../../context.ts';
 import * as schemas from '../../open-api/operations.ts';
 import { failures } from '../../open-api/schemas.ts';
@@ -47,7 +48,8 @@ function moveRoutes(app: FastifyInstance, access: Access): void {
     async (request): HandlerResponse<'cancelled'> => {
       const { preview, topics = [], partition } = request.body;
       const { admin, cluster } = await access(request, preview);
-      return { ...(await admin.cancelManualReassignments(cluster, { topics, partition }, preview)), changed: !preview };
+      const run = (dryRun: boolean) => admin.cancelManualReassignments(cluster, { topics, partition }, dryRun);
+      return { ...(await previewOrRun(request.body, run, admin.planOfCancellation)), changed: !preview };
     },
   );
 }
@@ -67,7 +69,9 @@ function electionRoutes(app: FastifyInstance, access: Access): void {
         topics: topic === undefined ? [] : [topic],
         partition,
       });
-      return { partitions: preview ? planned : await admin.holdElections(cluster, kind, planned), changed: !preview };
+      const { plan } = await checkedPlan(request.body, () => ({ plan: admin.planOfElections(kind, planned) }));
+      if (preview) return { partitions: planned, plan, changed: false };
+      return { partitions: await admin.holdElections(cluster, kind, planned), changed: true };
     },
   );
 }
@@ -91,10 +95,12 @@ function controllerRoutes(app: FastifyInstance, access: Access): void {
       const { id } = request.params;
       const { preview, isVoter, address } = request.body;
       const { admin, cluster } = await access(request, preview);
-      const { from, to, isNeeded } = isVoter
-        ? await admin.addController(cluster, id, { address: addressOf(address), dryRun: preview })
-        : await admin.removeController(cluster, id, preview);
-      return { from, to, changed: isNeeded && !preview };
+      const run = (dryRun: boolean) =>
+        isVoter
+          ? admin.addController(cluster, id, { address: addressOf(address), dryRun })
+          : admin.removeController(cluster, id, dryRun);
+      const { from, to, isNeeded, plan } = await previewOrRun(request.body, run, admin.planOfVoters);
+      return { from, to, plan, changed: isNeeded && !preview };
     },
   );
 }
@@ -116,13 +122,14 @@ function featureRoutes(app: FastifyInstance, access: Access, { broker }: BrokerR
     async (request): HandlerResponse<'featureChanges'> => {
       const { preview, direction, release, levels = {} } = request.body;
       const { admin, cluster } = await access(request, preview);
-      const features = await admin.changeFeatures(cluster, {
+      const wanted = {
         direction,
         release: release === undefined ? undefined : broker.levelsOfRelease(release),
         levels: new Map(Object.entries(levels)),
-        dryRun: preview,
-      });
-      return { features, changed: !preview && features.length > 0 };
+      };
+      const run = async (dryRun: boolean) => ({ features: await admin.changeFeatures(cluster, { ...wanted, dryRun }) });
+      const result = await previewOrRun(request.body, run, ({ features }) => admin.planOfFeatures(features));
+      return { ...result, changed: !preview && result.features.length > 0 };
     },
   );
 }
@@ -145,8 +152,8 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
     async (request): HandlerResponse<'throttleSet'> => {
       const { preview, throttle, topics = [] } = request.body;
       const { admin, cluster } = await access(request, preview);
-      const throttleOptions = { bytesPerSecond: rateOf(throttle), topics, dryRun: preview };
-      return { ...(await admin.setThrottle(cluster, throttleOptions)), changed: !preview };
+      const run = (dryRun: boolean) => admin.setThrottle(cluster, { bytesPerSecond: rateOf(throttle), topics, dryRun });
+      return { ...(await previewOrRun(request.body, run, admin.planOfThrottle)), changed: !preview };
     },
   );
 
@@ -158,7 +165,8 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
     async (request): HandlerResponse<'throttlesRemoved'> => {
       const { preview, topics = [] } = request.body;
       const { admin, cluster } = await access(request, preview);
-      return { ...(await admin.removeThrottles(cluster, { topics, dryRun: preview })), changed: !preview };
+      const run = (dryRun: boolean) => admin.removeThrottles(cluster, { topics, dryRun });
+      return { ...(await previewOrRun(request.body, run, admin.planOfThrottleRemoval)), changed: !preview };
     },
   );
 }

@@ -1,12 +1,14 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';
-import { describeQuotas } from '../../../../admin/quotas.ts';
-import { alterMeantQuotas, checkUserName, quotaMistake } from '../../../../admin/rule-mistakes.ts';
+import { planOfUserDeletion, planPassword, planQuotas } from '../../../../admin/plans/access-plans.ts';
+import { alterQuotas, describeQuotas } from '../../../../admin/quotas.ts';
+import { checkedQuotaOwner, checkUserName, quotaMistake } from '../../../../admin/rule-mistakes.ts';
 import { describeUsers, removePassword, setPassword } from '../../../../admin/users.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { principalName } from '../../../../common/security/principal.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
+import { checkedPlan, planIfAsked } from '../../confirmation.ts';
 import type { HttpContext } from '../../context.ts';
 import {
   DEFAULT_OWNER,
@@ -17,6 +19,7 @@ import {
   userList,
   userParams,
 } from '../../open-api/access.ts';
+import { confirmationQuery, previewed } from '../../open-api/plans.ts';
 import { documented } from '../../open-api/schemas.ts';
 
 type UserRoute = { Params: FromSchema<typeof userParams> };
@@ -55,10 +58,13 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
       description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
       params: userParams,
       body: newPassword,
-      response: { 204: { description: 'The password was set', type: 'null' } },
+      response: { 200: previewed, 204: { description: 'The password was set', type: 'null' } },
     }),
     async (request, reply) => {
       const { name } = request.params;
+      const planned = await planIfAsked(request.body, () => planPassword(context.clientOf(request).cluster, name));
+      if (request.body.preview) return planned;
+
       // Use `outliving`, because a user who changes their own password may be disconnected before the work has
       // finished.
       await context.outliving(request, async ({ cluster }) => {
@@ -69,34 +75,39 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
         // Send a separate request for each mechanism, because Kafka allows only one change per user in a request.
         for (const mechanism of scramMechanisms) await setPassword(cluster, name, request.body.password, mechanism);
       });
-      reply.status(204);
+      return reply.status(204).send();
     },
   );
 
-  app.delete<UserRoute>(
+  app.delete<UserRoute & { Querystring: FromSchema<typeof confirmationQuery> }>(
     '/users/:name',
     documented({
       operationId: 'deleteUser',
       summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
       description: 'Users cannot delete themselves, so that the last administrator remains.',
       params: userParams,
-      response: { 204: { description: 'The credentials were deleted', type: 'null' } },
+      querystring: confirmationQuery,
+      response: { 200: previewed, 204: { description: 'The credentials were deleted', type: 'null' } },
     }),
     async (request, reply) => {
       const { name } = request.params;
-      await context.outliving(request, async ({ cluster }) => {
+      const planned = await context.outliving(request, async ({ cluster }) => {
         const user = (await describeUsers(cluster)).find((each) => each.name === name);
         if (user === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `there is no user ${name}`);
         if (context.loginOf(request).principal.name === name) {
           const message = `you are signed in as ${name}, and would lock yourself out. Sign in as another administrator to delete this user`;
           throw new KafkaError('INVALID_REQUEST', message);
         }
+        const checked = await checkedPlan(request.query, () => ({ plan: planOfUserDeletion(user) }));
+        if (request.query.preview) return checked;
+
         const used = scramMechanisms.filter((each) =>
           user.credentials.some(({ mechanism }) => mechanism === each.name),
         );
         for (const mechanism of used) await removePassword(cluster, name, mechanism);
+        return undefined;
       });
-      reply.status(204);
+      return planned ?? reply.status(204).send();
     },
   );
 }
@@ -131,7 +142,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
       summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
       description: 'Reads `*` as the default quota and `User:ann` as `ann`, and refuses other names that match nobody.',
       body: quotaChanges,
-      response: { 204: { description: 'The quotas are in effect', type: 'null' } },
+      response: { 200: previewed, 204: { description: 'The quotas are in effect', type: 'null' } },
     }),
     async (request, reply) => {
       const { user, clientId, ip, values } = request.body;
@@ -139,10 +150,15 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
         throw new KafkaError('INVALID_REQUEST', `specify the quota entity: user, clientId or ip`);
       }
       const stored = (name: string | undefined) => (name === DEFAULT_OWNER ? null : name);
-      const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
+      const typed = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
       const changes = Object.entries(values).map(([key, value]) => [key, numberOf(key, value)] as const);
-      await alterMeantQuotas(context.clientOf(request).cluster, owner, changes);
-      reply.status(204);
+      const { cluster } = context.clientOf(request);
+      const owner = await checkedQuotaOwner(cluster, typed, changes);
+      const planned = await planIfAsked(request.body, () => planQuotas(cluster, owner, changes));
+      if (request.body.preview) return planned;
+
+      await alterQuotas(cluster, owner, changes);
+      return reply.status(204).send();
     },
   );
 }

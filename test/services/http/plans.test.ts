@@ -1,0 +1,101 @@
+import { Readable } from 'node:stream';
+import { expect, test } from 'vitest';
+import { startBroker } from '../../../src/index.ts';
+import { cli } from '../../cli/commands/support.ts';
+import { sharedHttp } from './support.ts';
+
+const startHttp = sharedHttp();
+
+/** Starts with a topic `t` of two messages, which group `g` has read. */
+async function started() {
+  const { call } = await startHttp();
+  await call('POST', '/topics', { name: 't', partitions: 1 });
+  const produce = (value: string) => call('POST', '/produce', { topic: 't', value });
+  for (const value of 'ab') await produce(value);
+  await call('POST', '/groups/g/offsets', { topic: 't', to: 'latest' });
+
+  const send = (method: string, path: string, body: object | undefined, extra: Record<string, string | boolean>) => {
+    const query = new URLSearchParams(
+      Object.entries(extra).map(([name, value]): [string, string] => [name, `${value}`]),
+    );
+    return body === undefined ? call(method, `${path}?${query}`) : call(method, path, { ...body, ...extra });
+  };
+  const state = () =>
+    Promise.all(['/topics/t', '/groups/g', '/users', '/quotas'].map(async (path) => (await call('GET', path)).body));
+  return { call, produce, send, state };
+}
+
+test.each<[string, string, object?]>([
+  ['DELETE', '/topics/t'],
+  ['DELETE', '/topics/t/messages'],
+  ['DELETE', '/groups/g'],
+  ['PATCH', '/topics', { topics: ['t'], partitions: 2 }],
+  ['PATCH', '/topics/t/configs', { configs: { 'retention.ms': '1 day' } }],
+  ['POST', '/groups/g/offsets', { to: 'earliest' }],
+  ['PUT', '/users/ann', { password: 'secret' }],
+  ['PATCH', '/quotas', { user: 'ann', values: { producer_byte_rate: 1024 } }],
+])('%s %s changes nothing for a preview or another plan, and applies its own plan', async (method, path, body) => {
+  const { send, state } = await started();
+  const before = await state();
+  const { plan } = (await send(method, path, body, { preview: true })).body;
+  expect(plan.steps).not.toEqual([]);
+
+  for (const other of ['', 'other', 'other;0:x;;:1', `${plan.id};9:9`]) {
+    expect((await send(method, path, body, { plan: other })).status).toBe(412);
+  }
+  expect(await state()).toEqual(before);
+
+  expect((await send(method, path, body, { plan: plan.id })).status).toBeLessThan(300);
+  await expect.poll(state).not.toEqual(before);
+});
+
+test('a plan to empty a topic keeps later messages, and does not apply to a re-created topic', async () => {
+  const { call, produce, send } = await started();
+  const empty = (extra: Record<string, string | boolean>) => send('DELETE', '/topics/t/messages', undefined, extra);
+  const { plan } = (await empty({ preview: true })).body;
+  await produce('c');
+  expect((await empty({ plan: plan.id })).body).toEqual({
+    partitions: [{ partition: 0, outcome: 'deleted', earliest: 2 }],
+  });
+
+  await call('DELETE', '/topics/t');
+  for (const value of 'xyz') await produce(value);
+  expect((await empty({ plan: plan.id })).status).toBe(412);
+});
+
+test.each([
+  [{}, { 'retention.ms': 7 }, ['Messages older than 7 ms']],
+  [{}, { 'retention.ms': '30 days' }, []],
+  [{ 'retention.ms': -1 }, { 'retention.ms': null }, ['Messages older than 7 days']],
+  [{}, { 'retention.bytes': '1 MB' }, ['larger than 1 MB']],
+  [{}, { 'cleanup.policy': 'compact' }, ['All but the last message']],
+  [{}, { 'max.message.bytes': '2 MB' }, []],
+])('with %j, both ways to set %j report the same losses', async (first, configs, losses) => {
+  const { call } = await startHttp();
+  await call('POST', '/topics', { name: 't', configs: first });
+  const wanted = losses.map((loss) => expect.stringContaining(loss));
+  expect((await call('PATCH', '/topics/t/configs', { configs, preview: true })).body.plan.losses).toEqual(wanted);
+  expect((await call('PATCH', '/topics', { topics: ['*'], configs, preview: true })).body.plan.losses).toEqual(wanted);
+});
+
+test('the CLI shows the same losses, and asks again if the plan changes while its prompt is open', async () => {
+  await using broker = await startBroker();
+  const samsa = (line: string, options = {}) => cli(broker.port, line.split(' '), options);
+  await samsa('topic create t');
+  for (const line of [
+    'topic alter t -c retention.ms=7 --dry-run',
+    'config set topic t retention.ms=7 --validate-only',
+  ]) {
+    expect((await samsa(line)).stderr).toContain('Messages older than 7 ms will be deleted');
+  }
+
+  async function* typing() {
+    await samsa('produce t', { stdin: 'a\n' });
+    yield 'yes\n';
+  }
+  const stdin = Object.assign(Readable.from(typing(), { highWaterMark: 0 }), { isTTY: true });
+  const { code, stderr } = await samsa('topic delete t', { stdin });
+  expect(stderr).toMatch(/t has no messages.*plan has changed.*1 offset so far/s);
+  expect(code).toBe(1);
+  expect((await samsa('topic describe t')).code).toBe(0);
+});
