@@ -1,5 +1,7 @@
 /** Test certificates: a certificate authority and the certificates that it issues. */
+
 import { generateKeyPairSync } from 'node:crypto';
+import { isIP } from 'node:net';
 import forge from 'node-forge';
 
 export interface IssuedCertificate {
@@ -58,7 +60,10 @@ export function authority(
       const issued = unsigned(own.publicKey, fields, subject);
       Object.assign(issued.validity, validity);
       issued.setExtensions([
-        { name: 'subjectAltName', altNames: names.map((value) => ({ type: 2, value })) },
+        {
+          name: 'subjectAltName',
+          altNames: names.map((value) => (isIP(value) ? { type: 7, ip: value } : { type: 2, value })),
+        },
         ...usages(usage),
         ...(keyUsage === undefined
           ? []

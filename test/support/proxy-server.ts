@@ -1,6 +1,7 @@
 /** A forward proxy that leads only to ports on the loopback address. */
 import { once } from 'node:events';
-import { createServer, request as forward } from 'node:http';
+import { createServer, request as forward, type Server } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { onTestFinished, vi } from 'vitest';
@@ -15,9 +16,11 @@ const HOST = '127.0.0.1';
 export async function startProxy(
   variable: string,
   tunnels: 'opens' | 'refuses' | 'hangs' | 'leads nowhere' = 'opens',
+  secure?: { readonly host: string; readonly cert: string; readonly key: string },
 ): Promise<{ readonly methods: readonly string[] }> {
   const methods: string[] = [];
-  const server = createServer((request, response) => {
+  const server: Server = secure === undefined ? createServer() : createSecureServer(secure);
+  server.on('request', (request, response) => {
     const { method = '', url = '', headers } = request;
     methods.push(method);
     const { port, pathname: path } = new URL(url);
@@ -37,7 +40,10 @@ export async function startProxy(
   await once(server.listen(0, HOST), 'listening');
 
   for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) vi.stubEnv(name, undefined);
-  vi.stubEnv(variable, `http://${HOST}:${(server.address() as AddressInfo).port}`);
+  vi.stubEnv(
+    variable,
+    `${secure ? `https://${secure.host}` : `http://${HOST}`}:${(server.address() as AddressInfo).port}`,
+  );
   onTestFinished(() => {
     vi.unstubAllEnvs();
     server.close();

@@ -9,6 +9,7 @@ import { writeFile } from 'node:fs/promises';
 import type { ServerOptions } from 'node:https';
 import { get } from 'node:https';
 import { join } from 'node:path';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -19,7 +20,7 @@ import { clientConfig } from '../../../src/client/connection/client-config.ts';
 import { AdjustableClock } from '../../../src/common/platform/adjustable-clock.ts';
 import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
-import { TunnelAgent } from '../../../src/common/platform/network/http-client.ts';
+import { HttpClient, TunnelAgent } from '../../../src/common/platform/network/http-client.ts';
 import { readUrl } from '../../../src/common/platform/network/web.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startHttp } from '../../services/http/support.ts';
@@ -276,11 +277,40 @@ describe('with proxy variables', () => {
     expect(proxy.methods).toEqual(methods);
   });
 
+  describe.each([
+    ['HTTP_PROXY', undefined],
+    ['HTTPS_PROXY', ca.issue({ CN: 'provider' })],
+  ])('if %s itself has TLS', (name, certificate) => {
+    /** Each of the two clients fetches the keys from a provider whose host is not the proxy's. */
+    async function fetchThrough(host: string, certifiedHost: string) {
+      const trusted = getCACertificates();
+      setDefaultCACertificates([ca.cert]);
+      onTestFinished(() => setDefaultCACertificates(trusted));
+      const { provider } = await withProvider(certificate);
+      await startProxy(name, 'opens', { host, ...ca.issue({ CN: 'proxy' }, [certifiedHost]) });
+      const url = new URL(`${provider.url}/keys`);
+      url.hostname = 'localhost';
+
+      const client = new HttpClient(new SimulatedClock(0));
+      onTestFinished(() => client.close());
+      const sent = client.send({ method: 'GET', url, timeoutMs: NEVER_MS, maxBytes: 1e6 }).then(({ body }) => body);
+      return Promise.all([readUrl(url.href, { timeoutMs: NEVER_MS }), sent].map((each) => each.then(String, String)));
+    }
+
+    it.each(['127.0.0.1', 'localhost'])('it can be given as %s', async (host) => {
+      expect(await fetchThrough(host, host)).toEqual(Array(2).fill(expect.stringContaining('"kid":"first"')));
+    });
+
+    it("its certificate must be for its own host, and not for the provider's", async () => {
+      expect(await fetchThrough('127.0.0.1', 'localhost')).toEqual(Array(2).fill(expect.stringContaining('altnames')));
+    });
+  });
+
   // Node 24 fails a request that is given a socket with unread bytes, such as those of a handshake.
   it('a request gets its tunnel only after the handshake', async () => {
     const { provider } = await withProvider(ca.issue({ CN: 'provider' }));
     await startProxy('HTTPS_PROXY');
-    const agent = new TunnelAgent({ proxy: process.env.HTTPS_PROXY! });
+    const agent = new TunnelAgent(new URL(process.env.HTTPS_PROXY!));
     const request = get(`${provider.url}/keys`, { agent, ca: tls.ca });
     const [socket] = await once(request, 'socket');
     const { authorized } = socket;

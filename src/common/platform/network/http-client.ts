@@ -7,14 +7,17 @@ import http, {
   type OutgoingHttpHeaders,
 } from 'node:http';
 import https from 'node:https';
-import type { Socket } from 'node:net';
+import { isIP, isIPv6, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { HttpsProxyAgent } from 'hpagent';
+import { urlToHttpOptions } from 'node:url';
 import { getProxyForUrl } from 'proxy-from-env';
 import type { Clock, Timer } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 
 export type HttpHeaders = OutgoingHttpHeaders;
+
+/** Some servers and proxies reject requests without a user agent. */
+export const USER_AGENT = 'samsa';
 
 export interface HttpRequest {
   readonly method: string;
@@ -81,42 +84,71 @@ export function proxyFor(url: URL): URL | undefined {
   throw new HttpFailure('HTTP_PROXY, HTTPS_PROXY and ALL_PROXY must have the form http://host:port');
 }
 
+/** The options of any request to `proxy`. */
+function sentTo(proxy: URL, headers: HttpHeaders): https.RequestOptions {
+  const user = Buffer.from(decodeURIComponent(`${proxy.username}:${proxy.password}`)).toString('base64');
+  const hostname = urlToHttpOptions(proxy).hostname!;
+  return {
+    headers: proxy.username === '' ? headers : { ...headers, 'proxy-authorization': `Basic ${user}` },
+    // Node would expect the name from the `host` header in the proxy's certificate. TLS cannot send an IP address.
+    servername: isIP(hostname) === 0 ? hostname : '',
+  };
+}
+
 /**
  * The options of a request to `proxy` that asks it to forward a plain HTTP request. Such requests are not tunnelled,
  * because proxies usually allow tunnels only to port 443.
  */
 export function forwardedThrough(proxy: URL, url: URL, headers: HttpHeaders | undefined): https.RequestOptions {
-  const forwarded: HttpHeaders = { host: url.host, ...headers };
-  if (proxy.username !== '') {
-    const user = Buffer.from(decodeURIComponent(`${proxy.username}:${proxy.password}`));
-    forwarded['proxy-authorization'] = `Basic ${user.toString('base64')}`;
-  }
-  return { headers: forwarded, path: url.origin + url.pathname + url.search };
+  return { ...sentTo(proxy, { host: url.host, ...headers }), path: url.origin + url.pathname + url.search };
 }
 
-/**
- * Hands a tunnel to its request only after the TLS handshake. Node 24 fails a request whose socket has unread bytes,
- * and hpagent hands it over when the server's part of the handshake may just have arrived.
- */
-export class TunnelAgent extends HttpsProxyAgent {
+/** Sends HTTPS requests through a proxy. A request fails with a `ProxyRefusal` if the proxy opens no tunnel. */
+export class TunnelAgent extends https.Agent {
+  readonly #proxy: URL;
+
+  /** @param options their `signal` and `timeout` also apply to the tunnel and its handshake */
+  constructor(proxy: URL, options: https.AgentOptions & Pick<https.RequestOptions, 'signal'> = {}) {
+    super(options);
+    this.#proxy = proxy;
+  }
+
   override createConnection(
     options: https.RequestOptions,
     callback: (error: Error | null, socket: Duplex) => void,
   ): undefined {
-    super.createConnection(options, (error, socket) => {
-      if (error) return callback(error, socket);
-      const giveUp = (): void => void socket.destroy(new Error('the TLS handshake through the proxy timed out'));
-      (socket as Socket).setTimeout(options.timeout ?? 0, giveUp);
-      const handOver = (failure: Error | null): void => callback(failure, socket.off('timeout', giveUp));
-      once(socket, 'secureConnect').then(() => handOver(null), handOver);
-    });
+    this.#connect(options).then(
+      (socket) => callback(null, socket),
+      // Node reads no socket after an error.
+      (error) => callback(error, undefined!),
+    );
   }
-}
 
-/** Throws a `ProxyRefusal` if `error` is hpagent's report of the proxy's response to CONNECT. */
-export function throwIfTunnelRefused(url: URL, error: unknown): void {
-  const [, status] = /Bad response: (\d+)$/.exec(String(error)) ?? [];
-  if (status !== undefined) throw new ProxyRefusal(url, Number(status));
+  async #connect(options: https.RequestOptions): Promise<Duplex> {
+    const { timeout = 0, signal } = options;
+    const target = `${isIPv6(options.host!) ? `[${options.host}]` : options.host}:${options.port}`;
+    const request = (this.#proxy.protocol === 'https:' ? https : http).request(this.#proxy.origin, {
+      ...sentTo(this.#proxy, { host: target, 'user-agent': USER_AGENT }),
+      method: 'CONNECT',
+      path: target,
+      agent: false,
+      timeout,
+      signal,
+    });
+    const giveUp = (): void => void request.destroy(new Error('the connection to the proxy timed out'));
+    const [{ statusCode }, tunnel] = await once(request.once('timeout', giveUp).end(), 'connect');
+    if (statusCode !== 200) {
+      tunnel.destroy();
+      throw new ProxyRefusal(new URL(`https://${target}`), statusCode);
+    }
+
+    // Await the handshake, because Node 24 fails a request whose socket has unread bytes.
+    const overTunnel = { ...options, socket: tunnel.setTimeout(0) };
+    const socket = super.createConnection(overTunnel) as Socket;
+    const abandon = (): void => void socket.destroy(new Error('the TLS handshake through the proxy timed out'));
+    await once(socket.setTimeout(timeout, abandon), 'secureConnect');
+    return socket.off('timeout', abandon);
+  }
 }
 
 /**
@@ -146,7 +178,6 @@ export class HttpClient {
         return await this.#exchange(outgoing, request);
       } catch (error) {
         outgoing.destroy();
-        throwIfTunnelRefused(request.url, error);
         const wasClosed = error instanceof HttpFailure && ['ECONNRESET', 'EPIPE'].includes(codeOf(error.cause) ?? '');
         if (!wasClosed || !outgoing.reusedSocket || attempt > 1) throw error;
       }
@@ -167,7 +198,7 @@ export class HttpClient {
     const proxy = proxyFor(url);
     if (proxy === undefined) return direct(url, { method, headers });
     if (url.protocol === 'https:') {
-      this.#tunnel ??= new TunnelAgent({ proxy, keepAlive: true, timeout: IDLE_MS });
+      this.#tunnel ??= new TunnelAgent(proxy, { keepAlive: true, timeout: IDLE_MS });
       return https.request(url, { method, headers, agent: this.#tunnel });
     }
     return direct(new URL(proxy.origin), { method, ...forwardedThrough(proxy, url, headers) });
@@ -181,7 +212,8 @@ export class HttpClient {
     let timer: Timer | undefined;
 
     return new Promise<HttpResponse>((resolve, reject) => {
-      const fail = (cause: Error): void => reject(new HttpFailure(cause.message || codeOf(cause), { cause }));
+      const fail = (cause: Error): void =>
+        reject(cause instanceof ProxyRefusal ? cause : new HttpFailure(cause.message || codeOf(cause), { cause }));
       const awaitServer = (): void => {
         timer?.cancel();
         if (!ended.signal.aborted) {

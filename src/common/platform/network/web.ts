@@ -18,7 +18,6 @@ export interface WebRequest {
   readonly signal?: AbortSignal;
 }
 
-const USER_AGENT = 'samsa';
 const MAX_BYTES = 1024 * 1024;
 /** The number of characters from a failed GET's response body that are included in the error message. */
 const SHOWN_CHARS = 200;
@@ -68,13 +67,12 @@ async function download(firstUrl: URL, request: WebRequest): Promise<string> {
 }
 
 async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortSignal): Promise<IncomingMessage> {
-  const { forwardedThrough, proxyFor, TunnelAgent, throwIfTunnelRefused } = await import('./http-client.ts');
+  const { forwardedThrough, proxyFor, TunnelAgent, USER_AGENT } = await import('./http-client.ts');
   const target = urlToHttpOptions(url);
   const contentType = form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' };
   const options = {
     ...(tls === undefined ? {} : tlsOptions(target.hostname ?? '', Number(target.port ?? 443), tls)),
     method: form === undefined ? 'GET' : 'POST',
-    // Some providers reject requests without a user agent.
     headers: { accept: '*/*', 'user-agent': USER_AGENT, ...contentType, ...headers },
     // Disable keep-alive: requests are rare, and an idle connection would outlive the broker.
     agent: false,
@@ -90,12 +88,7 @@ async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortS
   }
 
   // The tunnel and its handshake need the signal too, or a peer that never responds would outlast the timeout.
-  const tunnel = { proxy, signal, proxyRequestOptions: { headers: { 'user-agent': USER_AGENT }, signal } };
-  const agent = new TunnelAgent(tunnel);
-  return exchange(url, { ...options, agent }, body).catch((error: unknown) => {
-    throwIfTunnelRefused(url, error);
-    throw error;
-  });
+  return exchange(url, { ...options, agent: new TunnelAgent(proxy, { signal }) }, body);
 }
 
 async function exchange(url: URL, options: RequestOptions, body: string | undefined): Promise<IncomingMessage> {
