@@ -12,7 +12,7 @@ const SAMPLE =
 
 /**
  * Parses the text and returns the metrics, keyed by metric family name. Throws on a malformed line, a duplicate family
- * or series, or a sample without a family.
+ * or series, or a sample that has no family or does not fit its family's type.
  */
 export function parsePrometheus(text: string): ReadonlyMap<string, MetricFamily> {
   const families = new Map<string, { type: string; help: string; samples: Map<string, number> }>();
@@ -29,9 +29,18 @@ export function parsePrometheus(text: string): ReadonlyMap<string, MetricFamily>
       if (name === undefined) throw new Error(`not understood: ${line}`);
       const family = families.get(name) ?? families.get(name.replace(/_(bucket|sum|count)$/, ''));
       if (family === undefined) throw new Error(`of no family: ${line}`);
+      if (!fitsType(family.type, !families.has(name), name, labels)) throw new Error(`not of its type: ${line}`);
       if (family.samples.has(name + labels)) throw new Error(`reported twice: ${line}`);
       family.samples.set(name + labels, Number(value));
     }
   }
   return families;
+}
+
+function fitsType(type: string, hasSuffix: boolean, name: string, labels: string): boolean {
+  const hasQuantile = /[{,]quantile=/.test(labels);
+  const hasBound = /[{,]le=/.test(labels);
+  if (type === 'histogram') return hasSuffix && !hasQuantile && hasBound === name.endsWith('_bucket');
+  if (type === 'summary') return hasSuffix !== hasQuantile && !hasBound;
+  return !hasSuffix && (type === 'untyped' || !(hasQuantile || hasBound));
 }

@@ -41,17 +41,7 @@ export function networkMetrics({
       'Requests that failed as a whole, by API and error; per-partition errors are only in the responses',
       errors(stats),
     ),
-    {
-      name: 'kafka_network_requestmetrics_totaltimems',
-      help: 'Milliseconds from request to response, including time spent waiting for records',
-      type: 'histogram',
-      samples: times(stats),
-    },
-    gauge(
-      'kafka_network_requestmetrics_localtimems',
-      'Request processing time in milliseconds, excluding time spent waiting for records: quantiles since the last scrape',
-      [...stats.all()].flatMap(({ name, workTimes }) => workTimes.recentQuantiles({ request: apiName(name) })),
-    ),
+    ...timeMetrics(stats),
     gauge(
       'kafka_server_socket_server_metrics_connection_count',
       'Open connections, by listener',
@@ -119,14 +109,42 @@ function* errors(stats: RequestStats): Generator<Sample> {
   }
 }
 
-function* times(stats: RequestStats): Generator<Sample> {
-  for (const { name, times } of stats.all()) {
-    const labels = { request: apiName(name) };
-    yield* times.samples(labels);
-    // Emit quantiles in addition to the histogram, because Kafka dashboards are built for the JMX exporter, which
-    // reports quantiles.
-    yield* times.recentQuantiles(labels);
-  }
+/**
+ * A histogram, and the series that Kafka's dashboards query. Those are no summaries, because Prometheus would rewrite
+ * the label `quantile="0.50"`.
+ */
+function timeMetrics(stats: RequestStats): MetricFamily[] {
+  const apis = Array.from(stats.all(), ({ name, times, workTimes }) => ({
+    labels: { request: apiName(name) },
+    times,
+    workTimes,
+  }));
+  return [
+    {
+      name: 'samsa_request_duration_seconds',
+      help: 'Time from request to response, including time spent waiting for records',
+      type: 'histogram',
+      samples: apis.flatMap(({ labels, times }) => [...times.samples(labels, 1000)]),
+    },
+    {
+      name: 'kafka_network_requestmetrics_totaltimems',
+      help: 'Milliseconds from request to response, including time spent waiting for records: quantiles since the last scrape',
+      type: 'untyped',
+      samples: apis.flatMap(({ labels, times }) => times.recentQuantiles(labels)),
+    },
+    {
+      name: 'kafka_network_requestmetrics_totaltimems_count',
+      help: 'Requests that have completed, by API',
+      type: 'untyped',
+      samples: apis.flatMap(({ labels, times }) => (times.count === 0 ? [] : { labels, value: times.count })),
+    },
+    {
+      name: 'kafka_network_requestmetrics_localtimems',
+      help: 'Request processing time in milliseconds, excluding time spent waiting for records: quantiles since the last scrape',
+      type: 'untyped',
+      samples: apis.flatMap(({ labels, workTimes }) => workTimes.recentQuantiles(labels)),
+    },
+  ];
 }
 
 /** Kafka's metric names for user and client ID quotas: the metric group, the rate name and the help text. */

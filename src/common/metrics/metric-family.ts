@@ -17,7 +17,8 @@ export interface MetricFamily {
    */
   readonly name: string;
   readonly help: string;
-  readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
+  /** `untyped` is for series that the JMX exporter publishes in a shape that no other type allows. */
+  readonly type: 'counter' | 'gauge' | 'histogram' | 'summary' | 'untyped';
   /** The samples. They are iterated only once, and the iteration may span several event loop iterations. */
   readonly samples: Iterable<Sample>;
 }

@@ -21,6 +21,10 @@ export class TimeHistogram {
     this.#totalMs += ms;
   }
 
+  get count(): number {
+    return this.#counts.reduce((sum, count) => sum + count, 0);
+  }
+
   snapshot(): readonly number[] {
     return [...this.#counts];
   }

@@ -64,7 +64,7 @@ describe('/metrics', () => {
     const apiVersions = requests.filter(([series]) => series.includes('request="ApiVersions"'));
     expect(apiVersions.map(([, count]) => count)).toEqual([2]);
     expect(value(after, 'kafka_network_requestmetrics_totaltimems_count{request="ApiVersions"}')).toBe(2);
-    const buckets = [...after.get('kafka_network_requestmetrics_totaltimems')!.samples]
+    const buckets = [...after.get('samsa_request_duration_seconds')!.samples]
       .filter(([series]) => series.includes('_bucket{request="ApiVersions"'))
       .map(([, count]) => count);
     expect(buckets).toEqual([...buckets].sort((a, b) => a - b));
