@@ -110,6 +110,16 @@ const clients: Suites = {
     files: ['clients/slow-link/slow-link.test.ts'],
     short: '--short --groups 2',
   },
+  'confluent-go': {
+    does: 'the serializers of confluent-kafka-go use the schema registry',
+    tier: 'nightly',
+    files: ['clients/confluent-go/confluent-go.test.ts'],
+  },
+  promtool: {
+    does: "Prometheus's own parser and linter read /metrics",
+    tier: 'nightly',
+    files: ['clients/promtool.test.ts'],
+  },
   karapace: {
     does: 'the schema registry Karapace; set KARAPACE_PYTHON to a Python that has it installed',
     tier: 'nightly',

@@ -12,7 +12,8 @@ const root = join(import.meta.dirname, '../..');
  * Matches the libraries that must be loaded lazily: those for HTTP, metrics, tracing, regular expressions, S3 and init
  * files.
  */
-const LATER = /^(re2js$|@aws-sdk\/|hpagent$|protobufjs|fastify|@fastify\/|ajv|yaml$|ws$|@opentelemetry\/|node:https?$)/;
+const LATER =
+  /^(re2js$|@aws-sdk\/|proxy-from-env$|protobufjs|fastify|@fastify\/|ajv|yaml$|ws$|@opentelemetry\/|node:https?$)/;
 
 interface Loaded {
   readonly files: ReadonlySet<string>;
@@ -62,6 +63,7 @@ test('the import scan finds the modules that the HTTP service loads', () => {
   // The REST Proxy is loaded on its first request.
   expect([...files].filter((path) => path.startsWith('src/services/http/rest-proxy/'))).toEqual([]);
   expect([...files].filter((path) => path.includes('schema-registry/'))).toEqual([
+    'src/services/http/schema-registry/paths.ts',
     'src/services/schema-registry/wire.ts',
   ]);
   expect([...packages].filter((name) => LATER.test(name))).toEqual(expect.arrayContaining(['fastify', 'ajv']));

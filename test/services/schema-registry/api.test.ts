@@ -20,6 +20,15 @@ test("the server version has the fields of Confluent's SchemaRegistryServerVersi
   });
 });
 
+// Confluent's Go serializer falls back to `TOPIC-value` only if it can read the error code.
+test.each(['/associations/resources/-/orders?resourceType=topic', '/dek-registry/v1/keks', '/exporters'])(
+  "%s is missing in the registry's own error format, also on the HTTP listener",
+  async (path) => {
+    const missing = await fetch(broker.httpUrl + path);
+    expect([missing.status, await missing.json()]).toMatchObject([404, { error_code: 404 }]);
+  },
+);
+
 describe('subjects', () => {
   test('a schema has the same ID in every subject, but a separate version number in each', async () => {
     expect(await response('GET /subjects')).toEqual([]);

@@ -20,6 +20,7 @@ import { formatSchema } from '../../schema-registry/tasks.ts';
 import type { HttpContext } from '../context.ts';
 import { holdingShare } from '../messages/schema-messages.ts';
 import { slicesOf } from '../server/json-bodies.ts';
+import type { RegistryRoute } from './paths.ts';
 
 type Request = FastifyRequest<{
   Params: Partial<Record<string, string>>;
@@ -59,7 +60,7 @@ export class Routes {
   }
 
   /** Adds a route such as `GET /subjects`, plus a variant for clients whose base URL ends with `/contexts/.name`. */
-  add(route: string, response: (call: Call) => unknown): void {
+  add(route: RegistryRoute, response: (call: Call) => unknown): void {
     const [method = '', path = ''] = route.split(' ');
     // Also register the path with a trailing slash, because some clients add one.
     const paths = path === '/' ? [path] : [path, `${path}/`];

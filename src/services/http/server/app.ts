@@ -27,6 +27,7 @@ import { streamRoutes } from '../routes/stream.ts';
 import { topicRoutes } from '../routes/topics.ts';
 import { transactionRoutes } from '../routes/transaction.ts';
 import { acceptWebSockets, webSocketRoutes } from '../routes/websocket.ts';
+import { REGISTRY_PATH } from '../schema-registry/paths.ts';
 import { addRules, type BaseAppOptions, newApp } from './base-app.ts';
 import { registerJsonParser } from './json-bodies.ts';
 import { watchOtherProtocols } from './other-protocols.ts';
@@ -143,7 +144,6 @@ const OF_REST_PROXY = /^\/(v3|consumers|brokers|topics\/[^/?]+\/partitions)([/?]
  * if they use its media types.
  */
 const COMMON_REQUESTS = /^(GET \/topics|(GET|POST) \/topics\/[^/?]+)(\?|$)/;
-const OF_SCHEMA_REGISTRY = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1\/metadata)([/?]|$)/;
 
 const restProxy: OtherApp = {
   name: 'REST Proxy',
@@ -156,7 +156,7 @@ const restProxy: OtherApp = {
 
 const schemaRegistry: OtherApp = {
   name: 'schema registry',
-  wants: (path) => OF_SCHEMA_REGISTRY.test(path),
+  wants: (path) => REGISTRY_PATH.test(path),
   load: async (options) => (await import('../schema-registry/app.ts')).schemaRegistryApp(options),
 };
 
