@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { checkUnprivileged, parseDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
 import { reasonOf } from '../../admin/mirror/metadata-sync.ts';
 import { BrokerConnection } from '../../client/connection/broker-connection.ts';
-import { type ClientConfig, checkPaths, clientConfig } from '../../client/connection/client-config.ts';
+import { type ClientConfig, checkValues, clientConfig } from '../../client/connection/client-config.ts';
 import { VERBATIM_KEYS, withJavaKeys } from '../../client/connection/client-synonyms.ts';
 import { MIRROR_CLIENT_ID, MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { pemOfFile } from '../../common/security/pem.ts';
@@ -53,7 +53,7 @@ async function configFromFile(
   const read = async () => {
     const entries = parseClientPropertiesFile(await fs.readFile(join(directory, file)), file, VERBATIM_KEYS);
     const properties = withJavaKeys([['client.id', MIRROR_CLIENT_ID], ...entries]);
-    checkPaths(properties);
+    checkValues(properties);
     const stores = new Map<string, string>();
     for (const key of ['ssl.truststore.location', 'ssl.keystore.location', 'ssl.key.location']) {
       const path = properties.get(key);

@@ -5,7 +5,7 @@ import { parseClientPropertiesFile } from '../../broker/config/sources/propertie
 import {
   type ClientConfig,
   ClientConfigError,
-  checkPaths,
+  checkValues,
   clientConfig,
 } from '../../client/connection/client-config.ts';
 import { VERBATIM_KEYS, withJavaKeys } from '../../client/connection/client-synonyms.ts';
@@ -62,7 +62,7 @@ export function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Ma
   );
   if (env.SAMSA_BOOTSTRAP_SERVER !== undefined) properties.set('bootstrap.servers', env.SAMSA_BOOTSTRAP_SERVER);
   for (const [key, value] of propertyFlags(flags)) properties.set(key, value);
-  checkPaths(properties);
+  checkValues(properties);
   if (flags.bootstrapServer !== undefined) properties.set('bootstrap.servers', flags.bootstrapServer);
   return new Map([...properties].map(([key, value]) => [key, plainValue(key, value)]));
 }

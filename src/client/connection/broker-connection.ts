@@ -15,6 +15,7 @@ import type { Network } from '../../common/platform/network/network.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Excerpt } from '../../common/records/excerpt.ts';
+import { isCertificateError } from './advice.ts';
 import type { Address, ClientConfig, SaslCredentials } from './client-config.ts';
 import { ScramClient } from './scram-client.ts';
 import type { Throttles } from './throttles.ts';
@@ -67,7 +68,7 @@ export type Api<Req extends Message, Res extends Message> = readonly [request: R
 /** The connection-related subset of the client configuration. */
 export type ConnectionConfig = Pick<
   ClientConfig,
-  'clientId' | 'tls' | 'sasl' | 'requestTimeoutMs' | 'connectTimeoutMs'
+  'clientId' | 'tls' | 'sasl' | 'ignoredKeys' | 'requestTimeoutMs' | 'connectTimeoutMs'
 >;
 
 export interface SendOptions {
@@ -139,6 +140,8 @@ export class BrokerConnection {
       connectTimeoutMs,
       maxFrameBytes: MAX_RESPONSE_BYTES,
       memory,
+    }).catch((failure: unknown) => {
+      throw withIgnoredKeys(failure, config);
     });
     const connection = new BrokerConnection(address, socket, config, { clock, random });
     try {
@@ -147,7 +150,7 @@ export class BrokerConnection {
       return connection;
     } catch (failure) {
       socket.close();
-      throw failure;
+      throw withIgnoredKeys(failure, config);
     }
   }
 
@@ -341,6 +344,18 @@ export class BrokerConnection {
         : Number.POSITIVE_INFINITY;
     return response.authBytes.toString();
   }
+}
+
+/** Names the unsupported properties in a failure that they may have caused. */
+function withIgnoredKeys(failure: unknown, { ignoredKeys = [] }: ConnectionConfig): unknown {
+  const isRefusal = failure instanceof KafkaError && failure.error === 'SASL_AUTHENTICATION_FAILED';
+  if (ignoredKeys.length === 0 || !(failure instanceof Error) || !(isRefusal || isCertificateError(failure))) {
+    return failure;
+  }
+  const note = ` (Samsa does not support ${ignoredKeys.join(', ')})`;
+  // Connections that await the same token share its error.
+  if (!failure.message.endsWith(note)) failure.message += note;
+  return failure;
 }
 
 /**

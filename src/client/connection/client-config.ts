@@ -4,6 +4,7 @@ import { JaasError, parseJaas } from '../../common/config/jaas.ts';
 import { whyNotPath } from '../../common/config/misplaced-secrets.ts';
 import type { ClientTls } from '../../common/platform/network/network.ts';
 import { normalizedPem } from '../../common/security/pem.ts';
+import { ignoredKeys, whyUnresolved } from './unsupported-properties.ts';
 
 export interface Address {
   readonly host: string;
@@ -35,6 +36,8 @@ export interface ClientConfig {
   readonly clientId: string;
   readonly tls: ClientTls | undefined;
   readonly sasl: SaslCredentials | undefined;
+  /** The security properties that were set and have no effect. A failed handshake or authentication names them. */
+  readonly ignoredKeys?: readonly string[];
   /** `request.timeout.ms`: how long to wait for a response. */
   readonly requestTimeoutMs: number;
   /** `default.api.timeout.ms`: how long to keep retrying an operation after transient failures. */
@@ -78,6 +81,7 @@ export function clientConfig(
     clientId: properties.get('client.id') ?? 'samsa',
     tls: protocol.endsWith('SSL') ? tlsOf(properties, readFile) : undefined,
     sasl: protocol.startsWith('SASL') ? saslCredentials(properties) : undefined,
+    ignoredKeys: ignoredKeys(properties),
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
     apiTimeoutMs: milliseconds(properties, 'default.api.timeout.ms', 60_000),
     retryBackoffMaxMs: milliseconds(properties, 'retry.backoff.max.ms', 1_000),
@@ -132,19 +136,25 @@ function tlsOf(properties: ReadonlyMap<string, string>, readFile: (path: string)
   const cert = pem(properties, 'ssl.keystore', 'ssl.keystore.certificate.chain', readFile);
   const key = pem(properties, 'ssl.key', 'ssl.keystore.key', readFile) ?? cert;
   const passphrase = properties.get('ssl.key.password');
+  // librdkafka's key, and its spellings of false.
+  const trustsAll = /^(false|f|0)$/i.test(properties.get('enable.ssl.certificate.verification')?.trim() ?? '');
   return {
     ...(ca === undefined ? {} : { ca }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
     ...(passphrase === undefined ? {} : { passphrase }),
-    verifiesHostName: (properties.get('ssl.endpoint.identification.algorithm') ?? 'https') !== '',
+    ...(trustsAll ? { rejectUnauthorized: false } : {}),
+    verifiesHostName: !trustsAll && (properties.get('ssl.endpoint.identification.algorithm') ?? 'https') !== '',
   };
 }
 
-/** Throws `ClientConfigError` if a property has a key in place of a path, which a failed read would reveal. */
-export function checkPaths(properties: ReadonlyMap<string, string>): void {
+/**
+ * Call this before reading the files that the properties name. Throws `ClientConfigError` for a placeholder of a config
+ * provider, and for a key in place of a path, which a failed read would reveal.
+ */
+export function checkValues(properties: ReadonlyMap<string, string>): void {
   for (const [key, value] of properties) {
-    const problem = whyNotPath(key, value);
+    const problem = whyUnresolved(key, value, properties) ?? whyNotPath(key, value);
     if (problem !== undefined) throw new ClientConfigError(problem);
   }
 }

@@ -44,6 +44,8 @@ export interface ClientTls {
   readonly maxVersion?: TlsVersion;
   /** Whether to verify the server's host name against its certificate (`ssl.endpoint.identification.algorithm`). */
   readonly verifiesHostName: boolean;
+  /** Accepts any certificate, for librdkafka's `enable.ssl.certificate.verification=false`. */
+  readonly rejectUnauthorized?: false;
 }
 
 export interface ConnectOptions {
